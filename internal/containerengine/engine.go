@@ -1,0 +1,121 @@
+// Package containerengine selects the container engine for kind clusters, as the kind command does, and queries it.
+package containerengine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Variable is the environment variable that selects an engine. The kind library leaves it to its callers.
+const Variable = "KIND_EXPERIMENTAL_PROVIDER"
+
+// Engine is the command of a container engine.
+type Engine string
+
+// Every other engine is a variant of nerdctl.
+const (
+	Docker Engine = "docker"
+	Podman Engine = "podman"
+)
+
+// detected is kind's order of preference.
+var detected = []Engine{Docker, "nerdctl", "finch", Podman}
+
+// Detect returns the engine that Variable names, or else the first one that is installed.
+func Detect() (Engine, error) {
+	if e := Engine(os.Getenv(Variable)); e != "" {
+		if !slices.Contains(detected, e) && e != "nerdctl.lima" {
+			return "", fmt.Errorf("%s=%q is not supported: set it to docker, podman, nerdctl, finch or nerdctl.lima, or unset it", Variable, e)
+		}
+		if _, err := exec.LookPath(string(e)); err != nil {
+			return "", fmt.Errorf("%s selects %s, which is not in PATH: install it, or unset the variable", Variable, e)
+		}
+		return e, nil
+	}
+	for _, e := range detected {
+		// The output matters: "docker" may be a wrapper around Podman.
+		if version, err := e.Run(context.Background(), "-v"); err == nil && strings.HasPrefix(strings.ToLower(version), string(e)+" version") {
+			return e, nil
+		}
+	}
+	return "", errors.New("tier kind needs a Docker engine (or Podman or nerdctl), but none is installed: install one, or test an existing cluster with --tier cluster")
+}
+
+// Command returns a command of the engine that has not been started.
+func (e Engine) Command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, string(e), args...)
+	cmd.WaitDelay = 5 * time.Second // a child process, such as ssh, may keep the pipes open
+	return cmd
+}
+
+// Run runs a command of the engine and returns its trimmed standard output.
+func (e Engine) Run(ctx context.Context, args ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := e.Command(ctx, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w: %s", e, args[0], cmp.Or(ctx.Err(), err), strings.TrimSpace(stderr.String()))
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// Info describes the machine that runs the containers, which may be a virtual or remote one. Fields that the engine does not report are zero.
+type Info struct {
+	Version  string // of the engine
+	OS, Arch string // as in GOOS and GOARCH
+	Kernel   string // release
+	Memory   int64  // total, in bytes
+	CgroupV1 bool
+	Desktop  bool // Docker Desktop
+}
+
+// Info queries the engine. It fails if the engine is not running.
+func (e Engine) Info(ctx context.Context) (Info, error) {
+	out, err := e.Run(ctx, "info", "--format", "{{json .}}")
+	if err != nil {
+		return Info{}, err
+	}
+	var raw struct {
+		// Docker and nerdctl
+		ServerVersion, OSType, OperatingSystem, Architecture, KernelVersion, CgroupVersion string
+		MemTotal                                                                           int64
+		ServerErrors                                                                       []string
+		// Podman
+		Version struct{ Version string }
+		Host    struct {
+			OS, Arch, Kernel, CgroupVersion string
+			MemTotal                        int64
+		}
+	}
+	if err := json.Unmarshal([]byte(out), &raw); err != nil {
+		return Info{}, fmt.Errorf("parse the output of %s info: %w", e, err)
+	}
+	if len(raw.ServerErrors) > 0 { // some Docker clients exit with 0 regardless
+		return Info{}, fmt.Errorf("%s info: %s", e, strings.Join(raw.ServerErrors, "; "))
+	}
+	return Info{
+		Version:  cmp.Or(raw.ServerVersion, raw.Version.Version),
+		OS:       cmp.Or(raw.OSType, raw.Host.OS),
+		Arch:     strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(cmp.Or(raw.Architecture, raw.Host.Arch)),
+		Kernel:   cmp.Or(raw.KernelVersion, raw.Host.Kernel),
+		Memory:   cmp.Or(raw.MemTotal, raw.Host.MemTotal),
+		CgroupV1: raw.CgroupVersion == "1" || raw.Host.CgroupVersion == "v1",
+		Desktop:  strings.Contains(raw.OperatingSystem, "Docker Desktop"),
+	}, nil
+}
+
+// SharesKernel reports whether the containers run on the same kernel release as this process, so that /proc describes their kernel.
+func (i *Info) SharesKernel() bool {
+	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
+	return err == nil && strings.TrimSpace(string(release)) == i.Kernel
+}
