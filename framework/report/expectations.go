@@ -19,7 +19,7 @@ import (
 )
 
 // Expectation is a known failure of an implementation. It needs a reason. One that no longer fails is an error, unless
-// it is Intermittent, so that the list cannot outlive the deviation.
+// it is Intermittent or built in, so that the list cannot outlive the deviation.
 type Expectation struct {
 	// Requirement that is not met.
 	Requirement spec.ID `json:"requirement"`
@@ -42,6 +42,7 @@ type Expectation struct {
 	// WaitsFor says what is expected to end the deviation, such as a fix in the next release. It is empty for one that released versions keep for ever.
 	WaitsFor string `json:"waitsFor,omitempty"`
 	// Expires is the day (YYYY-MM-DD) from which the expectation no longer excuses; empty means never.
+	// In a built-in list it only reminds maintainers to review the entry.
 	Expires string `json:"expires,omitempty"`
 }
 
@@ -56,12 +57,24 @@ func (x *Expectation) Excuses(other *Expectation) bool {
 // Expectations is the list for one implementation.
 type Expectations struct {
 	Deviations []Expectation `json:"deviations"`
+	// BuiltIn is set by PublishedExpectations. Users cannot edit a built-in list, so its entries never expire, and one
+	// that passes (for example after a backport) is only a note. Entries marked Own get neither exception.
+	BuiltIn bool `json:"builtIn,omitempty"`
+	// FailOnUnexpectedPass fails the run when a built-in entry passes, as with any other list.
+	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
+}
+
+func (e *Expectations) builtIn(x *Expectation) bool { return e.BuiltIn && !x.Own }
+
+// inForce reports whether x still excuses failures at the given time.
+func (e *Expectations) inForce(x *Expectation, at time.Time) bool {
+	return e.builtIn(x) || !x.expired(at)
 }
 
 // PublishedExpectations returns the embedded lists for a candidate: that of its control plane, and that of its proxy for what proxies decide. They are empty where
 // none is published.
 func PublishedExpectations(c *candidate.Description) (Expectations, error) {
-	var all Expectations
+	all := Expectations{BuiltIn: true}
 	for _, part := range []struct {
 		name string
 		part spec.Part
@@ -143,6 +156,7 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 	if err := yaml.UnmarshalStrict(data, &e); err != nil {
 		return e, fmt.Errorf("%s: %w", name, err)
 	}
+	e = Expectations{Deviations: e.Deviations} // a file is never built in, even if it is a copy of a built-in list
 	var problems []error
 	for i, x := range e.Deviations {
 		bad := func(format string, args ...any) {
@@ -190,15 +204,22 @@ func (c *CheckVerdict) CoveredBy(x *Expectation, candidate *candidate.Descriptio
 
 // names reports whether the expectation speaks of a check of these requirements on this candidate.
 func (x *Expectation) names(requirements []spec.ID, name string, c *candidate.Description) bool {
+	return slices.Contains(requirements, x.Requirement) && x.excludes(c) == "" && (x.Check == "" || spec.Glob(x.Check)(name))
+}
+
+// excludes returns the reason why the expectation does not apply to the candidate, or "" if it applies.
+func (x *Expectation) excludes(c *candidate.Description) string {
 	version := c.Version
 	if r := spec.Default().Get(x.Requirement); r != nil && r.Part() == spec.DataPlanePart && c.DataPlane.Version != "" {
 		version = c.DataPlane.Version
 	}
-	admits, err := spec.ParseVersions(x.Versions)
-	if err != nil || !admits(version) || x.ProxyMode != "" && x.ProxyMode != c.ProxyMode {
-		return false
+	if admits, err := spec.ParseVersions(x.Versions); err != nil || !admits(version) {
+		return fmt.Sprintf("versions %q does not include %q", x.Versions, version)
 	}
-	return slices.Contains(requirements, x.Requirement) && (x.Check == "" || spec.Glob(x.Check)(name))
+	if x.ProxyMode != "" && x.ProxyMode != c.ProxyMode {
+		return fmt.Sprintf("proxyMode is %q, but the run used %q", x.ProxyMode, c.ProxyMode)
+	}
+	return ""
 }
 
 // Failing returns the names of those checks that the list expects to fail on the candidate.

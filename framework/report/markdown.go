@@ -36,6 +36,9 @@ func (r *Report) Markdown() ([]byte, error) {
 	for _, e := range r.Ended {
 		fmt.Fprintf(&b, "\n%s ended by itself: %s\n", MarkdownText(e.Program), MarkdownText(oneLine(e.How)))
 	}
+	for _, note := range r.ExpectationNotes {
+		fmt.Fprintf(&b, "\nNote: %s\n", MarkdownText(oneLine(note)))
+	}
 	for _, x := range r.UnexpectedPasses {
 		fmt.Fprintf(&b, "\n%s was expected to fail, but passed: %s\n", MarkdownText(string(x.Requirement)), MarkdownText(oneLine(x.Reason)))
 	}

@@ -58,6 +58,11 @@ type Report struct {
 	UnexpectedPasses []Expectation `json:"unexpectedPasses,omitempty"`
 	// Expectations are the list of known deviations, in the report of a shard only: whether all checks of one pass is decided over all shards.
 	Expectations []Expectation `json:"expectations,omitempty"`
+	// BuiltInExpectations and FailOnUnexpectedPass are the settings of that list, also in the report of a shard only.
+	BuiltInExpectations  bool `json:"builtInExpectations,omitempty"`
+	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
+	// ExpectationNotes describe known deviations that have expired, matched nothing, or are built in and passed. They do not affect the verdict.
+	ExpectationNotes []string `json:"expectationNotes,omitempty"`
 }
 
 // Submitter is who answers for an implementation.
@@ -190,17 +195,7 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 		}
 		r.Checks = append(r.Checks, c)
 	}
-	if run.Selection.ofShard() {
-		r.Expectations, covered = run.Expectations.Deviations, nil
-	}
-	for i, verdicts := range covered {
-		if run.Expectations.Deviations[i].Intermittent {
-			continue
-		}
-		if slices.Contains(verdicts, check.Conformant) && !slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) {
-			r.UnexpectedPasses = append(r.UnexpectedPasses, run.Expectations.Deviations[i])
-		}
-	}
+	r.reviewExpectations(&run, covered)
 	slices.SortStableFunc(r.Checks, func(a, b CheckVerdict) int {
 		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))
 	})
@@ -227,7 +222,7 @@ func (run *Run) excuse(result check.Result) (c CheckVerdict, by []int) {
 			continue
 		}
 		by = append(by, i)
-		if result.Verdict == check.NonConformant && !x.expired(run.Started) {
+		if result.Verdict == check.NonConformant && run.Expectations.inForce(x, run.Started) {
 			c.KnownDeviation = x
 		}
 	}

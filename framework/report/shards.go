@@ -43,7 +43,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 	selection.Shard, selection.Arguments = nil, withoutShard(selection.Arguments)
 	run := Run{
 		SuiteVersion: first.SuiteVersion, Candidate: first.Candidate, Started: first.Started, Seed: first.Seed, Selection: &selection, Submitter: first.Submitter,
-		Expectations: Expectations{first.Expectations},
+		Expectations: Expectations{Deviations: first.Expectations, BuiltIn: first.BuiltInExpectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
 	}
 	var end time.Time
 	parts := make([]Part, len(shards))
@@ -133,7 +133,7 @@ func (s ShardReport) common() map[string]json.RawMessage {
 	}
 	add("candidate.", c)
 	add("selection.", selection)
-	add("", map[string]any{"suiteVersion": s.SuiteVersion, "seed": s.Seed, "submitter": s.Submitter, "expectations": s.Expectations})
+	add("", map[string]any{"suiteVersion": s.SuiteVersion, "seed": s.Seed, "submitter": s.Submitter, "expectations": s.Expectations, "failOnUnexpectedPass": s.FailOnUnexpectedPass})
 	return all
 }
 

@@ -86,7 +86,7 @@ func randomRun(t *rapid.T) (Run, []check.Result) {
 		}
 	}
 	return Run{
-		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Planned: len(results), Expectations: Expectations{deviations},
+		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Planned: len(results), Expectations: Expectations{Deviations: deviations},
 		Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Capabilities: []spec.Capability{spec.SingleStack}},
 		Selection: &Selection{Expectations: "published", Claimed: 9, Arguments: []string{"run"}},
 	}, results
@@ -148,7 +148,7 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	run := Run{
 		Started: time.Unix(1, 0), Duration: time.Second, Selection: &Selection{Expectations: "published"},
 		Candidate:    candidate.Description{Implementation: "kubernetes", Tier: "kind", Capabilities: []spec.Capability{spec.SingleStack}},
-		Expectations: Expectations{[]Expectation{{Requirement: must, Reason: "r"}}},
+		Expectations: Expectations{Deviations: []Expectation{{Requirement: must, Reason: "r"}}},
 	}
 	// ofClusters is the merged report of the clusters for the checks of the names.
 	ofClusters := func(run Run, names ...string) *Report {
@@ -185,7 +185,7 @@ func threeShards(t *testing.T) []ShardReport {
 	must := requirement(t, spec.Must)
 	results := []check.Result{result(must, "0", check.Conformant), result(must, "1", check.Conformant), result(must, "2", check.Conformant)}
 	run := Run{
-		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Expectations: Expectations{[]Expectation{{Requirement: must, Check: "*: none", Reason: "r"}}},
+		SuiteVersion: "v1", Started: time.Unix(1, 0), Duration: time.Second, Seed: 7, Expectations: Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: none", Reason: "r"}}},
 		Candidate: candidate.Description{
 			Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Capabilities: []spec.Capability{spec.SingleStack},
 			Admission: &candidate.Admission{Refused: map[string]string{"ExternalIPs": "services \"a\" is refused"}},

@@ -86,6 +86,9 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 	if t := r.TimeToConsistency; t != nil {
 		fmt.Fprintf(w, "time to consistency of %d changes: p50 %.2f s, p99 %.2f s, max %.2f s\n", t.Changes, t.P50, t.P99, t.Max)
 	}
+	for _, note := range r.ExpectationNotes {
+		fmt.Fprintf(w, "note: %s\n", visible(oneLine(note)))
+	}
 	for _, x := range r.UnexpectedPasses {
 		fmt.Fprintf(w, "%sexpected to fail, but passed%s  %s: %s\n", p.Red, p.Reset, x.Requirement, x.Reason)
 	}

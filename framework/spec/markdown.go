@@ -151,7 +151,7 @@ func (c *Catalogue) writeRequirement(b *strings.Builder, r *Requirement, checks 
 			item("Source of that deviation", escape(d.Source))
 		}
 		if d.WaitsFor != "" {
-			item("That deviation waits for", fmt.Sprintf("%s (excused until %s)", escape(d.WaitsFor), d.Expires))
+			item("That deviation waits for", fmt.Sprintf("%s (due for review on %s)", escape(d.WaitsFor), d.Expires))
 		}
 	}
 }

@@ -97,7 +97,7 @@ type Deviation struct {
 	Source string `json:"source,omitempty"`
 	// WaitsFor says what is expected to end the deviation; empty where released versions keep it for ever, or where no check shows it.
 	WaitsFor string `json:"waitsFor,omitempty"`
-	// Expires is the day (YYYY-MM-DD) from which the deviation excuses no failure; empty means never.
+	// Expires is the day (YYYY-MM-DD) on which maintainers should review the deviation; empty means never. It does not affect verdicts.
 	Expires string `json:"expires,omitempty"`
 }
 

@@ -1,0 +1,64 @@
+package report
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestExpectationReview(t *testing.T) {
+	const id, past = spec.AllocUnique, "2020-01-01"
+	builtIn, strict := Expectations{BuiltIn: true}, Expectations{BuiltIn: true, FailOnUnexpectedPass: true}
+	for name, tc := range map[string]struct {
+		list    Expectations
+		entry   Expectation
+		verdict check.Verdict
+		exit    int
+		note    string
+	}{
+		"built-in passes":          {builtIn, Expectation{}, check.Conformant, 0, "did not occur"},
+		"built-in passes, strict":  {strict, Expectation{}, check.Conformant, 1, ""},
+		"built-in expired":         {builtIn, Expectation{Expires: past}, check.NonConformant, 0, ""},
+		"built-in expired, strict": {strict, Expectation{Expires: past}, check.NonConformant, 0, "due for review since " + past},
+		"built-in, other version":  {builtIn, Expectation{Versions: "<1.30"}, check.NonConformant, 1, ""},
+		"added to built-in passes": {builtIn, Expectation{Own: true}, check.Conformant, 1, ""},
+		"own passes":               {Expectations{}, Expectation{}, check.Conformant, 1, ""},
+		"own fails":                {Expectations{}, Expectation{}, check.NonConformant, 0, ""},
+		"own expired":              {Expectations{}, Expectation{Expires: past}, check.NonConformant, 1, "expired on " + past},
+		"own, other version":       {Expectations{}, Expectation{Versions: "<1.30"}, check.NonConformant, 1, `"<1.30" does not include "v1.37.1"`},
+		"own, other mode":          {Expectations{}, Expectation{ProxyMode: "ipvs"}, check.NonConformant, 1, `proxyMode is "ipvs"`},
+		"own, wrong pattern":       {Expectations{}, Expectation{Check: "a"}, check.NonConformant, 1, `such as "alloc-unique: a"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tc.entry.Requirement = id
+			tc.list.Deviations = []Expectation{tc.entry}
+			run := Run{Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}, Started: time.Now(), Expectations: tc.list}
+			results := []check.Result{result(id, "a", tc.verdict)}
+			whole := Build(run, results)
+			run.Selection = &Selection{Shard: &Shard{Shard: candidate.Shard{Index: 1, Of: 1}, Checks: 1}}
+			merged, err := MergeShards([]ShardReport{{Report: Build(run, results)}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range []*Report{whole, merged} {
+				notes := strings.Join(r.ExpectationNotes, "\n")
+				if r.ExitCode() != tc.exit || !strings.Contains(notes, tc.note) || tc.note == "" && notes != "" {
+					t.Errorf("exit %d with notes %q; want %d with %q", r.ExitCode(), notes, tc.exit, tc.note)
+				}
+			}
+		})
+	}
+}
+
+func TestOnlyPublishedExpectationsAreBuiltIn(t *testing.T) {
+	if list, err := PublishedExpectations(&candidate.Description{Implementation: "kubernetes"}); err != nil || !list.BuiltIn {
+		t.Errorf("published list: built in %v, error %v", list.BuiltIn, err)
+	}
+	if list, _ := parseExpectations("own.yaml", []byte("builtIn: true")); list.BuiltIn {
+		t.Error("a file declared itself built in")
+	}
+}

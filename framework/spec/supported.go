@@ -1,0 +1,22 @@
+package spec
+
+import "fmt"
+
+// SupportedRange returns the oldest and newest minor releases of Kubernetes that the version bounds of the checks and
+// the built-in known deviations cover. All of their patch releases are supported.
+func SupportedRange() (oldest, newest Version) { return Version{Minor: 28}, Version{Minor: 37} }
+
+// VersionWarning returns a warning if a Kubernetes version, such as "v1.27.3-gke.100", is outside SupportedRange.
+// It returns "" for a supported version, and for text that is not a Kubernetes version.
+func VersionWarning(version string) string {
+	v, err := ParseVersion(version)
+	oldest, newest := SupportedRange()
+	if err != nil || v.Minor >= oldest.Minor && v.Minor <= newest.Minor {
+		return ""
+	}
+	advice := "checks may fail on features or fixes that it predates"
+	if v.Minor > newest.Minor {
+		advice = "checks may fail on behavior that has changed since; use a newer release of conformance"
+	}
+	return fmt.Sprintf("Kubernetes %s is outside the supported range (1.%d to 1.%d): %s", v, oldest.Minor, newest.Minor, advice)
+}
