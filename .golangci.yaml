@@ -75,7 +75,7 @@ linters:
             - {pkg: github.com/service-conformance/conformance/internal, desc: "a check sees the candidate through framework/check, and never knows a tier"}
         alone:
           list-mode: lax
-          files: ["**/internal/scratch/**", "**/internal/wholefile/**", "**/internal/processgroup/**", "**/internal/memory/**", "**/internal/leaktest/**", "**/internal/certificates/**", "**/internal/history/**", "**/internal/lab/download/**", "**/internal/lab/network/**", "**/internal/agent/image/**", "**/internal/agent/embedded/**", "!$test"]
+          files: ["**/internal/scratch/**", "**/internal/wholefile/**", "**/internal/owned/**", "**/internal/processgroup/**", "**/internal/memory/**", "**/internal/leaktest/**", "**/internal/certificates/**", "**/internal/history/**", "**/internal/lab/download/**", "**/internal/lab/network/**", "**/internal/agent/image/**", "**/internal/agent/embedded/**", "!$test"]
           allow:
             - github.com/service-conformance/conformance/internal/scratch
             - github.com/service-conformance/conformance/internal/wholefile

@@ -17,6 +17,8 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
 // notForCertification are the flags of run that would leave something out, excuse something or change what is judged.
@@ -94,13 +96,16 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err != nil {
 		return harness("%w", err)
 	}
+	if err := owned.Bundle.SetAside(filepath.Clean(dir) + ".tar.gz"); err != nil {
+		return usage("--out: %w", err)
+	}
 	var log strings.Builder
 	judging := f.runOrSay(ctx, io.MultiWriter(out, &log))
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) {
 		return judging // nothing was judged, and the error says why; or the process in namespaces of its own has made the bundle
 	}
 	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o644); err != nil {
+		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
 			return harness("%w", err)
 		}
 	}

@@ -222,7 +222,7 @@ func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlag
 	path := ""
 	for n := 1; ; n++ { // an input may differ in several ways
 		path = filepath.Join(f.dir, fmt.Sprintf("%s-%d-%d-%d.json", s.name, f.seed, found.Number, n))
-		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Lstat(path); err != nil {
 			break
 		}
 	}

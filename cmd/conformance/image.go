@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/agent/embedded"
 	"github.com/service-conformance/conformance/internal/agent/image"
-	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 func newImage() *cobra.Command {
@@ -47,6 +47,9 @@ kind load image-archive and ctr images import. That of several is an OCI image l
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := name.NewTag(tag); err != nil {
 				return usage("--tag: %w", err)
+			}
+			if err := owned.Image.Check(output); err != nil {
+				return usage("--output: %w", err)
 			}
 			return f.withImages(func(images []v1.Image, platforms string) error {
 				size, err := writeImage(output, tag, images)
@@ -155,7 +158,7 @@ func (f *imageFlags) withImages(use func(images []v1.Image, platforms string) er
 
 // writeImage writes an archive, whole or not at all, and returns its size in bytes.
 func writeImage(path, tag string, images []v1.Image) (int64, error) {
-	if err := wholefile.Stream(path, 0o644, func(w io.Writer) error { return image.WriteArchive(w, tag, images) }); err != nil {
+	if err := owned.Image.Stream(path, func(w io.Writer) error { return image.WriteArchive(w, tag, images) }); err != nil {
 		return 0, err
 	}
 	written, err := os.Stat(path)

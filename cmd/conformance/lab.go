@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -142,14 +144,16 @@ func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candi
 
 // keepLogs keeps the logs of programs that are none of the lab's own, and of those that ended by themselves, and returns the latter.
 func keepLogs(out io.Writer, l runsPrograms, folder string) (ended []report.EndedProgram) {
-	logs, err := l.KeepLogs(folder)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "conformance: keeping the logs:", err)
-	}
+	staging := filepath.Join(filepath.Dir(folder), ".conformance-logs-"+rand.Text())
+	defer os.RemoveAll(staging)
+	logs, err := l.KeepLogs(staging)
 	for _, one := range logs {
 		if one.Died != nil {
 			ended = append(ended, report.EndedProgram{Program: one.Program(), How: one.Died.Error(), Log: filepath.ToSlash(filepath.Join(filepath.Base(folder), one.File))})
 		}
+	}
+	if err = errors.Join(err, copyLogs(staging, filepath.Dir(folder), filepath.Base(folder), ended)); err != nil {
+		fmt.Fprintln(os.Stderr, "conformance: cannot save the logs:", err)
 	}
 	if len(logs) > 0 {
 		fmt.Fprintf(out, "logs: %s\n", folder)

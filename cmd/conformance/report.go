@@ -3,8 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +12,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
-	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
 func newReport() *cobra.Command {
@@ -28,21 +25,6 @@ func newReport() *cobra.Command {
 	}
 	cmd.AddCommand(newReportRender(), newReportMerge(), newReportDiff(), newReportCoverage(), newReportDefect(), newReportVerify(), newReportBadge(), newReportIndex(), newReportMatrix(), newReportSite())
 	return cmd
-}
-
-// writeOrShow writes a text to the file that --write names, or shows it if that is empty.
-func writeOrShow(out io.Writer, write string, text []byte) error {
-	if write == "" {
-		_, err := out.Write(text)
-		return err
-	}
-	if err := wholefile.Write(write, text, 0o644); err != nil {
-		if at, ok := errors.AsType[*fs.PathError](err); ok { // of a file beside it, which has a random name
-			err = at.Err
-		}
-		return usage("--write %s: %w", write, err)
-	}
-	return nil
 }
 
 func newReportRender() *cobra.Command {
@@ -87,7 +69,7 @@ DIR is the folder of a run, or a report.json. The results of a run that ended wi
 				err = bundle.Sum(to)
 			}
 			if err != nil {
-				return harness("%w", err)
+				return writeFailed(err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), strings.Join(paths, "\n"))
 			return nil

@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,20 +31,6 @@ func openCollection(dir string) ([]collection.Entry, error) {
 func oneCollection(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return usage("name one folder of bundles, such as reports")
-	}
-	return nil
-}
-
-// writeFiles writes files by their slash-separated paths into a folder.
-func writeFiles(dir string, files map[string][]byte) error {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		path := filepath.Join(dir, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return harness("%w", err)
-		}
-		if err := os.WriteFile(path, files[name], 0o644); err != nil {
-			return harness("%w", err)
-		}
 	}
 	return nil
 }
@@ -122,8 +107,8 @@ func newReportSite() *cobra.Command {
 			if out == "" {
 				return usage("name the folder to write to with --out")
 			}
-			if _, err := os.Stat(out); err == nil && !site.Is(out) {
-				return usage("--out %s exists and is no website that this command has made", out)
+			if info, err := os.Stat(out); err == nil && !info.IsDir() {
+				return usage("--out %s is not a directory", out)
 			}
 			all, err := openCollection(args[0])
 			if err != nil {
@@ -133,16 +118,13 @@ func newReportSite() *cobra.Command {
 			if err != nil {
 				return harness("%w", err)
 			}
-			if err := os.RemoveAll(out); err != nil {
-				return harness("%w", err)
-			}
-			if err := writeFiles(out, files); err != nil {
+			if err := writeSite(out, files); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%d reports, %d pages: %s\n", len(all), len(files), filepath.Join(out, site.Start))
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&out, "out", "", "folder of the website; one that this command has made before is replaced")
+	cmd.Flags().StringVar(&out, "out", "", "output directory; the pages of an earlier site are replaced and other files are kept")
 	return cmd
 }

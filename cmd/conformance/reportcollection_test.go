@@ -151,7 +151,7 @@ func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 	}
 	sound := t.TempDir()
 	published(t, sound, "reference/v0.1.0/a", archive)
-	if err := os.WriteFile(filepath.Join(occupied, "mine.txt"), []byte("mine"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(occupied, "index.html"), []byte("mine"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ args, says string }{
@@ -160,7 +160,7 @@ func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 		{"report index " + broken, filepath.Join(broken, "reference/v0.1.0/b")},
 		{"report matrix " + filepath.Join(hollow, "none"), "no such file or directory"},
 		{"report site " + sound, "--out"},
-		{"report site " + sound + " --out " + occupied, "no website that this command has made"},
+		{"report site " + sound + " --out " + occupied, "refusing to replace"},
 		{"report matrix " + sound + " --format xml", "there are text, md, json"},
 		{"report badge " + hollow, "report.json"},
 	} {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 const coverageHead = `# What each tier judges
@@ -41,7 +42,7 @@ func newReportCoverage() *cobra.Command {
 				all = append(all, report.Covered{Name: name, Report: r})
 			}
 			text := fmt.Sprintf(coverageHead, "`conformance report coverage`") + report.CoverageMarkdown(all)
-			return writeOrShow(cmd.OutOrStdout(), write, []byte(text))
+			return writeOrShow(cmd.OutOrStdout(), owned.Coverage, write, []byte(text))
 		},
 	}
 	cmd.Flags().StringVar(&write, "write", "", "file to write instead of showing it")

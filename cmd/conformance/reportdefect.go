@@ -5,6 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 func newReportDefect() *cobra.Command {
@@ -30,7 +31,10 @@ func newReportDefect() *cobra.Command {
 			if err != nil {
 				return usage("%w", err)
 			}
-			return writeOrShow(cmd.OutOrStdout(), write, text)
+			if write != "" {
+				text = owned.Stamp(text)
+			}
+			return writeOrShow(cmd.OutOrStdout(), owned.Defect, write, text)
 		},
 	}
 	cmd.Flags().StringVar(&write, "write", "", "file to write instead of showing it")

@@ -3,11 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -34,27 +33,27 @@ All shards must be there and complete. They must be of one run: same suite, flag
 			if out == "" {
 				return usage("name the folder of the merged report with --out")
 			}
+			if slices.ContainsFunc(args, func(path string) bool { return sameFile(path, out) || sameFile(reportIn(path), reportIn(out)) }) {
+				return usage("--out %s is the folder of a shard: name another one", out)
+			}
 			var shards []report.ShardReport
 			for _, path := range args {
 				r, err := report.Open(path)
 				if err != nil {
-					return usage("%w", err)
-				}
-				if sameFile(reportIn(path), reportIn(out)) {
-					return usage("--out %s is the folder of a shard: name another one", out)
+					return usage("%w", errors.Join(err, setReportAside(out)))
 				}
 				shards = append(shards, report.ShardReport{Path: path, Report: r})
 			}
 			merged, err := report.MergeShards(shards)
 			if err != nil {
-				return usage("%w", err)
+				return usage("%w", errors.Join(err, setReportAside(out)))
 			}
 			folder, err := report.OpenFolder(out)
 			if err != nil {
 				return usage("%w", errors.New(strings.ReplaceAll(err.Error(), "--report-dir", "--out")))
 			}
 			for _, s := range shards {
-				err = errors.Join(err, keepShardLogs(s, out))
+				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
 			paths, writing := folder.Finish(merged)
 			if err = errors.Join(err, writing); err != nil {
@@ -89,20 +88,4 @@ func sameFile(a, b string) bool {
 	x, errX := os.Stat(a)
 	y, errY := os.Stat(b)
 	return errX == nil && errY == nil && os.SameFile(x, y)
-}
-
-// keepShardLogs copies the logs of a shard, whose folder may have some, to where the merged report names them. What another merge has left there goes.
-func keepShardLogs(s report.ShardReport, out string) error {
-	to := filepath.Join(out, filepath.FromSlash(report.LogsOf(s.Selection.Shard.Shard)))
-	if err := os.RemoveAll(to); err != nil {
-		return err
-	}
-	from := filepath.Join(s.Path, report.LogsFolder)
-	switch _, err := os.Stat(from); {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR): // a report that was named as a file has no logs beside it
-		return nil
-	case err != nil:
-		return err
-	}
-	return os.CopyFS(to, os.DirFS(from))
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/lab"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 type runFlags struct {
@@ -377,6 +378,9 @@ var errEnough = errors.New("a check is non-conformant")
 func (f *runFlags) validate() error {
 	if info, err := os.Stat(f.metrics); err == nil && info.IsDir() {
 		return usage("--metrics %s is a folder: name a file", f.metrics)
+	}
+	if err := owned.Metrics.Check(f.metrics); f.metrics != "" && err != nil {
+		return usage("--metrics: %w", err)
 	}
 	if f.parallel < 0 || f.parallel == 0 && f.given.Changed("parallel") {
 		return usage("--parallel %d: the number of workers must be positive", f.parallel)

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/owned"
 	"github.com/service-conformance/conformance/internal/selftest"
 )
 
@@ -91,6 +92,13 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if err := os.MkdirAll(f.reportDir, 0o755); err != nil {
 		return usage("report folder: %w; name another with --report-dir", err)
 	}
+	path := filepath.Join(f.reportDir, "selftest.json")
+	if err := owned.Selftest.SetAside(path); err != nil {
+		return usage("--report-dir: %w", err)
+	}
+	if err := owned.Scorecard.Check(f.write); f.write != "" && err != nil {
+		return usage("--write: %w", err)
+	}
 	program, err := os.Executable()
 	if err != nil {
 		return harness("%w", err)
@@ -110,12 +118,11 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return harness("%w", err)
 	}
-	path := filepath.Join(f.reportDir, "selftest.json")
-	if err := os.WriteFile(path, data, 0o644); err != nil {
+	if err := owned.Selftest.Write(path, data); err != nil {
 		return usage("report folder: %w", err)
 	}
 	if f.write != "" && len(card.NotTried) == 0 {
-		if err := os.WriteFile(f.write, []byte(card.Markdown()), 0o644); err != nil {
+		if err := owned.Scorecard.Write(f.write, []byte(card.Markdown())); err != nil {
 			return usage("score card: %w; name another file with --write", err)
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/differential"
+	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
 // newVerify is for the project's own `make verify` and `make generate`.
@@ -39,8 +41,8 @@ func newVerify() *cobra.Command {
 					return err
 				}
 				if write {
-					if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
-						return harness("%w", err)
+					if err := owned.Generated.Write(page, []byte(want)); err != nil {
+						return writeFailed(err)
 					}
 				} else if got, err := os.ReadFile(page); err != nil {
 					return usage("%w", err)
@@ -86,7 +88,7 @@ func writeCheckNames(names spec.CheckNames) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(checkNamesFile, data, 0o644)
+	return wholefile.Write(checkNamesFile, data, 0o644)
 }
 
 func checkNames() (names []string) {

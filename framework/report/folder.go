@@ -7,10 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/owned"
 	"github.com/service-conformance/conformance/internal/scratch"
-	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
 // Names of the files in a report folder.
@@ -18,7 +20,7 @@ const (
 	JUnitFile   = "junit_01.xml"
 	JSONFile    = "report.json"
 	partialFile = "results.partial.jsonl"
-	lockFile    = ".lock" // held by the run that writes
+	lockFile    = ".conformance.lock" // held by the run that writes
 	// PreviousFolder holds the reports of the run before, which a run moves away when it begins: what stands beside it is its own.
 	PreviousFolder = "previous"
 )
@@ -29,9 +31,14 @@ type Folder struct {
 	dir     string
 	partial *os.File
 	lock    *scratch.Lock
+	oldLogs []string // cluster log directories that existed before the run
 }
 
-// OpenFolder makes the folder if it does not exist and proves that it can be written.
+// resultFiles are the files that Finish writes.
+var resultFiles = []string{JUnitFile, YAMLFile, MarkdownFile, HTMLFile, JSONFile}
+
+// OpenFolder creates and locks the directory, and moves the results of an earlier run to PreviousFolder. It fails if a file that this
+// program did not write has the name of a report. All other files are left alone.
 func OpenFolder(dir string) (*Folder, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("report folder: %w; name another with --report-dir", err)
@@ -43,36 +50,62 @@ func OpenFolder(dir string) (*Folder, error) {
 	if lock == nil {
 		return nil, fmt.Errorf("report folder: another run writes to %s; name another folder with --report-dir", dir)
 	}
-	err = setAside(dir)
+	err = owned.Reports.Update(dir, setAside)
 	var partial *os.File
 	if err == nil {
-		partial, err = os.Create(filepath.Join(dir, partialFile))
+		partial, err = os.OpenFile(filepath.Join(dir, partialFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	}
 	if err != nil {
 		lock.Remove()
 		return nil, fmt.Errorf("report folder: %w", err)
 	}
-	return &Folder{dir: dir, partial: partial, lock: lock}, nil
+	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: clusterLogs(dir)}, nil
 }
 
 // setAside moves the reports and logs of the run before away, so that nobody takes them for those of this run, or of one that is killed.
-func setAside(dir string) error {
-	previous, cleared := filepath.Join(dir, PreviousFolder), false
-	for _, name := range []string{JUnitFile, YAMLFile, MarkdownFile, HTMLFile, JSONFile, LogsFolder} {
-		if _, err := os.Stat(filepath.Join(dir, name)); errors.Is(err, fs.ErrNotExist) {
-			continue
+func setAside(d *owned.Dir) error {
+	old := slices.DeleteFunc(d.Files(""), func(name string) bool {
+		return !slices.Contains(resultFiles, name) && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
+	})
+	if len(old) > 0 {
+		if err := d.Remove(d.Files(PreviousFolder + "/")...); err != nil {
+			return err
 		}
-		if !cleared { // a folder does not replace another one, and logs of a run of before that one would stay
-			if err := errors.Join(os.MkdirAll(previous, 0o755), os.RemoveAll(filepath.Join(previous, LogsFolder))); err != nil {
-				return err
-			}
-			cleared = true
-		}
-		if err := os.Rename(filepath.Join(dir, name), filepath.Join(previous, name)); err != nil {
+		if err := d.Move(PreviousFolder, old...); err != nil {
 			return err
 		}
 	}
-	return nil
+	if err := d.Remove(partialFile); err != nil {
+		return err
+	}
+	return d.Check(append([]string{partialFile}, resultFiles...)...)
+}
+
+// clusterLogs lists the directories to which cluster providers export logs. Each has the random name of a cluster that a run created.
+func clusterLogs(dir string) []string {
+	names, _ := fs.Glob(os.DirFS(dir), LogsFolder+"/conformance-"+strings.Repeat("[a-z2-7]", 6)+"-[1-9]*") // the pattern is valid
+	return names
+}
+
+// Close unlocks the directory without writing a report. Results that were added stay readable by Open. After Finish it does nothing.
+func (f *Folder) Close() error { return f.release(false) }
+
+func (f *Folder) release(reported bool) error {
+	if f.lock == nil {
+		return nil
+	}
+	info, err := f.partial.Stat()
+	if err = errors.Join(err, f.partial.Close()); err == nil && (reported || info.Size() == 0) {
+		err = os.Remove(f.partial.Name())
+	}
+	for _, logs := range clusterLogs(f.dir) {
+		if !slices.Contains(f.oldLogs, logs) {
+			err = errors.Join(err, owned.Reports.Update(f.dir, func(d *owned.Dir) error { return d.Adopt(logs) }))
+		}
+	}
+	f.lock.Remove()
+	f.lock = nil
+	return err
 }
 
 // CheckFolder reports what will keep OpenFolder from making the folder, as far as that can be known without making it.
@@ -122,33 +155,50 @@ func (f *Folder) Finish(r *Report) ([]string, error) {
 	if err != nil {
 		return paths, err
 	}
-	path := filepath.Join(f.dir, JSONFile)
-	if err := wholefile.Write(path, append(data, '\n'), 0o644); err != nil {
-		return paths, fmt.Errorf("write report: %w", err)
+	if err := writeReports(f.dir, map[string][]byte{JSONFile: append(data, '\n')}); err != nil {
+		return paths, err
 	}
-	f.partial.Close()
-	err = os.Remove(f.partial.Name())
-	f.lock.Remove()
-	return append(paths, path), err
+	return append(paths, filepath.Join(f.dir, JSONFile)), f.release(true)
 }
 
-// WriteFaces renders faces of the report into a folder, which it makes if there is none. All are rendered before the first is written.
+// WriteFaces renders the report in the given formats into a directory, which it creates if necessary. It writes nothing if one of them
+// cannot be rendered or would replace a file that this program did not write.
 func (r *Report) WriteFaces(dir string, faces ...Face) (paths []string, err error) {
-	rendered := make([][]byte, len(faces))
-	for i, face := range faces {
-		if rendered[i], err = face.Render(r); err != nil {
+	files, metrics := map[string][]byte{}, map[string][]byte{}
+	for _, face := range faces {
+		data, err := face.Render(r)
+		if err != nil {
 			return nil, fmt.Errorf("render %s: %w", face.File, err)
 		}
+		path := filepath.Join(dir, face.File)
+		paths = append(paths, path)
+		if face.Name != MetricsAs("").Name {
+			files[filepath.ToSlash(filepath.Clean(face.File))] = data
+			continue
+		}
+		// Metrics can have any name, and a collector's directory is no place for a record.
+		if err := owned.Metrics.Check(path); err != nil {
+			return nil, fmt.Errorf("write report: %w", err)
+		}
+		metrics[path] = data
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("write report: %w", err)
 	}
-	for i, face := range faces {
-		path := filepath.Join(dir, face.File)
-		if err := wholefile.Write(path, rendered[i], 0o644); err != nil {
-			return paths, fmt.Errorf("write report: %w", err)
+	if err := writeReports(dir, files); err != nil {
+		return nil, err
+	}
+	for path, data := range metrics {
+		if err := owned.Metrics.Write(path, data); err != nil {
+			return nil, fmt.Errorf("write report: %w", err)
 		}
-		paths = append(paths, path)
 	}
 	return paths, nil
+}
+
+func writeReports(dir string, files map[string][]byte) error {
+	if err := owned.Reports.Update(dir, func(d *owned.Dir) error { return d.Write(files) }); err != nil {
+		return fmt.Errorf("write report: %w", err)
+	}
+	return nil
 }

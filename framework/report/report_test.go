@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 // must is any requirement of level MUST, should any of level SHOULD.
@@ -166,7 +167,7 @@ func TestFolderKeepsResultsOfACrashAndReplacesThemWhenDone(t *testing.T) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	if strings.Join(names, " ") != strings.Join([]string{JUnitFile, HTMLFile, JSONFile, MarkdownFile, YAMLFile}, " ") {
+	if strings.Join(names, " ") != strings.Join([]string{owned.RecordFile, JUnitFile, HTMLFile, JSONFile, MarkdownFile, YAMLFile}, " ") {
 		t.Errorf("files: %v", names)
 	}
 }

@@ -91,13 +91,13 @@ func TestTheReportsOfTheRunBeforeAreMovedAway(t *testing.T) {
 	if _, err := OpenFolder(dir); err == nil || !strings.Contains(err.Error(), "another run writes to "+dir) {
 		t.Errorf("a second run at the same time: %v", err)
 	}
-	if _, err := first.Finish(Build(Run{Seed: 1}, nil)); err != nil {
+	const cluster = "conformance-abc234-1"
+	exported := filepath.Join(dir, LogsFolder, cluster)
+	if err := errors.Join(os.MkdirAll(exported, 0o755), os.WriteFile(filepath.Join(exported, "kubelet.log"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for _, of := range []string{dir, filepath.Join(dir, PreviousFolder)} { // that of the run before that one is replaced
-		if err := errors.Join(os.MkdirAll(filepath.Join(of, LogsFolder), 0o755), os.WriteFile(filepath.Join(of, LogsFolder, filepath.Base(of)+".log"), nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := first.Finish(Build(Run{Seed: 1}, nil)); err != nil {
+		t.Fatal(err)
 	}
 	second, err := OpenFolder(dir)
 	if err != nil {
@@ -107,7 +107,7 @@ func TestTheReportsOfTheRunBeforeAreMovedAway(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, LogsFolder)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("logs of the run before stand where those of this run will be: %v", err)
 	}
-	if logs, err := os.ReadDir(filepath.Join(dir, PreviousFolder, LogsFolder)); err != nil || len(logs) != 1 || logs[0].Name() != filepath.Base(dir)+".log" {
+	if logs, err := os.ReadDir(filepath.Join(dir, PreviousFolder, LogsFolder)); err != nil || len(logs) != 1 || logs[0].Name() != cluster {
 		t.Errorf("logs of the run before: %v, %v", logs, err)
 	}
 	if _, err := Open(dir); err == nil {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 // outcomeFile stands beside the JUnit file of the checks. Sonobuoy reads every XML file of the results.
@@ -58,7 +58,7 @@ func (r *Results) WriteOutcome(o Outcome) (path string, err error) {
 		s.Case.Output = o.Text
 	}
 	path = filepath.Join(r.ReportDir(), outcomeFile)
-	return path, wholefile.Stream(path, worldReadable, func(w io.Writer) error {
+	return path, owned.JUnit.Stream(path, func(w io.Writer) error {
 		if _, err := io.WriteString(w, xml.Header); err != nil {
 			return err
 		}

@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
-	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/owned"
 )
 
 // ResultsVariable names the shared folder; without it the folder is DefaultResultsDir.
@@ -28,9 +30,6 @@ const (
 	archiveFile = "conformance.tar.gz" // the aggregator unpacks what ends in .gz
 	reportDir   = "conformance"
 )
-
-// worldReadable is the mode of its files: the worker is another user.
-const worldReadable = 0o644
 
 // Results is the shared folder. The worker waits for the file "done" in it, and then sends the file that "done" names
 // to the aggregator. How the process of the plugin ends does not matter then. Without "done" a failed one counts as an
@@ -53,31 +52,33 @@ func OpenResults() (*Results, error) {
 		return nil, fmt.Errorf("folder of results: %s is not a folder; name another one in %s", dir, ResultsVariable)
 	}
 	r := &Results{dir}
-	for _, name := range []string{doneFile, archiveFile, reportDir} {
-		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-			return nil, fmt.Errorf("folder of results: %w", err)
-		}
+	shared := owned.Layout{doneFile: owned.Done, archiveFile: owned.Results}
+	if err := errors.Join(removeOld(dir, shared), removeOld(r.ReportDir(), owned.Reports)); err != nil {
+		return nil, fmt.Errorf("results directory: %w", err)
 	}
-	if err := os.Mkdir(r.ReportDir(), 0o755); err != nil {
+	if err := os.MkdirAll(r.ReportDir(), 0o755); err != nil {
 		return nil, fmt.Errorf("folder of results cannot be written: %w", err)
 	}
 	return r, nil
 }
 
-// ReportDir is the folder for the reports of the run. It exists and is empty.
+// removeOld removes earlier results. It fails on a foreign file with the name of one, which Sonobuoy would take for ours.
+func removeOld(dir string, layout owned.Layout) error {
+	names := slices.Sorted(maps.Keys(layout))
+	return layout.Update(dir, func(d *owned.Dir) error { return errors.Join(d.Remove(names...), d.Check(names...)) })
+}
+
+// ReportDir is the directory for the reports of the run. It exists and holds no earlier report.
 func (r *Results) ReportDir() string { return filepath.Join(r.dir, reportDir) }
 
 // Submit packs those of the files that exist, by their base names, and hands the archive over, whose path it returns. It is the last thing that a
 // plugin does: "done" appears when the archive is complete, with all that it says.
 func (r *Results) Submit(files ...string) (archive string, err error) {
 	archive = filepath.Join(r.dir, archiveFile)
-	if err := wholefile.Stream(archive, worldReadable, func(w io.Writer) error { return pack(w, files) }); err != nil {
+	if err := owned.Results.Stream(archive, func(w io.Writer) error { return pack(w, files) }); err != nil {
 		return "", fmt.Errorf("pack the results: %w", err)
 	}
-	if err := wholefile.Stream(filepath.Join(r.dir, doneFile), worldReadable, func(w io.Writer) error {
-		_, err := io.WriteString(w, archive)
-		return err
-	}); err != nil {
+	if err := owned.Done.Write(filepath.Join(r.dir, doneFile), []byte(archive)); err != nil {
 		return "", fmt.Errorf("tell Sonobuoy where the results are: %w", err)
 	}
 	return archive, nil

@@ -99,8 +99,8 @@ func TestDoneIsMissingIfTheArchiveIs(t *testing.T) {
 func TestOpenResultsForgetsAnEarlierProcess(t *testing.T) {
 	dir := t.TempDir()
 	r := openIn(t, dir)
-	old := filepath.Join(r.ReportDir(), "report.json")
-	if err := os.WriteFile(old, nil, 0o600); err != nil {
+	old, err := r.WriteOutcome(Outcome{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.Submit(old); err != nil {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
 // Names of files that a bundle holds beside the report and its faces.
@@ -45,10 +47,10 @@ func Seal(dir string, m Manifest, key *Key) (archive string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if err := os.RemoveAll(filepath.Join(dir, report.PreviousFolder)); err != nil {
+	if err := owned.Reports.Update(dir, func(d *owned.Dir) error { return d.Remove(d.Files(report.PreviousFolder + "/")...) }); err != nil {
 		return "", fmt.Errorf("seal bundle: %w", err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, ManifestFile), text, 0o644); err != nil {
+	if err := wholefile.Write(filepath.Join(dir, ManifestFile), text, 0o644); err != nil {
 		return "", fmt.Errorf("seal bundle: %w", err)
 	}
 	if err := Sum(dir); err != nil {
@@ -69,7 +71,7 @@ func Seal(dir string, m Manifest, key *Key) (archive string, err error) {
 		return "", fmt.Errorf("seal bundle: %w", err)
 	}
 	archive = filepath.Join(filepath.Dir(filepath.Clean(dir)), name+".tar.gz")
-	if err := os.WriteFile(archive, data, 0o644); err != nil {
+	if err := owned.Bundle.Write(archive, data); err != nil {
 		return "", fmt.Errorf("seal bundle: %w", err)
 	}
 	return archive, nil
@@ -89,9 +91,12 @@ func (f Files) Manifest() (*Manifest, error) {
 
 // Sum writes the digests of the files of a folder anew.
 func Sum(dir string) error {
+	if err := owned.Forget(dir); err != nil {
+		return fmt.Errorf("write digests: %w", err)
+	}
 	files, err := openFolder(dir)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, SumsFile), files.sums(), 0o644)
+		err = wholefile.Write(filepath.Join(dir, SumsFile), files.sums(), 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("write digests: %w", err)
@@ -102,7 +107,8 @@ func Sum(dir string) error {
 // Is reports whether a folder is a bundle.
 func Is(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, SumsFile))
-	return !errors.Is(err, fs.ErrNotExist)
+	_, noManifest := os.Stat(filepath.Join(dir, ManifestFile)) // other tools write a SHA256SUMS too
+	return !errors.Is(errors.Join(err, noManifest), fs.ErrNotExist)
 }
 
 // Claim is what an implementation file says, as far as a report must follow it.

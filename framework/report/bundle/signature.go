@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"aead.dev/minisign"
+
+	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
 // SignatureFile is the signature of SumsFile, and so of every file, as the program minisign writes and verifies it.
@@ -44,7 +46,7 @@ func ReadKey(path string, password func() (string, error)) (*Key, error) {
 func (k *Key) Sign(dir string) error {
 	sums, err := os.ReadFile(filepath.Join(dir, SumsFile))
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, SignatureFile), minisign.Sign(k.private, sums), 0o644)
+		err = wholefile.Write(filepath.Join(dir, SignatureFile), minisign.Sign(k.private, sums), 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("sign bundle: %w", err)
