@@ -4,22 +4,22 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // What only shows while several clients are at work. One request after the other is answered as it should be.
 var (
-	UpdateTakesLate = New("update-takes-late", "an update finds that the address which it names is free, and takes it a moment later without another look", spec.AllocHistoryExplained)
-	FreedBeforeGone = New("freed-before-gone", "the addresses and node ports of a Service that is deleted are free a moment before it is gone",
+	UpdateTakesLate = New("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.", spec.AllocHistoryExplained)
+	FreedBeforeGone = New("freed-before-gone", "The cluster IPs and node ports of a deleted Service are released shortly before the Service is removed.",
 		spec.AllocHistoryExplained, spec.AllocNodePortHistoryExplained)
-	UpdateFreesEarly = New("update-frees-early", "the addresses and node ports that an update gives back are free a moment before it is stored", spec.AllocUpdateFreesWhenStored)
-	CutUpdateKeeps   = New("cut-update-keeps", "an update whose client has gone before it is stored keeps what it was given",
+	UpdateFreesEarly = New("update-frees-early", "An update releases cluster IPs and node ports shortly before it is persisted.", spec.AllocUpdateFreesWhenStored)
+	CutUpdateKeeps   = New("cut-update-keeps", "An update leaks its allocations if the client disconnects before it is persisted.",
 		spec.AllocCutUpdateLeaksNothing)
-	RefusalCached = New("refusal-cached", "an API server that has found an address in use refuses it for a moment without another look",
+	RefusalCached = New("refusal-cached", "After finding a cluster IP in use, an API server briefly keeps rejecting it without rechecking.",
 		spec.AllocHistoryExplained, spec.AllocRecordShared)
-	FullCached                = New("full-cached", "an API server that has found no free address gives none for a moment", spec.AllocHistoryExplained)
-	AddressFreedTwice         = New("address-freed-twice", "an update gives an address back, and once more a moment later, whoever has it by then", spec.AllocUpdateFreesOwn)
-	DroppedNodePortFreedTwice = New("dropped-node-port-freed-twice", "an update gives a node port back, and once more a moment later, whoever has it by then",
+	FullCached                = New("full-cached", "After finding no free cluster IP, an API server briefly stops allocating.", spec.AllocHistoryExplained)
+	AddressFreedTwice         = New("address-freed-twice", "An update releases a cluster IP twice, even if another Service has claimed it in between.", spec.AllocUpdateFreesOwn)
+	DroppedNodePortFreedTwice = New("dropped-node-port-freed-twice", "An update releases a node port twice, even if another Service has claimed it in between.",
 		spec.AllocUpdateFreesOwn)
-	NodePortTakenLate = New("node-port-taken-late", "an update finds that the node port which it names is free, and takes it a moment later without another look",
+	NodePortTakenLate = New("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
 		spec.AllocNodePortHistoryExplained)
-	NodePortFreedTwice = New("node-port-freed-twice", "the node ports of a deleted Service are given back once more a moment later, whoever has them by then",
+	NodePortFreedTwice = New("node-port-freed-twice", "A delete releases node ports twice, even if another Service has claimed them in between.",
 		spec.AllocNodePortHistoryExplained)
-	NodePortRefusalCached = New("node-port-refusal-cached", "an API server that has found a node port in use refuses it once more without another look",
+	NodePortRefusalCached = New("node-port-refusal-cached", "After finding a node port in use, an API server rejects it once more without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortOwner)
 )

@@ -4,41 +4,41 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Ownership of an address, from when until when.
 var (
-	DuplicateAccepted = New("duplicate-accepted", "an address in use can be named again",
+	DuplicateAccepted = New("duplicate-accepted", "A request for an already allocated cluster IP is accepted.",
 		spec.AllocDuplicateRefused, spec.AllocUnique, spec.AllocConcurrentStatic, spec.AllocFirstAddressKubernetes, spec.AllocDNSAddressConflict,
 		spec.AllocUpdateToClusterIP, spec.APIClusterIPInUse)
-	DynamicMissing = New("dynamic-missing", "a Service has to name its address", spec.AllocDynamicAssigned, spec.AllocClusterIPAssigned)
-	HiddenAddress  = New("hidden-address", "Services that need no address take one that nobody sees", spec.AllocExhaustedOthersUnaffected)
-	LowPortsOnly   = New("low-ports-only", "ports above 32767 are refused", spec.AllocAnyPort)
-	FamilyIgnored  = New("family-without-range-ignored", "an IP family without a range is ignored", spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured)
+	DynamicMissing = New("dynamic-missing", "Every Service must request a specific cluster IP.", spec.AllocDynamicAssigned, spec.AllocClusterIPAssigned)
+	HiddenAddress  = New("hidden-address", "Services that need no cluster IP consume a hidden one.", spec.AllocExhaustedOthersUnaffected)
+	LowPortsOnly   = New("low-ports-only", "Ports above 32767 are rejected.", spec.AllocAnyPort)
+	FamilyIgnored  = New("family-without-range-ignored", "An IP family that has no Service CIDR is ignored.", spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured)
 
-	RefusedUpdateKeepsAddress = New("refused-update-keeps-address", "an update that is refused after allocation keeps the address that it was given",
+	RefusedUpdateKeepsAddress = New("refused-update-keeps-address", "An update that is rejected after allocation leaks its new cluster IP.",
 		spec.AllocRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole, spec.APIDualStackUpgradeRefused)
-	RefusedCreateKeepsAddress = New("refused-create-keeps-address", "a create that is refused after allocation keeps its addresses",
+	RefusedCreateKeepsAddress = New("refused-create-keeps-address", "A create that is rejected after allocation leaks its cluster IPs.",
 		spec.AllocRefusedCreateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.AllocNodePortRefusedCreateLeaksNothing, spec.APIDualStackUpgradeRefused)
-	RefusedCreateStored     = New("refused-create-stored", "a create that is refused is stored even so", spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused)
-	RefusedCreateFreesTaken = New("refused-create-frees-taken", "a create that names an address in use is refused, and frees it", spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused)
-	RefusedDualStackKeeps   = New("refused-dual-stack-keeps-address", "a dual-stack request that cannot have one of its addresses keeps the other",
+	RefusedCreateStored     = New("refused-create-stored", "A rejected create still persists the Service.", spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused)
+	RefusedCreateFreesTaken = New("refused-create-frees-taken", "A create that requests an allocated cluster IP is rejected, but releases that address.", spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused)
+	RefusedDualStackKeeps   = New("refused-dual-stack-keeps-address", "A dual-stack request that cannot allocate one cluster IP leaks the other.",
 		spec.AllocRefusedUpdateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.APIDualStackUpgradeRefused)
-	FailureUnexplained = New("failure-unexplained", "the answer to a create that cannot have an address does not say why", spec.AllocFailureNamed)
+	FailureUnexplained = New("failure-unexplained", "The error for a failed cluster IP allocation does not give the cause.", spec.AllocFailureNamed)
 
-	DeleteKeepsAddress = New("delete-keeps-address", "the addresses of a deleted Service stay allocated",
+	DeleteKeepsAddress = New("delete-keeps-address", "Deleting a Service does not release its cluster IPs.",
 		spec.AllocDeleteReleases, spec.AllocDeleteCollectionReleases, spec.AllocIPAddressPerClusterIP)
-	UpdateKeepsAddress = New("update-keeps-address", "addresses that an update takes away from a Service stay allocated",
+	UpdateKeepsAddress = New("update-keeps-address", "Cluster IPs that an update removes from a Service stay allocated.",
 		spec.AllocExternalNameReleases, spec.AllocDowngradeReleasesSecondary, spec.APITypeChange)
-	FreedTakenAgain      = New("freed-address-taken-again", "an address that an update gives back is taken again for the Service that had it", spec.AllocFreedStaysFree)
-	UpdateAddressNotHeld = New("update-address-not-held", "an address that an update gives to a Service is free for others",
+	FreedTakenAgain      = New("freed-address-taken-again", "A cluster IP released by an update is reserved again for its previous Service.", spec.AllocFreedStaysFree)
+	UpdateAddressNotHeld = New("update-address-not-held", "A cluster IP assigned by an update is not reserved.",
 		spec.AllocUpgradeSecondaryUnique, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP)
-	UpdateNeedsAddress = New("update-needs-address", "an update has to repeat the address of the Service", spec.AllocWellKnownStays, spec.APITypeChange)
-	UpdateNeedsFree    = New("update-needs-free-address", "an update is refused when no address is free", spec.AllocExhaustedOthersUnaffected)
-	AddressHeldLate    = New("address-held-late", "an address is reserved a moment after its Service can be seen", spec.AllocAddressBeforeService, spec.AllocDuplicateRefused)
-	FullRangeBlocksAll = New("full-range-blocks-all", "an exhausted range of one IP family keeps the other from being used", spec.AllocDualStackEachFamily)
-	RestartForgets     = New("restart-forgets", "what is allocated is only known to the process and forgotten when it is restarted",
+	UpdateNeedsAddress = New("update-needs-address", "An update must include the Service's existing cluster IP.", spec.AllocWellKnownStays, spec.APITypeChange)
+	UpdateNeedsFree    = New("update-needs-free-address", "Updates are rejected while the Service CIDR is exhausted.", spec.AllocExhaustedOthersUnaffected)
+	AddressHeldLate    = New("address-held-late", "A cluster IP is reserved shortly after its Service becomes visible.", spec.AllocAddressBeforeService, spec.AllocDuplicateRefused)
+	FullRangeBlocksAll = New("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.", spec.AllocDualStackEachFamily)
+	RestartForgets     = New("restart-forgets", "Allocations are kept only in memory and are lost on restart.",
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates)
-	SecondRangeIgnored      = New("second-range-ignored", "a server that is restarted with ranges of both families uses those that it had before", spec.APIDualStackEnabledNew)
-	ExistingBecomeDualStack = New("existing-become-dual-stack", "the policy of Services that exist is changed when the cluster becomes dual-stack", spec.APIDualStackEnabledExisting)
-	SecondServerOwnRecord   = New("second-server-own-record", "each API server knows only what was in use when it started, and what it has given out itself",
+	SecondRangeIgnored      = New("second-range-ignored", "An API server restarted with dual-stack Service CIDRs keeps using its previous CIDRs.", spec.APIDualStackEnabledNew)
+	ExistingBecomeDualStack = New("existing-become-dual-stack", "Enabling dual-stack on the cluster changes the ipFamilyPolicy of existing Services.", spec.APIDualStackEnabledExisting)
+	SecondServerOwnRecord   = New("second-server-own-record", "Each API server knows only the allocations that existed at its startup and those it made itself.",
 		spec.AllocRecordShared, spec.AllocNodePortRecordShared, spec.AllocRecordMigrates)
-	BitmapNotShared = New("bitmap-not-shared", "API servers that keep addresses in a bitmap and in IPAddress objects do not know of each other's addresses", spec.AllocRecordMigrates)
-	RepairFreesNew  = New("repair-frees-new", "an API server that starts frees the addresses of Services that were created within a minute", spec.AllocRepairKeepsUsed)
+	BitmapNotShared = New("bitmap-not-shared", "API servers that use a bitmap and those that use IPAddress objects do not see each other's allocations.", spec.AllocRecordMigrates)
+	RepairFreesNew  = New("repair-frees-new", "On startup, an API server releases the cluster IPs of Services created in the last minute.", spec.AllocRepairKeepsUsed)
 )

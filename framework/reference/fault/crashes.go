@@ -4,16 +4,16 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Requests of which a server has lost its way: it panicked, or forgot what was to be done.
 var (
-	SameNumberPatchFails = New("same-number-patch-fails", "A patch that changes nothing fails on a Service that has one node-port number for two protocols.",
+	SameNumberPatchFails = New("same-number-patch-fails", "A no-op patch fails on a Service that uses one node port for two protocols.",
 		spec.APIStrategicMergeSameNumber, spec.APINodePortShared)
-	NumberlessPortFails = New("numberless-port-fails", "A replacement that adds a port without a node port fails.",
+	NumberlessPortFails = New("numberless-port-fails", "An update (PUT) that adds a port without a nodePort fails.",
 		spec.APINodePortKept, spec.APIUpdateReplaces)
-	StatusFinalizerKeeps = New("status-finalizer-keeps", "What a Service held stays taken when a write of its status has taken its last finalizer away.",
+	StatusFinalizerKeeps = New("status-finalizer-keeps", "A Service's allocations leak if a status update removes its last finalizer.",
 		spec.AllocFinalizerKeeps, spec.AllocNodePortDeleteReleases, spec.AllocDeleteReleases)
-	ChosenBothRefused = New("chosen-both-refused", "A new dual-stack Service that names both addresses is told that they are taken.",
+	ChosenBothRefused = New("chosen-both-refused", "Creating a dual-stack Service that requests both cluster IPs fails as if they were already allocated.",
 		spec.APIClusterIPsChosen, spec.AllocStaticExact)
-	ApplyProtocolRequired = New("apply-protocol-required", "An applied configuration whose ports name no protocol is refused.",
+	ApplyProtocolRequired = New("apply-protocol-required", "Server-side apply rejects ports that do not specify a protocol.",
 		spec.APIApplyPortProtocolDefault, spec.APIApplyCreates, spec.APIApplyYaml)
-	TypeAlonePatchFails = New("type-alone-patch-fails", "A strategic merge patch that says nothing but the type LoadBalancer fails on a Service with two ports.",
+	TypeAlonePatchFails = New("type-alone-patch-fails", "A strategic merge patch that only sets type LoadBalancer fails on a Service with two ports.",
 		spec.APITypeChange, spec.APILoadBalancerNodePortsDefault)
 )

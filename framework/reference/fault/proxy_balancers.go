@@ -4,32 +4,32 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs of who makes load balancers.
 var (
-	BalancersNeverMade = New("load-balancers-never-made", "No load balancer is made for a Service of type LoadBalancer.",
+	BalancersNeverMade = New("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
 		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerCleanupFinalizer)
-	BalancersOfAnyClass = New("load-balancers-of-any-class", "The default implementation makes load balancers for Services of every class.",
+	BalancersOfAnyClass = New("load-balancers-of-any-class", "The default implementation provisions load balancers regardless of loadBalancerClass.",
 		spec.ProxyLoadBalancerClassIgnored)
-	BalancerFinalizerMissing = New("load-balancer-finalizer-missing", "A Service with a load balancer has no finalizer that has it cleaned up.",
+	BalancerFinalizerMissing = New("load-balancer-finalizer-missing", "A Service with a load balancer has no cleanup finalizer.",
 		spec.ProxyLoadBalancerCleanupFinalizer)
-	BalancerFinalizerStays = New("load-balancer-finalizer-stays", "A deleted Service keeps the finalizer of its load balancer.",
+	BalancerFinalizerStays = New("load-balancer-finalizer-stays", "The load balancer finalizer is never removed from a deleted Service.",
 		spec.ProxyLoadBalancerCleanupDeletion)
-	BalancerLeftBehind = New("load-balancer-left-behind", "The finalizer of a load balancer is taken away while the load balancer is still there.",
+	BalancerLeftBehind = New("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.",
 		spec.ProxyLoadBalancerCleanupDeletion)
-	BalancerOutlivesType = New("load-balancer-outlives-type", "A Service that becomes another type keeps the load balancer and its finalizer.",
+	BalancerOutlivesType = New("load-balancer-outlives-type", "A Service keeps its load balancer and finalizer after a type change.",
 		spec.ProxyLoadBalancerCleanupType)
-	BalancerServesOn = New("load-balancer-serves-on", "A load balancer serves on when its Service is of another type, of which the status and the finalizers say nothing.",
+	BalancerServesOn = New("load-balancer-serves-on", "After a type change, the load balancer keeps forwarding although the status and finalizer are cleared.",
 		spec.ProxyLoadBalancerCleanupType)
-	BalancerNotRemade = New("load-balancer-not-remade", "A Service that has had a load balancer gets none again when it is of that type once more.",
+	BalancerNotRemade = New("load-balancer-not-remade", "A Service that changes back to type LoadBalancer does not get a new load balancer.",
 		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerCleanupType)
-	BalancerUsesExcluded = New("load-balancer-uses-excluded-nodes", "Load balancers use nodes that are excluded from them.",
+	BalancerUsesExcluded = New("load-balancer-uses-excluded-nodes", "Load balancers use nodes that are labeled as excluded.",
 		spec.ProxyLoadBalancerNodeExclusion)
-	BalancerAsksNobody = New("load-balancer-asks-no-health-check", "Load balancers of policy Local use nodes without endpoints.",
+	BalancerAsksNobody = New("load-balancer-asks-no-health-check", "With externalTrafficPolicy Local, load balancers use nodes that have no local endpoints.",
 		spec.ProxyLoadBalancerLocal)
-	BalancerKeepsFirstPolicy = New("load-balancer-keeps-first-policy", "A load balancer uses nodes without endpoints once its Service becomes Local.",
+	BalancerKeepsFirstPolicy = New("load-balancer-keeps-first-policy", "After externalTrafficPolicy changes to Local, a load balancer keeps using nodes that have no local endpoints.",
 		spec.ProxyLoadBalancerLocal)
-	BalancerKeepsDeletedNodes = New("load-balancer-keeps-deleted-nodes", "A load balancer goes on to use Nodes that were deleted.",
+	BalancerKeepsDeletedNodes = New("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.",
 		spec.ProxyLoadBalancerNodeDeleted)
-	BalancerRemadeByNodes = New("load-balancer-remade-by-nodes", "When a Node changes, the load balancer of a Service that is being deleted is made again.",
+	BalancerRemadeByNodes = New("load-balancer-remade-by-nodes", "A Node change recreates the load balancer of a Service that is being deleted.",
 		spec.ProxyLoadBalancerCleanupDeletion)
-	BalancerAsksOnce = New("load-balancer-asks-health-check-once", "A load balancer of policy Local goes on to use a node that has lost its endpoints.",
+	BalancerAsksOnce = New("load-balancer-asks-health-check-once", "With externalTrafficPolicy Local, a load balancer keeps using a node that has lost its endpoints.",
 		spec.ProxyLoadBalancerLocal)
 )

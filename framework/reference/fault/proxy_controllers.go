@@ -4,104 +4,104 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Which pods the endpoints of a Service are.
 var (
-	SelectorAnyLabel = New("selector-any-label", "a pod with one of the labels of a selector is selected", spec.ProxySelectorAllLabels)
-	SelectorKeysOnly = New("selector-keys-only", "a pod is selected that has the labels of a selector with other values",
+	SelectorAnyLabel = New("selector-any-label", "A Pod is selected if it matches any one label in the selector.", spec.ProxySelectorAllLabels)
+	SelectorKeysOnly = New("selector-keys-only", "Selectors match label keys and ignore their values.",
 		spec.ProxySelectorAllLabels)
-	SelectorAllNamespaces = New("selector-all-namespaces", "pods of other namespaces are selected", spec.ProxySelectorAllLabels)
-	SelectorSticky        = New("selector-sticky", "a pod stays an endpoint when its labels no longer fit the selector", spec.ProxySelectorAllLabels, spec.ProxySelectorAdded)
-	SelectorlessSelects   = New("selectorless-selects", "a Service without a selector selects every pod", spec.ProxySelectorlessUntouched)
-	SelectorlessEmptied   = New("selectorless-emptied", "EndpointSlices of a Service without a selector are removed unless a controller has made them",
+	SelectorAllNamespaces = New("selector-all-namespaces", "Pods in other namespaces are selected.", spec.ProxySelectorAllLabels)
+	SelectorSticky        = New("selector-sticky", "A Pod remains an endpoint after its labels stop matching the selector.", spec.ProxySelectorAllLabels, spec.ProxySelectorAdded)
+	SelectorlessSelects   = New("selectorless-selects", "A Service without a selector selects every Pod.", spec.ProxySelectorlessUntouched)
+	SelectorlessEmptied   = New("selectorless-emptied", "Manually managed EndpointSlices of a Service without a selector are deleted.",
 		spec.ProxySelectorlessUntouched)
-	ExternalNameSelects = New("external-name-selects", "a Service of type ExternalName gets EndpointSlices for its selector",
+	ExternalNameSelects = New("external-name-selects", "A Service of type ExternalName gets EndpointSlices for its selector.",
 		spec.ProxyExternalNameNoEndpoints)
 )
 
 // Mirroring of Endpoints.
 var (
-	MirrorMissing   = New("mirror-missing", "Endpoints objects are not mirrored", spec.ProxySelectorlessEndpointsMirrored)
-	MirrorStale     = New("mirror-stale", "a mirrored EndpointSlice does not follow its Endpoints object", spec.ProxySelectorlessEndpointsMirrored)
-	MirrorUnlimited = New("mirror-unlimited", "all addresses of an Endpoints object are mirrored, however many",
+	MirrorMissing   = New("mirror-missing", "Endpoints objects are not mirrored.", spec.ProxySelectorlessEndpointsMirrored)
+	MirrorStale     = New("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.", spec.ProxySelectorlessEndpointsMirrored)
+	MirrorUnlimited = New("mirror-unlimited", "Mirroring does not limit the number of addresses.",
 		spec.ProxySelectorlessEndpointsMirrored)
-	MirrorSkipIgnored = New("mirror-skip-ignored", "the label skip-mirror is ignored", spec.ProxySelectorlessEndpointsMirrored)
+	MirrorSkipIgnored = New("mirror-skip-ignored", "The endpointslice.kubernetes.io/skip-mirror label is ignored.", spec.ProxySelectorlessEndpointsMirrored)
 )
 
 // Generated EndpointSlices.
 var (
-	SliceWithoutServiceName = New("slice-without-service-name", "generated EndpointSlices do not have the label kubernetes.io/service-name",
+	SliceWithoutServiceName = New("slice-without-service-name", "Controller-managed EndpointSlices lack the kubernetes.io/service-name label.",
 		spec.ProxySliceLabels)
-	SliceHeadlessCopied = New("slice-headless-label-copied", "generated EndpointSlices take the label headless from the Service",
+	SliceHeadlessCopied = New("slice-headless-label-copied", "Controller-managed EndpointSlices copy the service.kubernetes.io/headless label from the Service.",
 		spec.ProxySliceHeadlessLabel)
-	SliceWithoutManager = New("slice-without-manager", "generated EndpointSlices do not say which controller has made them", spec.ProxySliceLabels)
-	SliceWithoutOwner   = New("slice-without-owner", "generated EndpointSlices have no owner", spec.ProxySliceLabels)
-	SliceOversized      = New("slice-oversized", "all endpoints of a Service are in one EndpointSlice, however many", spec.ProxySliceSize)
-	SliceFamiliesMixed  = New("slice-families-mixed", "the first EndpointSlice of a dual-stack Service lists the addresses of both families",
+	SliceWithoutManager = New("slice-without-manager", "Controller-managed EndpointSlices do not identify their controller.", spec.ProxySliceLabels)
+	SliceWithoutOwner   = New("slice-without-owner", "Controller-managed EndpointSlices have no owner reference.", spec.ProxySliceLabels)
+	SliceOversized      = New("slice-oversized", "All endpoints of a Service are placed in one EndpointSlice, with no size limit.", spec.ProxySliceSize)
+	SliceFamiliesMixed  = New("slice-families-mixed", "The first EndpointSlice of a dual-stack Service lists the addresses of both families.",
 		spec.ProxySliceFamilies)
-	SlicePrimaryFamily      = New("slice-primary-family", "a dual-stack Service gets EndpointSlices of its primary family only", spec.ProxySliceFamilies)
-	SlicePortsUnnamed       = New("slice-ports-unnamed", "the only port of a generated EndpointSlice has no name", spec.ProxySlicePortNames)
-	SlicePortsNamedByTarget = New("slice-ports-named-by-target", "ports of generated EndpointSlices are named as the container ports are",
+	SlicePrimaryFamily      = New("slice-primary-family", "A dual-stack Service gets EndpointSlices of its primary family only.", spec.ProxySliceFamilies)
+	SlicePortsUnnamed       = New("slice-ports-unnamed", "A controller-managed EndpointSlice with a single port omits the port name.", spec.ProxySlicePortNames)
+	SlicePortsNamedByTarget = New("slice-ports-named-by-target", "Controller-managed EndpointSlices use the container port names.",
 		spec.ProxySlicePortNames)
-	SliceAppProtocolDropped = New("slice-app-protocol-dropped", "appProtocol is not copied to generated EndpointSlices", spec.ProxySliceAppProtocol)
-	SliceTargetPortOfFirst  = New("slice-target-port-of-first", "a named targetPort has the number that the first pod gives it",
+	SliceAppProtocolDropped = New("slice-app-protocol-dropped", "appProtocol is not copied to controller-managed EndpointSlices.", spec.ProxySliceAppProtocol)
+	SliceTargetPortOfFirst  = New("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.",
 		spec.ProxyTargetPortName)
-	SliceTargetPortUnread = New("slice-target-port-unread", "a named targetPort is taken for the Service port", spec.ProxyTargetPortName, spec.ProxySlicePortNames)
+	SliceTargetPortUnread = New("slice-target-port-unread", "A named targetPort resolves to the Service port number.", spec.ProxyTargetPortName, spec.ProxySlicePortNames)
 )
 
 // Conditions of generated endpoints.
 var (
-	SliceTerminatingReady = New("slice-terminating-ready", "a pod that terminates stays ready while its readiness probe succeeds",
+	SliceTerminatingReady = New("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.",
 		spec.ProxySliceConditions)
-	SliceTerminatingUnsaid   = New("slice-terminating-unsaid", "the condition terminating is never true", spec.ProxySliceConditions)
-	SliceTerminatingRemoved  = New("slice-terminating-removed", "a pod that terminates is no endpoint", spec.ProxySliceConditions)
-	SliceServingIsReady      = New("slice-serving-is-ready", "the condition serving is that of ready", spec.ProxySliceConditions)
-	SliceUnreadyRemoved      = New("slice-unready-removed", "a pod that is not ready is no endpoint", spec.ProxySliceConditions)
-	SliceNotReadyUnpublished = New("slice-not-ready-unpublished", "EndpointSlices do not heed publishNotReadyAddresses",
+	SliceTerminatingUnsaid   = New("slice-terminating-unsaid", "The terminating condition is never true.", spec.ProxySliceConditions)
+	SliceTerminatingRemoved  = New("slice-terminating-removed", "Terminating Pods are removed from EndpointSlices.", spec.ProxySliceConditions)
+	SliceServingIsReady      = New("slice-serving-is-ready", "The serving condition always equals the ready condition.", spec.ProxySliceConditions)
+	SliceUnreadyRemoved      = New("slice-unready-removed", "Unready Pods are removed from EndpointSlices.", spec.ProxySliceConditions)
+	SliceNotReadyUnpublished = New("slice-not-ready-unpublished", "The EndpointSlice controller ignores publishNotReadyAddresses.",
 		spec.ProxyPublishNotReadySlices, spec.ProxyPublishNotReadyTraffic)
-	EndpointsNotReadyUnpublished = New("endpoints-not-ready-unpublished", "Endpoints objects do not heed publishNotReadyAddresses",
+	EndpointsNotReadyUnpublished = New("endpoints-not-ready-unpublished", "The Endpoints controller ignores publishNotReadyAddresses.",
 		spec.ProxyPublishNotReadySlices)
 )
 
 // Hints of generated endpoints.
 var (
-	HintsCloseOnly = New("hints-close-only", "trafficDistribution gives hints for no value but PreferClose",
+	HintsCloseOnly = New("hints-close-only", "trafficDistribution produces hints only for PreferClose.",
 		spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode)
-	HintsNotClose    = New("hints-not-close", "trafficDistribution PreferClose gives no hints", spec.ProxyTrafficDistributionSameZone)
-	HintsOfFirstZone = New("hints-of-first-zone", "trafficDistribution gives every endpoint a hint for the zone of the first one",
+	HintsNotClose    = New("hints-not-close", "trafficDistribution PreferClose produces no hints.", spec.ProxyTrafficDistributionSameZone)
+	HintsOfFirstZone = New("hints-of-first-zone", "trafficDistribution gives every endpoint a hint for the first endpoint's zone.",
 		spec.ProxyTrafficDistributionSameZone)
-	HintsZoneForNode = New("hints-zone-for-node", "trafficDistribution PreferSameNode gives hints for zones only",
+	HintsZoneForNode = New("hints-zone-for-node", "trafficDistribution PreferSameNode produces only zone hints.",
 		spec.ProxyTrafficDistributionSameNode)
-	HintsNodeAlone = New("hints-node-alone", "trafficDistribution PreferSameNode gives hints for nodes only",
+	HintsNodeAlone = New("hints-node-alone", "trafficDistribution PreferSameNode produces only node hints.",
 		spec.ProxyTrafficDistributionNodeFallsBack)
-	HintsFieldFirst = New("hints-field-first", "trafficDistribution gives hints beside the annotation topology-mode",
+	HintsFieldFirst = New("hints-field-first", "trafficDistribution produces hints even if the topology-mode annotation is set.",
 		spec.ProxyTopologyModeFirst)
-	HintsAutoMissing    = New("hints-auto-missing", "the annotation topology-mode Auto gives no hints", spec.ProxyTopologyModeAuto)
-	HintsAutoOverloaded = New("hints-auto-overloaded", "the annotation topology-mode Auto gives hints where a zone has too few endpoints",
+	HintsAutoMissing    = New("hints-auto-missing", "Setting the topology-mode annotation to Auto produces no hints.", spec.ProxyTopologyModeAuto)
+	HintsAutoOverloaded = New("hints-auto-overloaded", "Setting the topology-mode annotation to Auto produces hints even if a zone has too few endpoints.",
 		spec.ProxyTopologyModeAuto)
 )
 
 // What comes and goes.
 var (
-	EndedPodEndpoint  = New("ended-pod-endpoint", "a pod that has failed or succeeded stays an endpoint, as ready as its condition says", spec.ProxyEndedPodNoEndpoint)
-	EndedPodPublished = New("ended-pod-published", "a pod that has ended is an endpoint of a Service that publishes what is not ready", spec.ProxyEndedPodNoEndpoint)
-	AddresslessBlocks = New("addressless-pod-blocks", "the endpoints of a Service stay as they are while one of its pods has no address", spec.ProxyOddPodHarmless)
-	NodelessPodBlocks = New("nodeless-pod-blocks", "the endpoints of a Service stay as they are while the Node of one of its pods is gone", spec.ProxyOddPodHarmless)
-	AddressTwinWins   = New("address-twin-wins", "of two pods with one address the one that is not ready is the endpoint", spec.ProxyOddPodHarmless)
+	EndedPodEndpoint  = New("ended-pod-endpoint", "A Failed or Succeeded Pod remains an endpoint, with readiness taken from its Ready condition.", spec.ProxyEndedPodNoEndpoint)
+	EndedPodPublished = New("ended-pod-published", "A Failed or Succeeded Pod remains an endpoint if publishNotReadyAddresses is set.", spec.ProxyEndedPodNoEndpoint)
+	AddresslessBlocks = New("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.", spec.ProxyOddPodHarmless)
+	NodelessPodBlocks = New("nodeless-pod-blocks", "A Service's endpoints are not updated while one of its Pods is on a deleted Node.", spec.ProxyOddPodHarmless)
+	AddressTwinWins   = New("address-twin-wins", "If two Pods have the same IP address, the unready one becomes the endpoint.", spec.ProxyOddPodHarmless)
 
-	SelectorKeepsMirrored = New("selector-keeps-mirrored", "mirrored EndpointSlices stay when their Service gets a selector", spec.ProxySelectorAdded)
-	MirrorNotReadyReady   = New("mirror-not-ready-ready", "addresses of an Endpoints object that are not ready are mirrored as ready", spec.ProxySelectorlessEndpointsMirrored)
-	MirrorEarlyIgnored    = New("mirror-early-ignored", "an Endpoints object that is there before its Service is not mirrored", spec.ProxySelectorlessEndpointsMirrored)
-	MirrorFirstSubset     = New("mirror-first-subset", "of an address in two subsets of an Endpoints object only the first is mirrored", spec.ProxySelectorlessEndpointsMirrored)
+	SelectorKeepsMirrored = New("selector-keeps-mirrored", "Mirrored EndpointSlices remain after a selector is added to their Service.", spec.ProxySelectorAdded)
+	MirrorNotReadyReady   = New("mirror-not-ready-ready", "The notReadyAddresses of an Endpoints object are mirrored as ready.", spec.ProxySelectorlessEndpointsMirrored)
+	MirrorEarlyIgnored    = New("mirror-early-ignored", "An Endpoints object created before its Service is not mirrored.", spec.ProxySelectorlessEndpointsMirrored)
+	MirrorFirstSubset     = New("mirror-first-subset", "An address listed in two subsets of an Endpoints object is mirrored only from the first.", spec.ProxySelectorlessEndpointsMirrored)
 
-	ManyPortsIgnored           = New("many-ports-ignored", "EndpointSlices of a Service with more than 100 ports are neither made nor changed", spec.ProxyManyPorts)
-	TargetPortNameLent         = New("target-port-name-lent", "a pod that lacks a named port is taken to have that of another pod", spec.ProxyTargetPortNameLacking)
-	EndpointsObjectLags        = New("endpoints-object-lags", "an Endpoints object stays as it is when a pod that was ready before is ready again", spec.ProxyEndpointsSettle)
-	ControllersForgetGap       = New("controllers-forget-gap", "controllers that start again leave everything as it is until it changes", spec.ProxyEndpointsSettle)
-	ControllersAddAfterGap     = New("controllers-only-add-after-gap", "controllers that start again look at Services without EndpointSlices alone", spec.ProxyEndpointsSettle)
-	SliceEditsKept             = New("slice-edits-kept", "a generated EndpointSlice that somebody changes or deletes stays so until a pod or the Service changes", spec.ProxySlicesRestored)
-	NamedTargetNeverFound      = New("named-target-never-found", "A named targetPort is never found, and pods stand in EndpointSlices without the port", spec.ProxyTargetPortName, spec.ProxySlicePortNames)
-	NamedTargetOfFirst         = New("named-target-of-first-container", "A named targetPort is looked for in the first container that has a port of the name, whatever its protocol is", spec.ProxyTargetPortName)
-	MirrorAfterSelectorMissing = New("mirror-after-selector-missing", "Endpoints written by hand are not mirrored where the Service had a selector before", spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched)
-	QuickReadinessLost         = New("quick-readiness-lost", "an endpoint whose pod turns unready and ready several times within a second stays unready until it turns again", spec.ProxyEndpointsSettle)
-	HintsOfLateZoneMissing     = New("hints-of-late-zone-missing", "hints that went because a Node had no zone come back with the next change of the Service or its pods alone", spec.ProxyTopologyModeAuto)
-	SliceZoneOfFirst           = New("slice-zone-of-first", "an endpoint keeps the zone that its Node had when the pod became an endpoint", spec.ProxySliceZoneFollowed)
-	EndpointsTruncatedSilently = NewSlow("endpoints-truncated-silently", "an Endpoints object of more than 1000 addresses is cut and does not say so", spec.ProxyEndpointsObjectTruncated)
+	ManyPortsIgnored           = New("many-ports-ignored", "EndpointSlices are not created or updated for a Service with more than 100 ports.", spec.ProxyManyPorts)
+	TargetPortNameLent         = New("target-port-name-lent", "A Pod that lacks a named port is given the port number from another Pod.", spec.ProxyTargetPortNameLacking)
+	EndpointsObjectLags        = New("endpoints-object-lags", "An Endpoints object is not updated when a Pod becomes ready again.", spec.ProxyEndpointsSettle)
+	ControllersForgetGap       = New("controllers-forget-gap", "After a restart, controllers do not reconcile an object until it changes.", spec.ProxyEndpointsSettle)
+	ControllersAddAfterGap     = New("controllers-only-add-after-gap", "After a restart, controllers reconcile only Services that have no EndpointSlices.", spec.ProxyEndpointsSettle)
+	SliceEditsKept             = New("slice-edits-kept", "A modified or deleted controller-managed EndpointSlice is not restored until a Pod or the Service changes.", spec.ProxySlicesRestored)
+	NamedTargetNeverFound      = New("named-target-never-found", "A named targetPort is never resolved, so Pods appear in EndpointSlices without the port.", spec.ProxyTargetPortName, spec.ProxySlicePortNames)
+	NamedTargetOfFirst         = New("named-target-of-first-container", "A named targetPort resolves to the first container port with that name, regardless of protocol.", spec.ProxyTargetPortName)
+	MirrorAfterSelectorMissing = New("mirror-after-selector-missing", "Manually managed Endpoints are not mirrored if the Service previously had a selector.", spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched)
+	QuickReadinessLost         = New("quick-readiness-lost", "If a Pod's readiness flaps several times within a second, its endpoint stays unready until the next transition.", spec.ProxyEndpointsSettle)
+	HintsOfLateZoneMissing     = New("hints-of-late-zone-missing", "Hints removed because a Node had no zone are not restored until the Service or its Pods change.", spec.ProxyTopologyModeAuto)
+	SliceZoneOfFirst           = New("slice-zone-of-first", "An endpoint keeps the zone that its Node had when the Pod became an endpoint.", spec.ProxySliceZoneFollowed)
+	EndpointsTruncatedSilently = NewSlow("endpoints-truncated-silently", "An Endpoints object with more than 1000 addresses is truncated without being annotated.", spec.ProxyEndpointsObjectTruncated)
 )

@@ -4,32 +4,32 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs of how a proxy follows EndpointSlices.
 var (
-	DeletedServiceServed = New("deleted-service-served", "A deleted Service is served on.",
+	DeletedServiceServed = New("deleted-service-served", "A deleted Service keeps receiving traffic.",
 		spec.ProxyServiceRemoved)
-	AddedEndpointIgnored = New("added-endpoint-ignored", "An endpoint that joins others gets no connections.",
+	AddedEndpointIgnored = New("added-endpoint-ignored", "An endpoint added to a Service that already has endpoints receives no connections.",
 		spec.ProxyEndpointAdded, spec.ProxyBackendChangeTransparent, spec.ProxyIPVSWatches)
-	RemovedEndpointKept = New("removed-endpoint-kept", "An endpoint that leaves goes on to be chosen.",
+	RemovedEndpointKept = New("removed-endpoint-kept", "A removed endpoint keeps receiving new connections.",
 		spec.ProxyEndpointRemoved, spec.ProxyBackendChangeTransparent, spec.ProxyAffinityBackendLost, spec.ProxyClusterIPOutlivesBackends, spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches)
-	OneSliceOnly = New("one-slice-only", "Only one EndpointSlice of a Service is looked at.",
+	OneSliceOnly = New("one-slice-only", "Only one EndpointSlice of a Service is used.",
 		spec.ProxyEndpointSlicesJoined)
-	ReadinessLatched = New("readiness-latched", "An endpoint keeps the readiness that it had first.",
+	ReadinessLatched = New("readiness-latched", "An endpoint keeps its initial readiness.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends)
-	UnreadyUsed = New("unready-endpoint-used", "Endpoints that are not ready are chosen.",
+	UnreadyUsed = New("unready-endpoint-used", "Unready endpoints receive connections.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost)
-	PortNameIgnored = New("endpoint-port-name-ignored", "Endpoint ports of every name belong to every port of the Service.",
+	PortNameIgnored = New("endpoint-port-name-ignored", "Endpoint ports match every Service port, regardless of name.",
 		spec.ProxyEndpointPortNameMatched, spec.ProxyPortsIndependent)
-	DuplicateEndpointsCount = New("duplicate-endpoints-count", "An endpoint in two slices gets twice its share.",
+	DuplicateEndpointsCount = New("duplicate-endpoints-count", "An endpoint listed in two EndpointSlices receives twice its share of traffic.",
 		spec.ProxyEndpointDuplicate)
-	TerminatingTwinWins = New("terminating-twin-wins", "Of two endpoints with one address the terminating one counts.",
+	TerminatingTwinWins = New("terminating-twin-wins", "If two endpoints have the same address, the terminating one takes precedence.",
 		spec.ProxyEndpointAddressReused)
-	NodelessIsLocal = New("nodeless-endpoint-local-everywhere", "An endpoint without a node name is local to every node.",
+	NodelessIsLocal = New("nodeless-endpoint-local-everywhere", "An endpoint without a nodeName is treated as local to every node.",
 		spec.ProxyEndpointWithoutNodeRemote)
-	UnusableEndpointBreaks = New("unusable-endpoint-breaks-service", "A slice that cannot be used takes the others with it.",
+	UnusableEndpointBreaks = New("unusable-endpoint-breaks-service", "One unusable EndpointSlice causes all slices of the Service to be ignored.",
 		spec.ProxyEndpointUnusableIgnored)
-	SelectorlessNotServed = New("selectorless-not-served", "Services without a selector are not served.",
+	SelectorlessNotServed = New("selectorless-not-served", "Services without a selector are not proxied.",
 		spec.ProxySelectorlessSlicesUsed)
-	ReturnedEndpointUnused = New("returned-endpoint-unused", "An endpoint that was terminating gets nothing any more, even if it is ready again.",
+	ReturnedEndpointUnused = New("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
 		spec.ProxyEndpointComesBack)
-	UnreadyTwinWins = New("unready-twin-wins", "Of two endpoints with one address the one that is not ready counts.",
+	UnreadyTwinWins = New("unready-twin-wins", "If two endpoints have the same address, the unready one takes precedence.",
 		spec.ProxyEndpointReadyInOneSlice)
 )

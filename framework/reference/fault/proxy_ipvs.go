@@ -4,28 +4,28 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs of the ipvs mode.
 var (
-	IPVSUnchecked = New("ipvs-unchecked", "Without IPVS in the kernel the proxy runs as if all were well.",
+	IPVSUnchecked = New("ipvs-unchecked", "The proxy does not detect that the kernel lacks IPVS, and keeps running.",
 		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits)
-	IPVSFallsBack = New("ipvs-falls-back", "Without IPVS in the kernel the proxy runs in iptables mode.",
+	IPVSFallsBack = New("ipvs-falls-back", "The proxy falls back to iptables mode if the kernel lacks IPVS.",
 		spec.ProxyIPVSExits)
-	VirtualServersKept = New("virtual-servers-kept", "A virtual server that others have added stays.",
+	VirtualServersKept = New("virtual-servers-kept", "An IPVS virtual server added by another process is not removed.",
 		spec.ProxyIPVSDesiredState)
-	RealServersNotRepaired = New("real-servers-not-repaired", "What others do to the real servers stays.",
+	RealServersNotRepaired = New("real-servers-not-repaired", "External changes to IPVS real servers are not reverted.",
 		spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
-	IPVSNotFollowing = New("ipvs-not-following", "In ipvs mode changes of endpoints are not followed.",
+	IPVSNotFollowing = New("ipvs-not-following", "In ipvs mode, endpoint changes are ignored.",
 		spec.ProxyIPVSWatches)
-	IPVSNotServed = New("ipvs-not-served", "In ipvs mode virtual IPs are not served.",
+	IPVSNotServed = New("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.",
 		spec.ProxyIPVSBalances, spec.ProxyIPVSWatches)
-	SchedulerRRRandom = New("scheduler-rr-random", "Scheduler rr chooses at random.",
+	SchedulerRRRandom = New("scheduler-rr-random", "The IPVS rr scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerRr)
-	SchedulerLCRandom = New("scheduler-lc-random", "Scheduler lc chooses at random.",
+	SchedulerLCRandom = New("scheduler-lc-random", "The IPVS lc scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerLc)
-	SchedulerDHRandom = New("scheduler-dh-random", "Scheduler dh chooses at random.",
+	SchedulerDHRandom = New("scheduler-dh-random", "The IPVS dh scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerDh)
-	SchedulerSHRandom = New("scheduler-sh-random", "Scheduler sh chooses at random.",
+	SchedulerSHRandom = New("scheduler-sh-random", "The IPVS sh scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerSh)
-	SchedulerSEDRandom = New("scheduler-sed-random", "Scheduler sed chooses at random.",
+	SchedulerSEDRandom = New("scheduler-sed-random", "The IPVS sed scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerSed)
-	SchedulerNQRandom = New("scheduler-nq-random", "Scheduler nq chooses at random.",
+	SchedulerNQRandom = New("scheduler-nq-random", "The IPVS nq scheduler selects backends at random.",
 		spec.ProxyIPVSSchedulerNq)
 )

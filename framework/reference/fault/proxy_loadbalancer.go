@@ -4,26 +4,26 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs of load-balancer addresses.
 var (
-	LoadBalancerNotServed = New("load-balancer-not-served", "Load-balancer addresses are not served.",
+	LoadBalancerNotServed = New("load-balancer-not-served", "Load balancer IPs are not proxied.",
 		spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerIPModeVIP)
-	LoadBalancerNeedsNodePort = New("load-balancer-needs-node-port", "Load-balancer addresses are served only for ports with a node port.",
+	LoadBalancerNeedsNodePort = New("load-balancer-needs-node-port", "Load balancer IPs are proxied only for ports that have a node port.",
 		spec.ProxyLoadBalancerWithoutNodePorts)
-	LoadBalancerOneProtocol = New("load-balancer-one-protocol", "A load-balancer address serves the protocol of the first port only.",
+	LoadBalancerOneProtocol = New("load-balancer-one-protocol", "A load balancer IP is proxied only for the protocol of the first port.",
 		spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerReachable)
-	LoadBalancerNotFromInside = New("load-balancer-not-from-inside", "Load-balancer addresses are not served for clients in the cluster.",
+	LoadBalancerNotFromInside = New("load-balancer-not-from-inside", "Load balancer IPs are unreachable from inside the cluster.",
 		spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster)
-	IPModeVIPIgnored = New("ip-mode-vip-ignored", "An address with ipMode VIP is not served.",
+	IPModeVIPIgnored = New("ip-mode-vip-ignored", "A load balancer IP with ipMode VIP is not proxied.",
 		spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerReachable)
-	IPModeProxyCaptured = New("ip-mode-proxy-captured", "The node serves an address with ipMode Proxy.",
+	IPModeProxyCaptured = New("ip-mode-proxy-captured", "Nodes intercept traffic to a load balancer IP with ipMode Proxy.",
 		spec.ProxyLoadBalancerIPModeProxy)
-	NoMasqueradeForLoadBalancer = New("load-balancer-client-address-kept", "The endpoint sees the client's address through a load balancer under policy Cluster.",
+	NoMasqueradeForLoadBalancer = New("load-balancer-client-address-kept", "The client source IP is preserved through a load balancer with externalTrafficPolicy Cluster.",
 		spec.ProxyLoadBalancerClientAddressAltered)
-	SourceRangesIgnored = New("source-ranges-ignored", "loadBalancerSourceRanges admit everybody.",
+	SourceRangesIgnored = New("source-ranges-ignored", "loadBalancerSourceRanges is not enforced.",
 		spec.ProxyLoadBalancerSourceRanges)
-	SourceRangesOnNodePorts = New("source-ranges-on-node-ports", "loadBalancerSourceRanges restrict node ports too.",
+	SourceRangesOnNodePorts = New("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.",
 		spec.ProxyLoadBalancerSourceRanges)
-	SourceRangeZeroRefuses = New("source-range-of-length-zero-refuses", "A source range of length zero admits nobody.",
+	SourceRangeZeroRefuses = New("source-range-of-length-zero-refuses", "A /0 CIDR in loadBalancerSourceRanges allows no clients.",
 		spec.ProxyLoadBalancerSourceRangesZero)
-	SourceRangesOfAddress = New("source-ranges-of-address", "The source ranges of a Service hold for all Services that have its load-balancer address.",
+	SourceRangesOfAddress = New("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared)
 )

@@ -4,22 +4,22 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs that only large contents meet.
 var (
-	FragmentsLost = New("fragments-lost", "Datagrams that take more than one packet are lost where a Service redirects them.",
+	FragmentsLost = New("fragments-lost", "Fragmented datagrams sent through a Service are dropped.",
 		spec.ProxyLargeDatagrams)
-	FragmentsNeedFirst = New("fragments-need-first", "Packets of a datagram that come before its first one are lost where a Service redirects them.",
+	FragmentsNeedFirst = New("fragments-need-first", "Fragments sent through a Service are dropped if they arrive before the first fragment.",
 		spec.ProxyLargeDatagrams)
-	FragmentsLostBetweenNodes = New("fragments-lost-between-nodes", "Datagrams that take more than one packet are lost where the backend is on another node.",
+	FragmentsLostBetweenNodes = New("fragments-lost-between-nodes", "Fragmented datagrams are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams)
-	DirectReturnTooBig = New("direct-return-too-big", "What fills its packets is lost where a load-balancer address leads clients outside to another node.",
+	DirectReturnTooBig = New("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks)
-	StreamsCut = New("streams-cut", "A stream through a Service stands still after 64 KiB.",
+	StreamsCut = New("streams-cut", "A stream through a Service stalls after 64 KiB.",
 		spec.ProxyLargeStreams)
-	TooBigUntoldToClients = New("too-big-untold-to-clients", "A client is not told that its packets are too big for the link of the backend.",
+	TooBigUntoldToClients = New("too-big-untold-to-clients", "A client gets no ICMP error when its packets exceed the MTU of the backend's link.",
 		spec.ProxyNarrowLinks)
-	TooBigUntoldToBackends = New("too-big-untold-to-backends", "A backend is not told that its packets are too big for the link of the client.",
+	TooBigUntoldToBackends = New("too-big-untold-to-backends", "A backend gets no ICMP error when its packets exceed the MTU of the client's link.",
 		spec.ProxyNarrowLinks)
-	OutsideBackendsUnserved = New("outside-backends-unserved", "Endpoints that are neither pods nor nodes get no connections.",
+	OutsideBackendsUnserved = New("outside-backends-unserved", "Endpoints that are neither Pods nor nodes get no connections.",
 		spec.ProxyOutsideBackends)
-	OutsideBackendsFromOutside = New("outside-backends-from-outside", "Clients outside of the cluster reach no endpoints outside of it.",
+	OutsideBackendsFromOutside = New("outside-backends-from-outside", "External clients cannot reach endpoints outside the cluster.",
 		spec.ProxyOutsideBackends)
 )

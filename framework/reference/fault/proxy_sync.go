@@ -4,66 +4,66 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs of how a proxy keeps rules in step.
 var (
-	MinSyncIgnored = New("min-sync-period-ignored", "Every change is programmed by itself, whatever minSyncPeriod says.",
+	MinSyncIgnored = New("min-sync-period-ignored", "Every change is programmed separately, regardless of minSyncPeriod.",
 		spec.ProxySyncMinPeriod, spec.ProxySyncMergesChanges)
-	MinSyncZeroIgnored = New("min-sync-period-zero-ignored", "A minSyncPeriod of 0s is taken for the default.",
+	MinSyncZeroIgnored = New("min-sync-period-zero-ignored", "A minSyncPeriod of 0s is replaced with the default.",
 		spec.ProxySyncMinPeriodZero)
 	MinSyncDefaultLong = New("min-sync-period-default-long", "minSyncPeriod is ten seconds by default.",
 		spec.ProxySyncMinPeriodDefault)
-	MergedChangesLost = New("merged-changes-lost", "Of many changes at a time, those that were merged are lost.",
+	MergedChangesLost = New("merged-changes-lost", "Changes that are batched into one sync are lost.",
 		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 	ProgrammedLate = New("changes-programmed-late", "A change waits for the next periodic sync.",
 		spec.ProxySyncMinPeriodDelay, spec.ProxySyncMinPeriodDefault)
 	PeriodicSyncMissing = New("periodic-sync-missing", "Nothing is programmed unless something changes.",
 		spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
-	FlushNotRepaired = New("flushed-rules-not-repaired", "Rules that somebody has flushed do not come back.",
+	FlushNotRepaired = New("flushed-rules-not-repaired", "Rules flushed by another process are not restored.",
 		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull)
-	FlushRepairedOnce = New("flushed-rules-repaired-once", "Rules that somebody flushes a second time do not come back.",
+	FlushRepairedOnce = New("flushed-rules-repaired-once", "Rules are not restored after a second flush.",
 		spec.ProxySyncPeriodInterference)
-	DroppedRulesNotRepaired = New("dropped-rules-not-repaired", "Single rules that somebody has deleted do not come back.",
+	DroppedRulesNotRepaired = New("dropped-rules-not-repaired", "Individual rules deleted by another process are not restored.",
 		spec.ProxySyncPeriodInterference)
-	PartialSyncLoses = New("partial-sync-loses-services", "An update of some Services loses others.",
+	PartialSyncLoses = New("partial-sync-loses-services", "A partial sync drops the rules of other Services.",
 		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable)
-	SyncMetricMissing = New("sync-metric-missing", "There is no metric of how long syncs take.",
+	SyncMetricMissing = New("sync-metric-missing", "The sync duration metric is missing.",
 		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod)
-	SyncMetricFrozen = New("sync-metric-frozen", "The metric of how long syncs take counts the first one only.",
+	SyncMetricFrozen = New("sync-metric-frozen", "The sync duration metric records only the first sync.",
 		spec.ProxySyncDurationMetric)
-	RestoreMetricsMissing = New("restore-metrics-missing", "There are no metrics of failed restores.",
+	RestoreMetricsMissing = New("restore-metrics-missing", "The iptables-restore failure metrics are missing.",
 		spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric)
-	RestoreFailuresGrow = New("restore-failures-grow", "Restores fail, and are counted.",
+	RestoreFailuresGrow = New("restore-failures-grow", "The proxy records iptables-restore failures during normal operation.",
 		spec.ProxyRestoreFailuresNone, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric)
-	NoLocalMetricZero = New("no-local-endpoints-metric-zero", "The metric of Services without local endpoints is always zero.",
+	NoLocalMetricZero = New("no-local-endpoints-metric-zero", "The metric for Services without local endpoints is always zero.",
 		spec.ProxyNoLocalEndpointsMetric)
-	ProgrammingMetricFrozen = New("programming-metric-frozen", "The metric of network programming counts nothing.",
+	ProgrammingMetricFrozen = New("programming-metric-frozen", "The network programming latency metric records nothing.",
 		spec.ProxyProgrammingDurationMetric)
-	StartedProxyKeepsGone = New("started-proxy-keeps-gone", "A proxy that starts again goes on to serve what went while it did not run.",
+	StartedProxyKeepsGone = New("started-proxy-keeps-gone", "After a restart, the proxy keeps the rules for objects deleted while it was down.",
 		spec.ProxyGapFollowed)
-	StartedProxyRefuses = New("started-proxy-refuses", "A proxy that starts again refuses the first connections to each Service that it has served before.",
+	StartedProxyRefuses = New("started-proxy-refuses", "After a restart, the proxy refuses the first connections to each previously programmed Service.",
 		spec.ProxyRestartKeepsTraffic)
-	OneNodeStopsFollowing = New("one-node-stops-following", "One node of several follows no change.",
+	OneNodeStopsFollowing = New("one-node-stops-following", "One node does not program any changes.",
 		spec.ProxyServiceAdded, spec.ProxyClusterIPReachable)
-	RestartCutsFurtherSlices = New("restart-cuts-further-slices", "A proxy that starts cuts the connections to all endpoints of a Service but the first that it sees.",
+	RestartCutsFurtherSlices = New("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",
 		spec.ProxyRestartKeepsTraffic)
-	ReconnectedKeepsGone = New("reconnected-proxy-keeps-gone", "A proxy goes on to serve what went while it was cut off from the API server.",
+	ReconnectedKeepsGone = New("reconnected-proxy-keeps-gone", "The proxy keeps the rules for objects deleted while it was disconnected from the API server.",
 		spec.ProxyGapFollowed)
-	ReconnectedDeaf = New("reconnected-proxy-deaf", "A proxy that was cut off from the API server follows nothing any more.",
+	ReconnectedDeaf = New("reconnected-proxy-deaf", "The proxy stops applying changes after being disconnected from the API server.",
 		spec.ProxyGapFollowed)
-	ExpiredWatchKeepsGone = New("expired-watch-keeps-gone", "A proxy whose watches have expired goes on to serve what went meanwhile.",
+	ExpiredWatchKeepsGone = New("expired-watch-keeps-gone", "After its watches expire, the proxy keeps the rules for objects deleted in the meantime.",
 		spec.ProxyGapFollowed)
-	ExpiredWatchDeaf = New("expired-watch-deaf", "A proxy whose watches have expired follows nothing any more.",
+	ExpiredWatchDeaf = New("expired-watch-deaf", "The proxy stops applying changes after its watches expire.",
 		spec.ProxyGapFollowed)
-	RestartedServerUnheard = New("restarted-server-unheard", "A proxy follows nothing any more once the API server was started again.",
+	RestartedServerUnheard = New("restarted-server-unheard", "The proxy stops applying changes after the API server restarts.",
 		spec.ProxyGapFollowed)
-	NeighboursFlushed = New("neighbours-flushed", "A proxy removes the rules of other programs when it writes its own.",
+	NeighboursFlushed = New("neighbours-flushed", "The proxy deletes other software's rules when it writes its own.",
 		spec.ProxyNeighboursUntouched)
-	NeighboursDisturb = New("neighbours-disturb", "A proxy writes nothing any more once another program has rules in the packet filter.",
+	NeighboursDisturb = New("neighbours-disturb", "The proxy stops writing rules once other software has packet filter rules.",
 		spec.ProxyNeighboursUntouched)
-	RemovalsLinger = New("removals-linger", "What goes is served for another 15 seconds, by a part of the new connections.",
+	RemovalsLinger = New("removals-linger", "Removed objects keep receiving some new connections for 15 seconds.",
 		spec.ProxyChangeLatency)
-	ProxyAwaitsAddress = New("proxy-awaits-address", "A proxy serves nothing until its Node has an address.",
+	ProxyAwaitsAddress = New("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.",
 		spec.ProxyStartBeforeNode)
-	ProxyAwaitsNode = New("proxy-awaits-node", "A proxy serves nothing until its Node exists.",
+	ProxyAwaitsNode = New("proxy-awaits-node", "The proxy programs nothing until its Node exists.",
 		spec.ProxyStartBeforeNode)
-	ZoneChangeMissed = New("zone-change-missed", "A proxy does not follow the zone of its Node once it has started.",
+	ZoneChangeMissed = New("zone-change-missed", "The proxy ignores changes to its Node's zone after startup.",
 		spec.ProxyNodeZoneFollowed)
 )

@@ -4,26 +4,26 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Bugs of endpoints that terminate.
 var (
-	TerminatingUnusedUnderLocal = New("terminating-unused-under-local", "Terminating endpoints get nothing under a Local policy, even where there are no others.",
+	TerminatingUnusedUnderLocal = New("terminating-unused-under-local", "With a Local traffic policy, terminating endpoints receive no traffic even if there are no others.",
 		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
-	TerminatingUnusedUnderCluster = New("terminating-unused-under-cluster", "Terminating endpoints get nothing under policy Cluster, even where there are no others.",
+	TerminatingUnusedUnderCluster = New("terminating-unused-under-cluster", "With the Cluster traffic policy, terminating endpoints receive no traffic even if there are no others.",
 		spec.ProxyTerminatingClusterUsed)
-	TerminatingMixed = New("terminating-mixed-with-ready", "Terminating endpoints get connections beside ready ones.",
+	TerminatingMixed = New("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
 		spec.ProxyTerminatingAvoided)
-	FinishedUsed = New("finished-endpoint-used", "Endpoints that no longer serve are a last resort too.",
+	FinishedUsed = New("finished-endpoint-used", "Endpoints that are no longer serving are also used as a fallback.",
 		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends)
-	ServingUnsetIsNot = New("serving-unset-is-not", "An endpoint whose condition serving is not set does not serve unless it is ready.",
+	ServingUnsetIsNot = New("serving-unset-is-not", "An unset serving condition is treated as false unless the endpoint is ready.",
 		spec.ProxyConditionUnset)
-	ReadyUnsetIsNot = New("ready-unset-is-not", "An endpoint whose condition ready is not set is not ready.",
+	ReadyUnsetIsNot = New("ready-unset-is-not", "An unset ready condition is treated as false.",
 		spec.ProxyReadyUnsetUsed)
-	RolloutNodePortLost = New("rollout-node-port-lost", "While an endpoint terminates, a part of the new connections through node ports is lost.",
+	RolloutNodePortLost = New("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
 		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeTransparent)
-	TerminatingCut = New("terminating-connections-cut", "Connections to a pod are cut when it begins to terminate.",
+	TerminatingCut = New("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
 		spec.ProxyTerminatingConnectionsKept)
-	DrainFailsHealthCheck = New("drain-fails-health-check-port", "The health check node ports of a node that is about to go fail.",
+	DrainFailsHealthCheck = New("drain-fails-health-check-port", "Health check node ports report failure on a node that is being drained.",
 		spec.ProxyNodeDrainHealthCheckPort)
-	NodeDeletionIgnored = New("node-deletion-ignored", "The health check of a node that is being deleted does not fail.",
+	NodeDeletionIgnored = New("node-deletion-ignored", "The proxy health check still passes on a node that is being deleted.",
 		spec.ProxyNodeDrainHealth)
-	DrainIgnored = New("drain-ignored", "The health check of a node that is about to go does not fail.",
+	DrainIgnored = New("drain-ignored", "The proxy health check still passes on a node that is being drained.",
 		spec.ProxyNodeDrainHealth)
 )
