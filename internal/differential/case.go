@@ -44,8 +44,8 @@ type Case struct {
 	Class string `yaml:"class"`
 	// Operation says what a client does.
 	Operation string `yaml:"operation"`
-	// Before is what the reference answered when the class was found, Now what it answers since, and Kubernetes what kube-apiserver answers. Without
-	// Now, a corrected reference answers as kube-apiserver, and any other as before.
+	// Now describes the response of the reference where it differs from that of kube-apiserver, which Kubernetes describes. Before is optional,
+	// and stands in for a missing Now unless the decision is Corrected.
 	Before     string `yaml:"before"`
 	Now        string `yaml:"now"`
 	Kubernetes string `yaml:"kubernetes"`
@@ -161,7 +161,7 @@ func place(err error) string {
 // complete says what a case lacks.
 func (c *Case) complete() error {
 	for _, field := range []struct{ name, value string }{
-		{"operation", c.Operation}, {"before", c.Before}, {"kubernetes", c.Kubernetes}, {"why", c.Why},
+		{"operation", c.Operation}, {"kubernetes", c.Kubernetes}, {"why", c.Why},
 	} {
 		if field.value == "" {
 			return fmt.Errorf("%s is missing", field.name)
@@ -201,9 +201,9 @@ func (c *Case) AnswerNow() string {
 	case c.Now != "":
 		return c.Now
 	case c.Decided == Corrected:
-		return "as Kubernetes"
+		return "Same."
 	}
-	return "as before"
+	return cmp.Or(c.Before, "Differs.")
 }
 
 // body is what a step sends, nil for nothing.

@@ -88,6 +88,14 @@ steps:
   kubernetes: {code: 200}
 `
 
+func TestRecordedCasesDescribeHowTheReferenceDiffers(t *testing.T) {
+	for _, c := range published(t) {
+		if c.Decided != Corrected && (!hasOtherAnswer(c) || c.Now == "") {
+			t.Errorf("%s: a %s case needs a step with a different reference response, and a description in now", c.Name, c.Decided)
+		}
+	}
+}
+
 func TestABadCaseIsNamed(t *testing.T) {
 	if c, err := Parse("x/sound.yaml", []byte(sound)); err != nil || c.Name != "sound" {
 		t.Fatal(c.Name, err)

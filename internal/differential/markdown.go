@@ -12,6 +12,9 @@ type PassedOver struct {
 	Suite, Name, Why, Source string
 }
 
+// results labels each decision on the page.
+var results = map[Decision]string{Corrected: "Consistent", Deviation: "Known deviation", Tolerated: "Unspecified"}
+
 // Markdown is the page that shows all cases, and what random tests pass over.
 func Markdown(cases []Case, passed []PassedOver) string {
 	count := map[Decision]int{}
@@ -19,10 +22,10 @@ func Markdown(cases []Case, passed []PassedOver) string {
 		count[c.Decided]++
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, `# Differential cases
+	fmt.Fprintf(&b, `# Differential testing
 
-The reference is an independent reading of the documents. So where it differs from real Kubernetes,
-one of them is wrong, or no document decides. Random tests look for such differences.
+The reference is an independent implementation of the Kubernetes documentation. When it behaves differently from Kubernetes,
+either one of them is wrong or the behavior is unspecified. Randomized tests search for such differences in the lab.
 
 `+"```console"+`
 $ conformance differential api --for 10m
@@ -31,42 +34,36 @@ $ conformance differential dns --for 10m
 $ conformance differential traffic --for 10m --proxy-mode nftables
 `+"```"+`
 
-The first command sends random requests to the reference and to a kube-apiserver of the lab. The second
-one has Pods that come, change and go, and compares the EndpointSlices and Endpoints that controllers
-make. The third and the fourth one make random Services and EndpointSlices, and change them. The third one
-asks the DNS for their names and addresses. The fourth one sends traffic from pods, nodes and outside.
-What differs twice is shrunk and printed as commands that show it, with both answers.
-It is written to a file that the same command takes. The last line says how the run goes on.
+| Suite | Compares | Does not cover |
+|---|---|---|
+| api | Responses to random API requests. | Protobuf request bodies; ServiceCIDRs outside the configured Service CIDR; ServiceCIDR watches and status updates; requests that follow the deletion of a ServiceCIDR or of a Service's IPAddress. |
+| endpoints | EndpointSlices and Endpoints as Pods are created, changed and deleted. | Service deletion (no garbage collector runs); Pods that terminate without having been ready; changes to type ExternalName; how endpoints are split into slices. |
+| dns | DNS responses for random, changing Services and EndpointSlices. | Anything that the DNS specification leaves open, such as Pod names. |
+| traffic | Traffic from Pods, nodes and external clients to random, changing Services and EndpointSlices. | The share of traffic that each endpoint receives. |
 
-The first one sends no protobuf, though it reads it. Its ServiceCIDRs are parts of the range that the
-server has. It does not watch them, nor write their status, and its stories end where one is deleted,
-or the IPAddress of a Service. The second one deletes no Service, for no garbage
-collector runs. No pod of it ends that was not ready before, and no Service becomes an alias. How
-endpoints are divided into slices is left open. The third one asks for nothing that the DNS specification
-leaves open, such as names of Pods. None compares the texts of messages, shares of traffic, or what a
-server chooses by itself.
+No suite compares message text or values that a server chooses freely.
 
-Figures, all of Kubernetes v1.37.1 and beside other work:
+Inputs are generated from a seed. A difference that reproduces is minimized and printed as commands, with both responses.
+It is also saved to a file that the same command can replay. The last line of output shows how to continue the run.
 
-| suite | compared | a second | classes |
+`+"`make differential`"+` runs every suite. For each change, CI replays the recorded cases and tries new inputs for about a minute.
+Differences found with new inputs are always reported, but fail only the nightly run.
+
+These results were measured against Kubernetes v1.37.1, on a machine that was also running other work:
+
+| Suite | Compared | Per second | Kinds of difference |
 |---|--:|--:|---|
-| api, without ServiceCIDRs and IPAddresses | 846,142 requests | 280 | 11: two defects of kube-apiserver (K8, `+"`api-node-port-chosen`"+`), and what was tolerated before in another form |
-| api, with them | 166,019 requests | 200 | 2: W28, and a defect of kube-apiserver (`+"`alloc-service-cidr-dry-run`"+`) |
-| endpoints | 27,621 requests in 2,404 stories | 90 | none, after what the second paragraph leaves out |
-| dns, CoreDNS v1.14.6 | 158,820 questions of 6,568 zones | 1,050 | 2: a defect of CoreDNS (`+"`proxy-dns-externalname-dangling`"+`), and names that it has beyond the document |
+| api, without ServiceCIDRs and IPAddresses | 846,142 requests | 280 | 11: two kube-apiserver defects (K8, `+"`api-node-port-chosen`"+`) and variants of tolerated differences |
+| api, with them | 166,019 requests | 200 | 2: W28 and a kube-apiserver defect (`+"`alloc-service-cidr-dry-run`"+`) |
+| endpoints | 27,621 requests in 2,404 sequences | 90 | none |
+| dns, CoreDNS v1.14.6 | 158,820 queries in 6,568 zones | 1,050 | 2: a CoreDNS defect (`+"`proxy-dns-externalname-dangling`"+`) and records beyond the DNS specification |
 | traffic, iptables | 21,344 topologies | 2.6 | none |
 | traffic, nftables | 10,000 topologies | 5.6 | none |
 
-Inputs follow from a seed. `+"`make differential`"+` runs all of it. CI replays the
-cases, and has new inputs for a minute with each change. What these show is told and fails the night alone.
+## Recorded cases
 
-## Cases
-
-These classes of requests were answered differently by kube-apiserver v1.37.1. Classes W were found as
-mistakes of the reference, classes K as deviations of Kubernetes. The requests are in
-`+"`fixtures/differential/`"+`.
-
-%d classes: the reference was corrected in %d, Kubernetes deviates in %d, and %d are tolerated.
+`+"`fixtures/differential/`"+` holds %d edge cases with the responses of kube-apiserver v1.37.1. The reference is consistent with
+Kubernetes in %d, Kubernetes deviates from a requirement in %d, and %d differ in unspecified behavior.
 
 `+"```console"+`
 $ conformance differential replay
@@ -75,23 +72,22 @@ $ conformance differential replay --kubeconfig FILE
 
 The first command replays all cases against the reference, the second against another API server.
 
-| class | operation | reference before | reference now | Kubernetes | decision |
-|---|---|---|---|---|---|
+| Case | Request | Kubernetes | Reference | Result |
+|---|---|---|---|---|
 `, len(cases), count[Corrected], count[Deviation], count[Tolerated])
 	for _, c := range cases {
-		decision := fmt.Sprintf("%s. %s", c.Decided, c.Why)
+		decision := fmt.Sprintf("%s. %s", results[c.Decided], c.Why)
 		if c.Requirement != "" {
 			decision += fmt.Sprintf(" (`%s`)", c.Requirement)
 		}
-		fmt.Fprintf(&b, "| %s: %s | %s | %s | %s | %s | %s |\n", c.Class, c.Name, cell(c.Operation), cell(c.Before), cell(c.AnswerNow()), cell(c.Kubernetes), cell(decision))
+		fmt.Fprintf(&b, "| %s: %s | %s | %s | %s | %s |\n", c.Class, c.Name, cell(c.Operation), cell(c.Kubernetes), cell(c.AnswerNow()), cell(decision))
 	}
 	b.WriteString(`
-## What random tests pass over
+## Tolerated differences
 
-A run counts these and shows the counts. Some are known deviations, and others are decided by no
-document.
+The randomized tests count and report these differences but do not fail on them. Each is a known deviation or unspecified behavior.
 
-| test | class | what both do | source |
+| Suite | Name | Difference | Source |
 |---|---|---|---|
 `)
 	for _, d := range passed {

@@ -20,68 +20,68 @@ type Tolerance struct {
 // Tolerances are all of them.
 var Tolerances = []Tolerance{
 	{
-		Name: "status-creates", Case: "status-creates", Ends: true, Why: "A write to the status of a Service that does not exist is answered with 404 by the reference. kube-apiserver creates it, or says what else is wrong.",
+		Name: "status-creates", Case: "status-creates", Ends: true, Why: "The reference returns 404 for a status update of a nonexistent Service. kube-apiserver creates the Service or reports a different error.",
 		covers: func(d *Told) bool {
 			return d.What == "code" && d.Reference == "404" && strings.Contains(d.Request.Request, "/status") && (strings.HasPrefix(d.Request.Request, "PUT ") || d.Request.Type == applyPatch)
 		},
 	},
 	{
-		Name: "server-error-for-a-bad-request", Case: "apply-without-typed-form", Why: "What cannot be read is answered with 400 or 422 by the reference, and with 500 by kube-apiserver.",
+		Name: "server-error-for-a-bad-request", Case: "apply-without-typed-form", Why: "For a malformed request, the reference returns 400 or 422 and kube-apiserver returns 500.",
 		covers: func(d *Told) bool {
 			return d.What == "code" && (d.Reference == "400" || d.Reference == "422") && d.Real == "500"
 		},
 	},
 	{
-		Name: "external-name-with-node-port", Ends: true, Why: "A node port of a Service of type ExternalName is refused by the reference, and accepted by kube-apiserver.",
+		Name: "external-name-with-node-port", Ends: true, Why: "The reference rejects a nodePort on an ExternalName Service. kube-apiserver accepts it.",
 		covers: func(d *Told) bool {
 			return strings.Contains(d.Request.Request, "/services") && (d.What == "causes" || d.What == "code" && d.Reference == "422") && onlyNodePorts(d)
 		},
 	},
 	{
-		Name: "external-name-with-cluster-ip", Case: "externalname-with-cluster-ip", Ends: true, Why: "An update to type ExternalName with a cluster IP is refused by the reference. kube-apiserver stores the address.",
+		Name: "external-name-with-cluster-ip", Case: "externalname-with-cluster-ip", Ends: true, Why: "The reference rejects an update to type ExternalName that sets a cluster IP. kube-apiserver stores the address.",
 		covers: func(d *Told) bool {
 			put := strings.HasPrefix(d.Request.Request, "PUT ") && strings.Contains(d.Request.Body, "ExternalName") && strings.Contains(d.Request.Body, `"clusterIP"`)
 			return put && (d.What == "code" && d.Reference == "422" && d.Real == "200" || d.What == "causes" && strings.Contains(d.Reference, "spec.clusterIPs") && d.Real == "[]")
 		},
 	},
 	{
-		Name: "items-without-kind", Why: "The items of a list of metadata have no kind on the reference.",
+		Name: "items-without-kind", Why: "The reference omits kind from the items of a metadata-only list.",
 		covers: func(d *Told) bool {
 			return strings.HasPrefix(d.Request.Accept, metadatasType) && (strings.HasSuffix(d.What, ".kind") || strings.HasSuffix(d.What, ".apiVersion"))
 		},
 	},
 	{
-		Name: "dry-run-takes-nothing", Ends: true, Why: "In a dry run, kube-apiserver shows a node port or an address that it could not give. The reference shows one that it could.",
+		Name: "dry-run-takes-nothing", Ends: true, Why: "In a dry run, kube-apiserver returns a node port or cluster IP that it could not allocate. The reference returns an allocatable one.",
 		covers: func(d *Told) bool {
 			return inDryRun(d) && (strings.HasSuffix(d.What, "odePort") || strings.HasPrefix(d.What, "spec.clusterIP"))
 		},
 	},
 	{
-		Name: "dry-run-address-in-use", Why: "A dry run with an address in use is refused by the reference. kube-apiserver looks only whether the address lies in the range.",
+		Name: "dry-run-address-in-use", Why: "The reference rejects a dry run that requests an allocated cluster IP. kube-apiserver checks only that it is within the Service CIDR.",
 		covers: func(d *Told) bool {
 			return inDryRun(d) && strings.Contains(d.Request.Body, `"clusterIP`) && d.What == "code" && d.Reference == "422" && strings.HasPrefix(d.Real, "20")
 		},
 	},
 	{
-		Name: "dry-run-of-several-ranges", Why: "A dry run of a Service is refused by kube-apiserver now and then while there are several ServiceCIDRs: it asks any one of them. It does so before it finds that there is the Service.",
+		Name: "dry-run-of-several-ranges", Why: "With several ServiceCIDRs, kube-apiserver intermittently rejects a dry run because it consults an arbitrary one. This happens before it checks whether the Service exists.",
 		covers: func(d *Told) bool {
 			return inDryRun(d) && strings.Contains(d.Request.Request, "/services") && d.What == "code" && (strings.HasPrefix(d.Reference, "20") || d.Reference == "409") && d.Real == "422"
 		},
 	},
 	{
-		Name: "columns-of-ip-addresses", Case: "ipaddress-table", Why: "A Table of IPAddresses has a column for the age on the reference. kube-apiserver has that cell in rows, and no column.",
+		Name: "columns-of-ip-addresses", Case: "ipaddress-table", Why: "The reference defines an Age column in a Table of IPAddress objects. kube-apiserver returns the cell but does not define the column.",
 		covers: func(d *Told) bool {
 			return strings.Contains(d.Request.Request, addressesPath) && d.What == "columnDefinitions"
 		},
 	},
 	{
-		Name: "dry-run-node-port-order", Case: "dry-run-node-port-order", Ends: true, Why: "In a dry run of an update, kube-apiserver may draw a node port that the update names after it, and refuse that one alone.",
+		Name: "dry-run-node-port-order", Case: "dry-run-node-port-order", Ends: true, Why: "In a dry-run update, kube-apiserver may assign a node port that a later port requests, and then reject only that later port.",
 		covers: func(d *Told) bool {
 			return inDryRun(d) && !strings.HasPrefix(d.Request.Request, "POST ") && d.Real != "[]" && (d.What == "causes" && noOtherCause(d.Real) || d.What == "code" && d.Real == "422" && strings.Count(d.Request.Body, `"nodePort"`) > 1)
 		},
 	},
 	{
-		Name: "dry-run-node-port", Ends: true, Why: "A dry run with a node port outside of the range is refused by the reference. kube-apiserver looks at the range only when it allocates.",
+		Name: "dry-run-node-port", Ends: true, Why: "The reference rejects a dry run that requests an out-of-range node port. kube-apiserver checks the range only when it allocates.",
 		covers: func(d *Told) bool {
 			named := strings.Contains(d.Request.Body, `"nodePort"`) && (d.What == "code" && d.Reference == "422" || d.What == "causes" && noOtherCause(d.Reference))
 			forHealth := strings.Contains(d.Request.Body, `"healthCheckNodePort"`) && d.What == "causes" && d.Reference == "[]"
@@ -89,55 +89,55 @@ var Tolerances = []Tolerance{
 		},
 	},
 	{
-		Name: "ports-of-ingress-points", Ends: true, Why: "The ports of ingress points are validated by the reference, and not by kube-apiserver.",
+		Name: "ports-of-ingress-points", Ends: true, Why: "The reference validates status.loadBalancer.ingress[].ports. kube-apiserver does not.",
 		covers: func(d *Told) bool {
 			return strings.Contains(d.Request.Body, `"ingress"`) && strings.Contains(d.Request.Body, `"ports"`) && strings.Contains(d.Request.Request, "/status") && (d.What == "causes" && strings.Contains(d.Reference, "].ports[") || d.What == "code" && d.Reference == "422")
 		},
 	},
 	{
-		Name: "index-of-node-port", Why: "Where a node port of several cannot be given, the reference names it with its index. kube-apiserver names another one.",
+		Name: "index-of-node-port", Why: "If one of several node ports cannot be allocated, the reference reports its index. kube-apiserver reports a different index.",
 		covers: func(d *Told) bool {
 			return d.What == "causes" && d.Real != "[]" && noOtherCause(d.Real) && noOtherCause(d.Reference)
 		},
 	},
 	{
-		Name: "families-of-headless", Ends: true, Why: "The primary family of a headless Service can be changed on kube-apiserver alone.",
+		Name: "families-of-headless", Ends: true, Why: "Only kube-apiserver allows the primary IP family of a headless Service to change.",
 		covers: func(d *Told) bool {
 			return d.What == "causes" && d.Reference == `["spec.ipFamilies[0]"]` && d.Real == "[]" || d.What == "code" && d.Reference == "422" && d.Real == "200" && strings.Contains(d.Request.Body, "ipFamilies")
 		},
 	},
 	{
-		Name: "limit-of-old-list", Why: "A list with a limit and resourceVersion 0 is answered in parts by the reference, and whole by kube-apiserver. A server may ignore the limit.",
+		Name: "limit-of-old-list", Why: "The reference paginates a list with a limit and resourceVersion 0. kube-apiserver ignores the limit, which is allowed.",
 		covers: func(d *Told) bool {
 			return strings.Contains(d.Request.Request, "limit=") && strings.Contains(d.Request.Request, "resourceVersion=0") && (d.What == "items" || d.What == "rows" || strings.HasPrefix(d.What, "metadata"))
 		},
 	},
 	{
-		Name: "cell-of-unready-endpoints", Why: "In a Table, Endpoints without a ready address are shown as <none> by the reference, and as nothing by kube-apiserver.",
+		Name: "cell-of-unready-endpoints", Why: "In a Table, the reference shows <none> for Endpoints with no ready addresses. kube-apiserver leaves the cell empty.",
 		covers: func(d *Told) bool {
 			return strings.HasPrefix(d.Request.Accept, tableType) && strings.Contains(d.Request.Request, "/endpoints") && d.Real == `""`
 		},
 	},
 	{
-		Name: "conditions-of-services", Ends: true, Why: "The conditions of a Service are validated by the reference, and not by kube-apiserver.",
+		Name: "conditions-of-services", Ends: true, Why: "The reference validates status.conditions of a Service. kube-apiserver does not.",
 		covers: func(d *Told) bool {
 			return strings.Contains(d.Request.Body, `"conditions"`) && strings.Contains(d.Request.Request, "/status") && (d.What == "causes" || d.What == "code") && (d.Reference == "422" || strings.Contains(d.Reference, "status.conditions"))
 		},
 	},
 	{
-		Name: "policy-of-external-name", Case: "status-write-of-externalname", Why: "The answer to a write of the status or to a deletion of a Service of type ExternalName shows an internalTrafficPolicy, on kube-apiserver alone.",
+		Name: "policy-of-external-name", Case: "status-write-of-externalname", Why: "Only kube-apiserver includes internalTrafficPolicy in the response to a status update or deletion of an ExternalName Service.",
 		covers: func(d *Told) bool {
 			return !strings.HasPrefix(d.Request.Request, "GET ") && d.What == "spec.internalTrafficPolicy" && d.Reference == "null"
 		},
 	},
 	{
-		Name: "allocation-first", Why: "The reference tries to allocate before it has found all that is wrong, or the other way round. One error of several is told.",
+		Name: "allocation-first", Why: "The two servers allocate and validate in a different order, so each reports a different one of several errors.",
 		covers: func(d *Told) bool {
 			return d.What == "causes" && strings.Contains(d.Reference+d.Real, "spec.clusterIPs") && (d.Reference == `["spec.clusterIPs"]` || d.Real == `["spec.clusterIPs"]`)
 		},
 	},
 	{
-		Name: "address-beside-none", Why: "An update that makes a Service headless and asks for a second family is refused by both. kube-apiserver has given it an address beside None by then, and tells of that, too.",
+		Name: "address-beside-none", Why: "Both reject an update that makes a Service headless and adds a second IP family. kube-apiserver has already added an address after None, and also reports that.",
 		covers: func(d *Told) bool {
 			return d.What == "causes" && d.Reference == "[]" && strings.Contains(d.Real, `"spec.clusterIPs"`) && strings.Contains(d.Request.Body, `"None"`)
 		},

@@ -17,7 +17,7 @@ type Tolerance struct {
 var Tolerances = []Tolerance{
 	{
 		Name:   "names-below-virtual",
-		Why:    "CoreDNS has names for the endpoints of a Service with a virtual address, too. The document has none, and lets a DNS have more than it says.",
+		Why:    "CoreDNS also serves names for the endpoints of a Service that has a cluster IP. The DNS specification does not define these but allows additional records.",
 		Source: "plugin/kubernetes/kubernetes.go of github.com/coredns/coredns (v1.14.6) lines 510-534",
 		covers: func(d *Difference) bool {
 			return d.Kind == Virtual && d.Question.Below != "" && !strings.HasPrefix(d.Question.Below, "_") && d.Reference == string(candidate.NoName)
@@ -25,7 +25,7 @@ var Tolerances = []Tolerance{
 	},
 	{
 		Name:   "dangling-alias",
-		Why:    "CoreDNS does not tell an alias for a name of the cluster that has no address. That is a known deviation of proxy-dns-externalname-dangling.",
+		Why:    "CoreDNS omits a CNAME record whose in-cluster target has no address (a known deviation from proxy-dns-externalname-dangling).",
 		Source: "plugin/backend_lookup.go of github.com/coredns/coredns (v1.14.6) lines 46-61",
 		covers: func(d *Difference) bool {
 			return d.Kind == Alias && (d.Question.Type == candidate.A || d.Question.Type == candidate.AAAA) && strings.HasPrefix(d.Reference, "CNAME ") && d.Real == string(candidate.NoRecords)

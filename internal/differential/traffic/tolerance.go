@@ -19,7 +19,7 @@ type Tolerance struct {
 var Tolerances = []Tolerance{
 	{
 		Name:   "node-to-outside-address",
-		Why:    "A node's own packets to an external address of a Service without endpoints are refused by the reference. kube-proxy in iptables mode lets them out.",
+		Why:    "The reference rejects a node's own traffic to an external address of a Service without endpoints. kube-proxy in iptables mode lets it leave the node.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 365-366",
 		covers: func(s *State, p *Probe, want, seen Seen) bool {
 			return p.From == FromHost && (p.To == ToExternal || p.To == ToIngress) && (want.only("refused") || want.only("dropped") && len(s.service(p.Service).Sources) > 0) && (seen.only("unreachable") || seen.only("dropped"))
@@ -27,7 +27,7 @@ var Tolerances = []Tolerance{
 	},
 	{
 		Name:   "source-range-of-nothing",
-		Why:    "A client beyond the source ranges of a Service without endpoints is met by silence on the reference, as where there are endpoints. kube-proxy refuses all clients.",
+		Why:    "For a Service without endpoints, the reference still drops traffic from outside loadBalancerSourceRanges. kube-proxy rejects traffic from all clients.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 893-896 and 1035-1048",
 		covers: func(s *State, p *Probe, want, seen Seen) bool {
 			return p.To == ToIngress && len(s.service(p.Service).Sources) > 0 && want.only("dropped") && seen.only("refused")
@@ -35,7 +35,7 @@ var Tolerances = []Tolerance{
 	},
 	{
 		Name:   "hairpin-without-node",
-		Why:    "A pod that reaches itself is answered on the reference. kube-proxy in nftables mode answers only if the endpoint names the node (a known deviation of proxy-hairpin).",
+		Why:    "The reference forwards hairpin traffic. kube-proxy in nftables mode does so only if the endpoint has a nodeName (a known deviation from proxy-hairpin).",
 		Source: "pkg/proxy/nftables/proxier.go (v1.37.1) lines 1347-1358",
 		covers: func(s *State, p *Probe, want, seen Seen) bool {
 			if p.From != FromBackend || !seen["dropped"] {
@@ -48,7 +48,7 @@ var Tolerances = []Tolerance{
 	},
 	{
 		Name:   "health-of-other-ports",
-		Why:    "kube-proxy counts endpoints for the health check whose ports have names that no port of the Service has. The reference does not, as no traffic can reach them.",
+		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
 		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
 		covers: func(s *State, p *Probe, _, seen Seen) bool {
 			if p.To != ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // it counts more, never less
