@@ -48,6 +48,11 @@ type Description struct {
 	// Careful says that others use the candidate, and could feel what goes beyond pods and ordinary Services. No
 	// request may have it make load balancers, which cost something.
 	Careful bool `json:"careful,omitempty"`
+	// Disposable says that a Careful candidate exists only for tests, so checks may store objects that could disrupt it.
+	Disposable bool `json:"disposable,omitempty"`
+	// SetupErrors are the capabilities that the run should have had, with the reason why setting each up failed. Checks
+	// that need one are unknown.
+	SetupErrors map[spec.Capability]string `json:"setupErrors,omitempty"`
 	// Patience is the timeout factor: how many times longer than on the lab things may take here. Emulated machines and
 	// busy nodes need it; 0 is 1.
 	Patience int `json:"patience,omitempty"`
@@ -146,6 +151,8 @@ type Access struct {
 	TokenFile string `json:"tokenFile,omitempty"`
 	// Kubeconfig, if set, is the path of a kubeconfig that is used instead of the other fields.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
+	// Context selects a context of Kubeconfig. Empty selects the current one.
+	Context string `json:"context,omitempty"`
 	// Insecure skips verification of the server's certificate: only for servers on loopback that the suite started.
 	Insecure bool `json:"insecure,omitempty"`
 	// Direct, if set, answers requests to URL in this process, without a connection; other processes use the connection.
@@ -155,6 +162,12 @@ type Access struct {
 // RunLabel marks every object that a run creates in a shared place. Its value tells runs apart; what a tier starts for itself has another one than the
 // namespaces of the checks.
 const RunLabel = "service-conformance/run"
+
+// PodSecurityLabel selects the Pod Security Standard that a namespace enforces.
+const PodSecurityLabel = "pod-security.kubernetes.io/enforce"
+
+// SetupFailed appears in the reason of every check that is unknown because the run's own setup failed.
+const SetupFailed = "test setup failed: "
 
 // SpareLabel marks the nodes of a cluster that are no shared ones: the kube-proxy there is that of the check which has the node.
 const SpareLabel = "service-conformance/spare"

@@ -41,6 +41,7 @@ type ControlPlane struct {
 	agent     string
 	exclusive bool
 	careful   bool
+	traffic   bool
 	further   []string // ranges that addresses come from as well
 	random    *rand.Rand
 	journal   *journal
@@ -60,16 +61,18 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.QPS, config.Burst = -1, 0 // the server, not the client, sets the pace
 	config.WarningHandler = rest.NoWarnings{}
 	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
-	client, err := rest.HTTPClientFor(config)
-	if err != nil {
-		return nil, err
-	}
 	cp := &ControlPlane{
-		lease: lease, config: config, http: client, base: config.Host, agent: config.UserAgent, exclusive: d.exclusive, careful: what.Careful,
+		lease: lease, config: config, base: config.Host, agent: config.UserAgent, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, random: seeded(d.Name + cidr),
 		journal: &journal{length: setup.Requests}, serial: &atomic.Int64{},
 	}
-	if cp.client, err = apiclient.NewFor(config, client); err != nil {
+	if inUse(what) {
+		config.Wrap(cp.guard)
+	}
+	if cp.http, err = rest.HTTPClientFor(config); err != nil {
+		return nil, err
+	}
+	if cp.client, err = apiclient.NewFor(config, cp.http); err != nil {
 		return nil, err
 	}
 	return cp, nil
@@ -186,6 +189,9 @@ func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	if setup.Again != nil { // that of the first attempt may not be gone yet
 		name += "-again"
 	}
+	if setup.Round > 0 {
+		name += "-" + strconv.Itoa(setup.Round)
+	}
 	cp.mu.Lock()
 	cp.spaces = append(cp.spaces, name) // before it exists: whatever becomes of the request, clean looks for it
 	cp.mu.Unlock()
@@ -193,6 +199,9 @@ func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patiently(candidate.InsistTimeout))
 	defer cancel()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: setup.RunID}}}
+	if cp.traffic { // some backends use the host network
+		ns.Labels[candidate.PodSecurityLabel] = "privileged"
+	}
 	if _, err := candidate.Create(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
 		return "", fmt.Errorf("create namespace %s: %w", name, err)
 	}

@@ -54,6 +54,7 @@ type Declaration struct {
 	fixedRange  bool
 	nodePorts   string
 	timeline    bool
+	disruptive  string
 }
 
 // Alike is the same text for checks that cost about as much: time on the nodes, a control plane of their own, or little.

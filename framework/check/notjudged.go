@@ -79,10 +79,23 @@ func cannot(err error) {
 	LeaveUnjudged(u.JudgedBy, "%s", u.Reason)
 }
 
+// Runnable reports whether a candidate has what the check declares that it needs, in the configured run. The check
+// can still find out while it runs that it cannot be completed.
+func (d *Declaration) Runnable(what *candidate.Description) bool {
+	return inapplicable(what, d) == "" && (!d.Slow || setup.Slow) && (d.disruptive == "" || !inUse(what)) &&
+		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
+}
+
 // needed ends the check if the candidate lacks a capability that it needs.
 func needed(what *candidate.Description, d *Declaration) {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
+	// A check is lost to a failed setup only if nothing else would have kept it from running.
+	if others := slices.DeleteFunc(slices.Clone(missing), func(n spec.Capability) bool { return what.SetupErrors[n] != "" }); len(others) > 0 {
+		missing = others
+	} else if len(missing) > 0 {
+		Abort("%s%s", candidate.SetupFailed, what.SetupErrors[missing[0]])
+	}
 	unbound := func(n spec.Capability) bool {
 		_, binds := byCapability[n]
 		// What is about a proxy as kube-proxy is does not bind another one, and nobody writes objects that the API server does not know.

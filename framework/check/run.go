@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -102,6 +103,9 @@ type running struct {
 	shots *recorder
 	// shortOfMemory says how short of memory the machine was while the body of a check of traffic ran; empty if it was not.
 	shortOfMemory string
+	// withheld is why a request of the check was blocked, and stop ends its context.
+	withheld atomic.Pointer[string]
+	stop     func()
 }
 
 var current *running
@@ -113,7 +117,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	}
 	ctx, end := endingWithRun(node)
 	defer end()
-	current = &running{declared: d, ctx: ctx, result: Result{
+	current = &running{declared: d, ctx: ctx, stop: end, result: Result{
 		Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr, Requirements: d.Requirements, Location: d.Location,
 		TimeoutSeconds: d.Timeout.Seconds(),
 	}}
@@ -126,6 +130,9 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	needed(&what, d)
 	if d.Slow && !setup.Slow {
 		LeaveUnjudged(BySlow, "it takes minutes on a real server")
+	}
+	if d.disruptive != "" && inUse(&what) {
+		LeaveUnjudged(byDisposable, "%s", withheldBecause(d.disruptive))
 	}
 	request := candidate.Request{
 		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
@@ -343,6 +350,8 @@ func judge(report ginkgo.SpecReport) {
 	r := &current.result
 	r.Seconds = report.RunTime.Seconds()
 	switch {
+	case current.withheld.Load() != nil:
+		r.Verdict, r.Reason, r.JudgedBy = NotJudged, withheldBecause(*current.withheld.Load()), byDisposable
 	case report.State == types.SpecStatePassed:
 		r.Verdict = Conformant
 	case report.State == types.SpecStateSkipped:

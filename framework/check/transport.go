@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/kubeconfig"
 )
 
 // transports keeps connections open between checks that use the same control plane, keyed by its URL.
@@ -22,7 +22,8 @@ const connectionsPerServer = 64
 // restConfig returns a configuration whose transport is shared by all checks on the same control plane.
 func restConfig(a candidate.Access) (*rest.Config, error) {
 	if a.Kubeconfig != "" {
-		return clientcmd.BuildConfigFromFlags("", a.Kubeconfig)
+		config, _, err := kubeconfig.Source{Files: a.Kubeconfig, Context: a.Context}.Load()
+		return config, err
 	}
 	config := &rest.Config{Host: a.URL, BearerToken: a.Token, BearerTokenFile: a.TokenFile}
 	if a.Direct != nil {

@@ -162,6 +162,8 @@ type Setup struct {
 	SelectRange func(d Declaration, serviceCIDR string) bool
 	// Again are names of checks that run a second time; only these run. nil is the first attempt of all.
 	Again []string
+	// Round counts how often the workers were restarted. It keeps the namespaces of each round apart.
+	Round int
 	// ExpectedToFail are names of checks. Those of them that send traffic begin before all others, with what stands in
 	// the same container. They wait in vain, which takes as long as a demand may take to hold.
 	ExpectedToFail []string

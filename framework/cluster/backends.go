@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -78,7 +77,7 @@ func (c *Cluster) takeNamespace(ctx context.Context) (string, error) {
 	// An interruption must not cut the request off: the server could carry it out after Close has been here.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID}}}
+	ns := c.trafficNamespace(name)
 	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil {
 		return "", fmt.Errorf("create a namespace to lend: %w", err)
 	}

@@ -20,8 +20,11 @@ import (
 const NoRunLasts = 24 * time.Hour
 
 // Connect reads the kubeconfig, or the service account of the pod without one, and asks the server nothing.
-func Connect(kubeconfig string) (apiclient.Interface, error) {
-	config, err := load(kubeconfig)
+func Connect(kubeconfig string) (apiclient.Interface, error) { return ConnectTo(kubeconfig, "") }
+
+// ConnectTo is Connect for a named context of the kubeconfig.
+func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
+	config, _, err := load(kubeconfig, contextName)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,7 +19,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
@@ -31,6 +29,10 @@ import (
 type Options struct {
 	// Kubeconfig is the path of the file; its current context is used. Without one the service account of the pod is, which the program then runs in.
 	Kubeconfig string
+	// Context selects another context of the kubeconfig than its current one.
+	Context string
+	// SetupErrors says why Servers, Spares and the like are missing although they should be there (candidate.Description).
+	SetupErrors map[spec.Capability]string
 	// ServiceCIDRs are the cluster's ranges, for clusters that do not tell.
 	ServiceCIDRs []netip.Prefix
 	// AgentImage is the image of the pods that checks of traffic start (conformance image); empty is a cluster without a data plane.
@@ -82,6 +84,10 @@ type Cluster struct {
 	otherProxy  string           // why kube-proxy, which is configured, is not taken for the service proxy
 	description candidate.Description
 
+	freePods         *int  // on the fullest node; nil if it is not known
+	fullNodes        int   // that are left out of the run
+	hostNetworkError error // why no pod can use the host network, see TryAgent
+
 	runID, token string
 	leases       atomic.Int64
 	turn         turn
@@ -100,7 +106,7 @@ const reachTimeout = 10 * time.Second
 
 // Open reads the kubeconfig and asks the server for its version, Service ranges and node ports. Nothing is created.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
-	config, err := load(o.Kubeconfig)
+	config, access, err := load(o.Kubeconfig, o.Context)
 	if err != nil {
 		return nil, err
 	}
@@ -111,11 +117,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	server, err := versionOf(ctx, client)
 	if err != nil {
-		return nil, fmt.Errorf("no Kubernetes API server answers at %s (%s): %w", config.Host, source(o.Kubeconfig), err)
-	}
-	access, err := accessOf(o.Kubeconfig, config)
-	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot reach the API server at %s (%s): %w; check that the cluster is up and the credentials are valid", config.Host, source(o.Kubeconfig), err)
 	}
 	c := &Cluster{
 		options: o, access: access, cidrs: o.ServiceCIDRs,
@@ -124,7 +126,8 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	c.hostPort.Store(int64(mathrand.IntN(hostPorts))) // another run may be at work on the same nodes
 	c.external.Among(o.Shard)
 	c.description = candidate.Description{
-		Implementation: "kubernetes", Version: server.GitVersion, Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Admission: &candidate.Admission{}, Patience: patience, Components: map[string]string{"go": server.GoVersion},
+		Implementation: "kubernetes", Version: server.GitVersion, Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
+		Admission: &candidate.Admission{}, Patience: patience, Components: map[string]string{"go": server.GoVersion},
 	}
 	if err := c.discoverRanges(ctx, client); err != nil {
 		return nil, err
@@ -175,6 +178,9 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 		return fmt.Errorf("list the nodes: %w", err)
 	}
 	c.nodes = nodesOf(list)
+	if err := c.measureCapacity(ctx, list); err != nil {
+		return err
+	}
 	if c.options.Spares != nil {
 		c.spares = newSpares(c, list, c.options.Spares)
 	}
@@ -195,11 +201,11 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 			c.description.Capabilities = append(c.description.Capabilities, spec.NarrowLinks)
 		}
 	}
-	_, err = c.client.CoreV1().Services(metav1.NamespaceSystem).Get(ctx, "kube-dns", metav1.GetOptions{})
-	if err != nil && !refused(err) {
-		return fmt.Errorf("look for the Service kube-dns: %w", err)
+	dns, err := c.findDNS(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil {
+	if dns != nil {
 		c.description.Capabilities = append(c.description.Capabilities, spec.ClusterDNS)
 	}
 	visible, err := c.proxyCapabilities(ctx)
@@ -213,27 +219,21 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	return err
 }
 
-// proxyCapabilities reads the configuration of kube-proxy where kubeadm puts it, and looks whether kube-proxy runs. A cluster that does not show both is judged
-// by what all proxies have in common.
+// proxyCapabilities looks for kube-proxy and its configuration. Unless both are visible, only what all proxies have in common is tested.
 func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, error) {
-	stored, err := c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, "kube-proxy", metav1.GetOptions{})
-	if err != nil {
-		if refused(err) {
-			return nil, nil
-		}
-		return nil, fmt.Errorf("read the configuration of kube-proxy: %w", err)
+	running, because, err := c.runsKubeProxy(ctx)
+	if c.otherProxy = because; err != nil || because != "" || running == nil {
+		return nil, err
 	}
-	configuration, err := candidate.ParseKubeProxyConfiguration(stored.Data["config.conf"])
-	if err != nil {
-		return nil, nil //nolint:nilerr // then the proxy is judged by what all proxies have in common
+	configuration, err := c.kubeProxyConfiguration(ctx, running)
+	if configuration == nil {
+		c.otherProxy = "its configuration cannot be read"
+		return nil, err
 	}
 	name := cmp.Or(configuration.Mode, candidate.DefaultProxyMode)
 	mode := candidate.ProxyModeCapability(name)
 	if mode == "" {
 		return nil, nil
-	}
-	if c.otherProxy, err = c.runsKubeProxy(ctx); err != nil || c.otherProxy != "" {
-		return nil, err
 	}
 	c.description.ProxyMode = name
 	c.description.DataPlane.Name = "kube-proxy" // of which version is not known: another than that of the API server may run
@@ -251,27 +251,11 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 	return visible, nil
 }
 
-// load reads the kubeconfig. Without one it takes the service account of the pod.
-func load(path string) (*rest.Config, error) {
-	if path == "" {
-		return loadServiceAccount()
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("read kubeconfig: %w", err)
-	}
-	if len(data) == 0 {
-		return nil, fmt.Errorf("kubeconfig %s is empty", path)
-	}
-	config, err := clientcmd.BuildConfigFromFlags("", path)
-	if err != nil {
-		return nil, fmt.Errorf("kubeconfig %s: %w", path, err)
-	}
-	return config, nil
-}
-
 // ServiceCIDRs are the Service ranges that were named or found, that of the primary family first.
 func (c *Cluster) ServiceCIDRs() []netip.Prefix { return slices.Clone(c.cidrs) }
+
+// Client is a client of the cluster's API server.
+func (c *Cluster) Client() apiclient.Interface { return c.client }
 
 // Describe implements candidate.Candidate.
 func (c *Cluster) Describe() candidate.Description { return c.description }
@@ -297,6 +281,8 @@ func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (
 		return c.whole(ctx)
 	case c.options.Servers != nil:
 		return c.options.Servers.ControlPlane(ctx, request)
+	case c.options.SetupErrors[spec.ChosenServiceCIDR] != "":
+		return nil, errors.New(candidate.SetupFailed + c.options.SetupErrors[spec.ChosenServiceCIDR])
 	case request.OwnServer:
 		return nil, candidate.UnavailableHere("--tier lab or kind", "the API server is not one that a check may end or start")
 	case !ranges && len(request.ServiceCIDRs) > 0:

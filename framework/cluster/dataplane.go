@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/agent"
 )
 
@@ -42,6 +43,9 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	if request.DualStack && len(c.cidrs) < 2 {
 		return nil, candidate.UnavailableHere("a cluster of both families, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
 	}
+	if why := c.options.SetupErrors[spec.OwnNodes]; why != "" && request.OwnNodes > 0 {
+		return nil, errors.New(candidate.SetupFailed + why)
+	}
 	lent, err := c.spares.lend(ctx, request.OwnNodes)
 	if err != nil {
 		return nil, err
@@ -56,7 +60,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		lent.back()
 	}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock}, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
-	if request.LendNamespace {
+	if request.LendNamespace && c.reusesBackends() {
 		if d.namespace, err = c.takeNamespace(ctx); err != nil {
 			unlock()
 			return nil, err

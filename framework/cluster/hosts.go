@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
@@ -85,9 +83,7 @@ func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
 	// An interruption must not cut the request off: the server could carry it out after removeHosts has been here.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
-		Name: c.hostNamespace(), Labels: map[string]string{candidate.RunLabel: c.runID, "pod-security.kubernetes.io/enforce": "privileged"},
-	}}
+	ns := c.trafficNamespace(c.hostNamespace())
 	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("create the namespace of agents: %w", err)
 	}

@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/kubeconfig"
 )
 
 // inClusterConfig is where a pod finds its service account; tests put another one in its place.
@@ -24,25 +24,27 @@ func loadServiceAccount() (*rest.Config, error) {
 	return config, nil
 }
 
-// accessOf tells checks how to reach the API. The path of a kubeconfig is absolute, because workers run in another folder. The token of a service account is
-// read anew from its file, because it is replaced while they run.
-func accessOf(kubeconfig string, config *rest.Config) (candidate.Access, error) {
-	a := candidate.Access{URL: config.Host}
-	if kubeconfig == "" {
-		a.CA, a.Token, a.TokenFile = config.CAData, config.BearerToken, config.BearerTokenFile
-		return a, nil
+// load reads the kubeconfig, or without one the pod's service account, and returns how checks reach the same server.
+// They read the token of a service account from its file, because it is rotated while they run.
+func load(files, contextName string) (*rest.Config, candidate.Access, error) {
+	if files == "" {
+		config, err := loadServiceAccount()
+		if err != nil {
+			return nil, candidate.Access{}, err
+		}
+		return config, candidate.Access{URL: config.Host, CA: config.CAData, Token: config.BearerToken, TokenFile: config.BearerTokenFile}, nil
 	}
-	var err error
-	if a.Kubeconfig, err = filepath.Abs(kubeconfig); err != nil {
-		return a, fmt.Errorf("kubeconfig %s: %w; name it by its absolute path", kubeconfig, err)
+	config, pinned, err := kubeconfig.Source{Files: files, Context: contextName}.Load()
+	if err != nil {
+		return nil, candidate.Access{}, err
 	}
-	return a, nil
+	return config, candidate.Access{URL: config.Host, Kubeconfig: pinned.Files, Context: pinned.Context}, nil
 }
 
 // source names where a configuration is from, for errors.
-func source(kubeconfig string) string {
-	if kubeconfig == "" {
+func source(files string) string {
+	if files == "" {
 		return "service account of this pod"
 	}
-	return "kubeconfig " + kubeconfig
+	return "kubeconfig " + files
 }

@@ -20,31 +20,34 @@ func (c *Cluster) Plan(traffic bool) string {
 	if len(c.description.FurtherServiceCIDRs) > 0 {
 		further = "; addresses come from " + strings.Join(c.description.FurtherServiceCIDRs, ", ") + " as well: checks that name the range do not apply"
 	}
-	line("Service ranges", "%s%s", families(c.cidrs), further)
+	line("Service CIDRs", "%s%s", families(c.cidrs), further)
 	switch err := c.withoutDataPlane(); {
 	case !traffic:
 		line("traffic", "none: no selected check sends any")
 	case err != nil:
 		line("traffic", "none: %v", err)
 	default:
-		line("traffic", "pods on %d nodes, and in the host network of nodes that checks send from; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.notKubeProxy()))
+		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.notKubeProxy()))
+		if c.freePods != nil {
+			line("pod limits", "the fullest node has room for %d more pods; %d nearly full nodes are left out", *c.freePods, c.fullNodes)
+		}
 	}
-	line("namespaces", "conformance-…, with the label %s; nothing is created outside of them", candidate.RunLabel)
-	if c.options.AllowDisruptive {
-		line("disruptive", "yes: checks have the cluster make load balancers")
-	} else {
-		line("disruptive", "no: no load balancer is made (--allow-disruptive)")
+	line("namespaces", "about one per check, named conformance-… and labeled %s", candidate.RunLabel)
+	switch {
+	case c.options.AllowDisruptive:
+		line("disruptive", "yes: checks provision load balancers and store objects that could crash a faulty proxy")
+	case c.options.Disposable:
+		line("disruptive", "yes: checks fill the Service CIDR and store objects that could crash a faulty proxy")
+	default:
+		line("disruptive", "no: only ordinary objects in these namespaces, and no load balancers (see --allow-disruptive)")
 	}
-	line("if killed", "`conformance cleanup` removes what is left")
+	line("if killed", "`conformance cleanup`, with this cluster's --kubeconfig or --context, removes what is left")
 	return text.String()
 }
 
-// notKubeProxy says why the proxy is judged by what all proxies have in common.
+// notKubeProxy says why only the behavior that all proxies share is tested.
 func (c *Cluster) notKubeProxy() string {
-	if c.otherProxy == "" {
-		return "not visible; the proxy is judged by what all have in common"
-	}
-	return "configured, but " + c.otherProxy + "; the proxy is judged by what all have in common"
+	return "not detected (" + cmp.Or(c.otherProxy, "unknown mode") + "), so only the behavior that all proxies share is tested"
 }
 
 // families names ranges and, of two, the family that is primary.

@@ -20,15 +20,15 @@ func TestPlanSaysWhatTheRunWillDo(t *testing.T) {
 				cidrs: []netip.Prefix{six, four}, nodes: make([]candidate.Node, 5), options: Options{AgentImage: "agent:1", AllowDisruptive: true},
 				description: candidate.Description{ProxyMode: "nftables"},
 			},
-			true, []string{"fd00::/112 and 10.96.0.0/16: dual stack, IPv6 first", "pods on 5 nodes, and in the host network", "kube-proxy: nftables", "yes: checks have the cluster make"},
+			true, []string{"fd00::/112 and 10.96.0.0/16: dual stack, IPv6 first", "pods on 5 nodes, some in the host network", "kube-proxy: nftables", "yes: checks provision"},
 		},
 		"another proxy": {
 			&Cluster{cidrs: []netip.Prefix{four}, nodes: make([]candidate.Node, 3), options: Options{AgentImage: "agent:1"}, otherProxy: "no pod of it is ready on node-1"},
-			true, []string{"kube-proxy: configured, but no pod of it is ready on node-1; the proxy is judged by what all have in common"},
+			true, []string{"kube-proxy: not detected (no pod of it is ready on node-1)"},
 		},
-		"without an image": {&Cluster{cidrs: []netip.Prefix{four}}, true, []string{"10.96.0.0/16: single stack, IPv4", "none: there is no image", "no: no load balancer"}},
+		"without an image": {&Cluster{cidrs: []netip.Prefix{four}}, true, []string{"10.96.0.0/16: single stack, IPv4", "none: there is no image", "no: only ordinary objects"}},
 		"no such check":    {&Cluster{cidrs: []netip.Prefix{four}, nodes: make([]candidate.Node, 3), options: Options{AgentImage: "agent:1"}}, false, []string{"none: no selected check"}},
-		"in any case":      {&Cluster{cidrs: []netip.Prefix{four}}, false, []string{"the label service-conformance/run", "`conformance cleanup` removes"}},
+		"in any case":      {&Cluster{cidrs: []netip.Prefix{four}}, false, []string{"labeled service-conformance/run", "`conformance cleanup`"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.cluster.Plan(c.traffic)

@@ -17,10 +17,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -122,10 +120,13 @@ func (c *Cluster) nextHostPort() int {
 	return firstHostPort + first + int(c.hostPort.Add(1))%size
 }
 
-// start creates the pod and waits until its agent answers and the API says of its readiness what was asked for.
-func (p *pod) start(ctx context.Context) error {
+// create creates the pod and waits until its agent answers and the API says of its readiness what was asked for.
+func (p *pod) create(ctx context.Context) error {
 	port := controlPort
 	if p.HostNetwork {
+		if err := p.cluster.hostNetworkError; err != nil {
+			return fmt.Errorf("%s%w", candidate.SetupFailed, err)
+		}
 		port = p.cluster.nextHostPort()
 	}
 	config, err := json.Marshal(agent.Config{TokenDigest: agent.TokenDigest(p.cluster.token), Pod: p.PodName, Ports: p.Ports, Control: port, Unready: p.Unready})
@@ -147,6 +148,9 @@ func (p *pod) start(ctx context.Context) error {
 			if w := s.State.Waiting; w != nil && (strings.HasPrefix(w.Reason, "Err") || strings.HasPrefix(w.Reason, "Image") || w.Reason == "CrashLoopBackOff") {
 				return false, fmt.Errorf("its container does not start: %s: %s", w.Reason, w.Message)
 			}
+		}
+		if o.Status.Reason == "OutOfpods" {
+			return false, errNodeFull
 		}
 		if o.Status.Phase == corev1.PodFailed {
 			return false, fmt.Errorf("it failed: %s", failure(o))
@@ -201,16 +205,7 @@ func (p *pod) answers(ctx context.Context) error {
 func (p *pod) wait(ctx context.Context, what string, demanded func(*corev1.Pod) (bool, error)) (*corev1.Pod, error) {
 	pods := p.cluster.client.CoreV1().Pods(p.Namespace)
 	selector := fields.OneTermEqualSelector(metav1.ObjectNameField, p.Name).String()
-	list := &cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			o.FieldSelector = selector
-			return pods.List(ctx, o)
-		},
-		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			o.FieldSelector = selector
-			return pods.Watch(ctx, o)
-		},
-	}
+	list := listWatch(pods, func(o *metav1.ListOptions) { o.FieldSelector = selector })
 	var last *corev1.Pod
 	event, err := watchtools.UntilWithSync(ctx, list, &corev1.Pod{}, nil, func(e watch.Event) (bool, error) {
 		o, ok := e.Object.(*corev1.Pod)

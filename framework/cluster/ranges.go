@@ -20,7 +20,10 @@ import (
 )
 
 // ErrNoServiceCIDR says that the cluster does not tell its Service ranges.
-var ErrNoServiceCIDR = errors.New("the cluster does not tell its Service range, by a ServiceCIDR object or by refusing an address out of it: name it with --service-cidr")
+var ErrNoServiceCIDR = errors.New("cannot discover the Service CIDR of the cluster; specify it with --service-cidr")
+
+// ErrWrongServiceCIDR says that Options.ServiceCIDRs are not those of the cluster.
+var ErrWrongServiceCIDR = errors.New("wrong Service CIDR")
 
 // discoverRanges finds the Service ranges, and sees that those that were named are the cluster's.
 func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface) error {
@@ -29,7 +32,7 @@ func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface
 	case err == nil && len(told) > 0:
 		c.description.Capabilities = append(c.description.Capabilities, spec.ServiceCIDRAPI)
 		if len(c.cidrs) > 0 && !slices.Equal(c.cidrs, told) {
-			return fmt.Errorf("the cluster's Service ranges are %v, not %v", told, c.cidrs)
+			return fmt.Errorf("%w: the cluster has %v, not %v", ErrWrongServiceCIDR, told, c.cidrs)
 		}
 		c.cidrs, c.description.FurtherServiceCIDRs = told, further
 	case err != nil && !apierrors.IsNotFound(err):
@@ -42,7 +45,7 @@ func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface
 		case len(c.cidrs) == 0:
 			c.cidrs = told
 		case len(told) > 0 && !slices.Equal(c.cidrs, told):
-			return fmt.Errorf("the cluster's Service ranges are %v, not %v", told, c.cidrs)
+			return fmt.Errorf("%w: the cluster has %v, not %v", ErrWrongServiceCIDR, told, c.cidrs)
 		}
 	}
 	if len(c.cidrs) == 0 {

@@ -91,12 +91,9 @@ func (c *Cluster) whole(ctx context.Context) (candidate.ControlPlane, error) {
 // setAside keeps the Service of the DNS in a ConfigMap, and deletes it.
 func (c *Cluster) setAside(ctx context.Context) error {
 	services, kept := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
-	svc, err := services.Get(ctx, dnsService, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read the Service %s: %w", dnsService, err)
+	svc, err := c.findDNS(ctx)
+	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // elsewhere an operator would recreate it
+		return err
 	}
 	svc.ObjectMeta = metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace, Labels: svc.Labels, Annotations: svc.Annotations}
 	svc.Status = corev1.ServiceStatus{}
@@ -108,7 +105,7 @@ func (c *Cluster) setAside(ctx context.Context) error {
 	if _, err := kept.Create(ctx, object, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("keep the Service %s aside: %w", dnsService, err)
 	}
-	if err := services.Delete(ctx, dnsService, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
+	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("set the Service %s aside: %w", dnsService, err)
 	}
 	return nil

@@ -21,12 +21,19 @@ import (
 // over loopback and send their results the same way. again are names of checks that run a second time; nil runs all
 // that are selected.
 func runParallel(ctx context.Context, o Options, again []string) error {
-	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again},
+	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round},
 		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
 	if err != nil {
 		return fmt.Errorf("serve the candidate to the workers: %w", err)
 	}
-	defer server.Close()
+	defer func() {
+		// The run continues after a crash, and needs what the stopped workers still held.
+		if left := server.End(); o.Supervisor != nil && o.Supervisor.Crashed() != nil {
+			for _, lease := range left {
+				lease.Release()
+			}
+		}
+	}()
 	stop := context.AfterFunc(ctx, server.Interrupt)
 	defer stop()
 

@@ -3,6 +3,7 @@ package runner
 import (
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -127,12 +128,19 @@ func (p *Progress) line(width int) string {
 	}
 	slices.SortFunc(names, func(a, b string) int { return p.running[a].Compare(p.running[b]) })
 	if len(names) > 0 {
-		text += "; runs since " + fmt.Sprintf("%.0f s: ", time.Since(p.running[names[0]]).Seconds()) + names[0]
+		text += "; running for " + fmt.Sprintf("%.0f s: ", time.Since(p.running[names[0]]).Seconds()) + names[0]
 	}
 	if runes := []rune(strings.ReplaceAll(text, "\n", " ")); len(runes) > width {
 		text = string(runes[:width-1]) + "…"
 	}
 	return text
+}
+
+// Running returns the names of the checks that are running, sorted.
+func (p *Progress) Running() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Sorted(maps.Keys(p.running))
 }
 
 // Println prints lines above the progress line.

@@ -78,6 +78,13 @@ type Options struct {
 	SecondAttempt bool
 	// Sink receives the events of the run, one at a time.
 	Sink check.Sink
+	// Supervisor, if set, lets the run survive the crash of a shared component. It needs a binary that is a worker (Work).
+	Supervisor Supervisor
+	// Unexplained receives each crash that no single check reproduces. It is required with a Supervisor.
+	Unexplained func(error)
+
+	batch batch
+	round int
 }
 
 // Claims reports whether an optional feature is claimed.
@@ -247,10 +254,13 @@ func Run(ctx context.Context, o Options) error {
 	}
 	ended := make(chan error, 1)
 	go func() {
-		err := runAll(ctx, o)
+		err := runSupervised(ctx, o)
 		if again := first.leave(); len(again) > 0 && err == nil && ctx.Err() == nil {
 			o.Sink, o.Parallel = first.replace, min(o.Parallel, len(again))
 			err = runParallel(ctx, o, again)
+			if o.Supervisor != nil && o.Supervisor.Crashed() != nil {
+				o.Unexplained(o.Supervisor.Crashed())
+			}
 		}
 		ended <- err
 	}()
@@ -267,9 +277,28 @@ func Run(ctx context.Context, o Options) error {
 	}
 }
 
+// runSupervised is runAll that continues after a crash, if there is a Supervisor.
+func runSupervised(ctx context.Context, o Options) error {
+	if o.Supervisor == nil {
+		return runAll(ctx, o)
+	}
+	s := supervision{Options: o, execute: func(ctx context.Context, b batch, sink check.Sink) error {
+		open := &gate{sink: sink}
+		defer open.close()
+		next := o
+		next.Sink, next.batch = open.pass, b
+		if len(b.Only) > 0 {
+			next.Parallel = min(o.Parallel, len(b.Only))
+		}
+		o.round++
+		return runAll(ctx, next)
+	}}
+	return s.run(ctx)
+}
+
 // runAll runs the selected checks once.
 func runAll(ctx context.Context, o Options) error {
-	if o.Parallel > 1 {
+	if o.Parallel > 1 || o.round > 0 { // Ginkgo runs once per process
 		return runParallel(ctx, o, nil)
 	}
 	suite, reporter := ginkgo.GinkgoConfiguration()
@@ -333,6 +362,8 @@ type settings struct {
 	RunID     string    `json:"runID"`
 	Version   string    `json:"version"`
 	Outlives  bool      `json:"outlives,omitempty"`
+	Batch     batch     `json:"batch,omitzero"`
+	Round     int       `json:"round,omitempty"`
 	Again     []string  `json:"again,omitempty"` // names of checks, see check.Setup
 }
 

@@ -58,7 +58,11 @@ func Work() int {
 		}
 	}
 	setup := s.Selection.setup(client, sink, s.RunID, s.Version)
-	setup.Context = ctx
+	setup.Context, setup.Round = ctx, s.Round
+	inRange := setup.SelectRange
+	setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
+		return s.Batch.has(check.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))
+	}
 	if setup.Again = s.Again; s.Again != nil {
 		selects := setup.Select
 		setup.Select = func(d check.Declaration) bool { return slices.Contains(s.Again, d.Name) && selects(d) }

@@ -59,7 +59,7 @@ func (l *Lab) KeepLogs(folder string) ([]Log, error) {
 			continue
 		}
 		k := Log{File: filepath.Base(p.Log)}
-		if p.Died() {
+		if p.Died() && !p.Recovered() {
 			k.Died = p.DiedError()
 		}
 		i := slices.IndexFunc(kept, func(other Log) bool { return other.File == k.File })

@@ -46,7 +46,7 @@ func agree(ctx context.Context, net *check.Network, svc *corev1.Service, what st
 }
 
 var _ = ginkgo.Describe("the endpoints of a Service", func() {
-	check.It(spec.ProxyEndpointsSettle, "are those of its pods once readiness has gone to and fro quickly", check.Long(),
+	check.It(spec.ProxyEndpointsSettle, "are those of its pods once readiness has gone to and fro quickly", check.Disruptive("it provokes races in the endpoint controllers"), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods := ownBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2), net.Node(0))
 			client := net.ClientPod(ctx, net.Node(0))
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyEndpointsSettle, "are those of its pods when it was deleted and made again under its name, again and again", check.Long(),
+	check.It(spec.ProxyEndpointsSettle, "are those of its pods when it was deleted and made again under its name, again and again", check.Disruptive("it provokes races in the endpoint controllers"), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			app, other := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.Backends(ctx, "other", net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))

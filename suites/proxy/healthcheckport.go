@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.ExpectNow(ctx, "its health is asked on connections that were open", asked(0, notWell(svc)), asked(1, notWell(svc)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "is opened once a program of the node that had it has gone", check.Long(), check.Also(spec.ProxyHealthCheckPortCloses),
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "is opened once a program of the node that had it has gone", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Also(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := lopsided(ctx, net, "app")
 			first := net.Expose(ctx, exposed("first", selecting("app"), balanced(), externalLocal))

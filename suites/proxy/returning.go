@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 const twins = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {
-	check.It(spec.ProxyEndpointReadyInOneSlice, "receives connections if it is ready in either",
+	check.It(spec.ProxyEndpointReadyInOneSlice, "receives connections if it is ready in either", check.Disruptive("it publishes contradictory endpoints"),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			var cases []check.Case

@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				flows(toClusterIP(late, check.AnsweredBy(pods[0]), callers...)), flows(toClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "that sends a thousand datagrams a second from one port is served when an endpoint comes, and moves to the next one", check.KeepsTimeline(),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "that sends a thousand datagrams a second from one port is served when an endpoint comes, and moves to the next one", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))

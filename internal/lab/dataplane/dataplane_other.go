@@ -22,3 +22,9 @@ func (*World) Lease(candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 }
 
 func (*World) Stop() {}
+
+// Crashed returns nil: nothing runs.
+func (*World) Crashed() error { return nil }
+
+// Recover is never called, because nothing crashes.
+func (*World) Recover(context.Context, string) error { return errors.ErrUnsupported }

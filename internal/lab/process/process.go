@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/service-conformance/conformance/internal/processgroup"
@@ -46,8 +47,9 @@ type Process struct {
 	// processor is what it took with the children that it waited for, valid once Done is closed.
 	processor time.Duration
 
-	mu     sync.Mutex
-	killed bool
+	mu        sync.Mutex
+	killed    bool
+	recovered atomic.Bool
 	// OS is what the system knows of it.
 	OS *os.Process
 }
@@ -134,6 +136,12 @@ func (p *Process) Died() bool {
 	defer p.mu.Unlock()
 	return !p.killed
 }
+
+// MarkRecovered records that the run has dealt with the crash of this process, if it crashed.
+func (p *Process) MarkRecovered() { p.recovered.Store(p.Died()) }
+
+// Recovered reports whether the run has dealt with the crash of this process.
+func (p *Process) Recovered() bool { return p.recovered.Load() }
 
 // panicked is the code with which programs in Go end that panic.
 const panicked = 2

@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// The canary is a Service with a fixed port, which shows that existing Services still work, and a port that keeps
+// changing, which shows that the proxy still applies changes. A crashed proxy usually leaves its rules in place.
+const (
+	canaryPort, canaryTargetPort = 80, 8080
+
+	canaryInterval = time.Second
+	// canaryOutage is how long the fixed port may fail, and canaryLag how long a change may take.
+	canaryOutage = 10 * time.Second
+	canaryLag    = 90 * time.Second
+)
+
+// Canary is an ordinary Service that stands in for the workloads of a cluster in use.
+type Canary struct {
+	// reaches reports whether a client pod reaches the backend through a port of the Service.
+	reaches func(ctx context.Context, port int32) (bool, error)
+	// move changes the number of the second port.
+	move func(ctx context.Context, port int32) error
+}
+
+// StartCanary creates the canary and waits until it serves. Close deletes it.
+func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
+	if err := c.withoutDataPlane(); err != nil {
+		return nil, err
+	}
+	client, err := c.resolver(ctx)
+	if err != nil {
+		return nil, err
+	}
+	const name = "canary"
+	selector := map[string]string{"app": name}
+	if _, err := c.sharedAgent(ctx, "/"+name, candidate.Pod{
+		PodName: candidate.PodName{Name: name}, Node: c.nodes[1].Name, Labels: selector,
+		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: canaryTargetPort}},
+	}); err != nil {
+		return nil, err
+	}
+	services, target := c.client.CoreV1().Services(c.hostNamespace()), intstr.FromInt32(canaryTargetPort)
+	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.ServiceSpec{
+		Selector: selector, Ports: []corev1.ServicePort{{Name: "fixed", Port: canaryPort, TargetPort: target}, {Name: "changing", Port: canaryPort + 1, TargetPort: target}},
+	}})
+	if err != nil {
+		return nil, err
+	}
+	address, err := netip.ParseAddr(svc.Spec.ClusterIP)
+	if err != nil {
+		return nil, err
+	}
+	canary := &Canary{
+		reaches: func(ctx context.Context, port int32) (bool, error) {
+			outcomes, err := client.Probe(ctx, name, []candidate.Probe{{To: netip.AddrPortFrom(address, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: 2 * time.Second}})
+			return len(outcomes) == 1 && len(outcomes[0]) == 1 && outcomes[0][0].Pod.Name == name, err
+		},
+		move: func(ctx context.Context, port int32) error {
+			return candidate.Patch(ctx, services, name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
+		},
+	}
+	if err := wait.PollUntilContextTimeout(ctx, canaryInterval, 3*canaryOutage, true, func(ctx context.Context) (bool, error) { return canary.reaches(ctx, canaryPort) }); err != nil {
+		return nil, fmt.Errorf("a pod cannot reach a new Service: %w", err)
+	}
+	return canary, nil
+}
+
+// Watch blocks until the canary degrades and describes how, or returns nil when ctx ends.
+func (c *Canary) Watch(ctx context.Context) error {
+	served, changed, port := time.Now(), time.Now(), int32(canaryPort+1)
+	ticker := time.NewTicker(canaryInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		switch ok, err := c.reaches(ctx, canaryPort); {
+		case err != nil: // the API server or the client pod failed, which says nothing about Services
+			served, changed = time.Now(), time.Now()
+		case ok:
+			served = time.Now()
+		case time.Since(served) > canaryOutage:
+			return fmt.Errorf("the canary Service has not responded for %s", canaryOutage)
+		}
+		if time.Since(changed) < canaryOutage {
+			continue
+		}
+		ok, err := c.reaches(ctx, port)
+		if ok {
+			port, changed = port+1, time.Now()
+		} else if err == nil && time.Since(changed) > canaryLag {
+			return fmt.Errorf("the service proxy has not applied a change to the canary Service for %s", canaryLag)
+		}
+		if c.move(ctx, port) != nil { // repeated until it takes effect, in case a request was lost
+			changed = time.Now()
+		}
+	}
+}

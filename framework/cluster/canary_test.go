@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestTheCanaryNoticesOutagesAndAStuckProxy(t *testing.T) {
+	for name, c := range map[string]struct {
+		reaches func(since time.Duration, port int32) (bool, error)
+		want    string
+	}{
+		"healthy":         {func(time.Duration, int32) (bool, error) { return true, nil }, "<nil>"},
+		"brief losses":    {func(since time.Duration, _ int32) (bool, error) { return since%time.Minute > 3*time.Second, nil }, "<nil>"},
+		"API server down": {func(time.Duration, int32) (bool, error) { return false, errors.New("down") }, "<nil>"},
+		"outage":          {func(since time.Duration, _ int32) (bool, error) { return since < time.Minute, nil }, "has not responded"},
+		"stuck":           {func(_ time.Duration, port int32) (bool, error) { return port < canaryPort+5, nil }, "has not applied a change"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			start := time.Now()
+			canary := &Canary{
+				reaches: func(_ context.Context, port int32) (bool, error) { return c.reaches(time.Since(start), port) },
+				move:    func(context.Context, int32) error { return nil },
+			}
+			if got := fmt.Sprint(canary.Watch(ctx)); !strings.Contains(got, c.want) {
+				t.Errorf("%s: %s, want %s", name, got, c.want)
+			}
+		})
+	}
+}

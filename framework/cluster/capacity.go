@@ -1,0 +1,86 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+const (
+	// podsPerCheck is the room on each node that is set aside for one running check.
+	podsPerCheck = 8
+	// podsForReuse is the room on each node that keeping backends between checks needs.
+	podsForReuse = 80
+)
+
+// measureCapacity finds out how many more pods the nodes admit. Test pods are bound to their node, so no scheduler or
+// autoscaler helps when it is full. Nearly full nodes are left alone if there are enough others.
+func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) error {
+	free := map[string]int{}
+	for _, n := range nodes.Items {
+		if free[n.Name] = int(n.Status.Allocatable.Pods().Value()); free[n.Name] == 0 && usable(&n) {
+			return nil // the nodes publish no limit
+		}
+	}
+	for page := (metav1.ListOptions{Limit: 500}); ; {
+		pods, err := c.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, page)
+		if refused(err) {
+			break
+		}
+		if err != nil {
+			return fmt.Errorf("count the pods on the nodes: %w", err)
+		}
+		for _, p := range pods.Items {
+			if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
+				free[p.Spec.NodeName]--
+			}
+		}
+		if page.Continue = pods.Continue; page.Continue == "" {
+			break
+		}
+	}
+	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { return free[n.Name] < podsPerCheck }); len(roomy) >= nodesNeeded {
+		c.fullNodes, c.nodes = len(c.nodes)-len(roomy), roomy
+	}
+	for _, n := range c.nodes {
+		if c.freePods == nil || free[n.Name] < *c.freePods {
+			c.freePods = new(free[n.Name])
+		}
+	}
+	return nil
+}
+
+// TrafficWorkers is how many checks that send traffic should run at a time, given the pod limits of the nodes.
+func (c *Cluster) TrafficWorkers() int {
+	const most = 8 // they mostly wait for pods
+	return min(most, max(1, ptr.Deref(c.freePods, podsForReuse)/podsPerCheck))
+}
+
+func (c *Cluster) reusesBackends() bool { return ptr.Deref(c.freePods, podsForReuse) >= podsForReuse }
+
+// errNodeFull says that a kubelet rejected a pod because of its pod limit.
+var errNodeFull = errors.New("the node is at its pod limit")
+
+// start starts the pod. On a full node it tries again for a while, because deleted pods count until they have stopped.
+func (p *pod) start(ctx context.Context) (err error) {
+	waited := wait.PollUntilContextTimeout(ctx, time.Second, 20*time.Second, true, func(context.Context) (bool, error) {
+		if err = p.create(ctx); errors.Is(err, errNodeFull) {
+			return false, p.remove(ctx)
+		}
+		return true, nil
+	})
+	if errors.Is(err, errNodeFull) {
+		return candidate.UnavailableHere("nodes with a higher pod limit", "the check needs more pods than a node has room for")
+	}
+	return cmp.Or(err, waited)
+}

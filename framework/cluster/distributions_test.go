@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"cmp"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
+)
+
+func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
+	c := &Cluster{client: fromclientset.Of(fake.NewClientset(
+		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy"}, Data: map[string]string{"kubeconfig": "x"}},
+		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy-config"}, Data: map[string]string{"config": "mode: nftables"}},
+	))}
+	for command, want := range map[string]string{
+		"kube-proxy --v=2 --config=/var/lib/kube-proxy-config/config": "nftables", // EKS
+		"exec kube-proxy --kubeconfig=/k --proxy-mode ipvs 2>&1":      "ipvs",
+		"kube-proxy --config=/on/the/host":                            "not readable",
+		"kube-proxy":                                                  "not readable",
+	} {
+		p := &corev1.Pod{Spec: corev1.PodSpec{
+			Containers: []corev1.Container{{Command: []string{"sh", "-c", command}, VolumeMounts: []corev1.VolumeMount{{Name: "v", MountPath: "/var/lib/kube-proxy-config/"}}}},
+			Volumes:    []corev1.Volume{{Name: "v"}},
+		}}
+		p.Spec.Volumes[0].ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "kube-proxy-config"}}
+		got, err := c.kubeProxyConfiguration(t.Context(), p)
+		if err != nil || cmp.Or(got, &candidate.KubeProxyConfiguration{Mode: "not readable"}).Mode != want {
+			t.Errorf("%s: %+v, %v; want %s", command, got, err, want)
+		}
+	}
+}
+
+func TestTheDNSServiceIsFoundUnderAnyName(t *testing.T) {
+	for namespace, want := range map[string]bool{"kube-system": true, "openshift-dns": true, "some-app": false} {
+		c := &Cluster{client: fromclientset.Of(fake.NewClientset(&corev1.Service{
+			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "dns-default"},
+			Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 53, Protocol: corev1.ProtocolUDP}}},
+		}))}
+		if found, err := c.findDNS(t.Context()); err != nil || (found != nil) != want {
+			t.Errorf("in %s: %v, %v", namespace, found, err)
+		}
+	}
+}
+
+func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
+	c, list := &Cluster{client: fromclientset.Of(fake.NewClientset())}, &corev1.NodeList{}
+	for name, limit := range map[string]string{"a": "17", "b": "110", "c": "110", "full": "2"} {
+		c.nodes = append(c.nodes, candidate.Node{Name: name})
+		list.Items = append(list.Items, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse(limit)}}})
+	}
+	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 3 || c.TrafficWorkers() != 2 || c.reusesBackends() {
+		t.Errorf("%d nodes, %d workers, error %v", len(c.nodes), c.TrafficWorkers(), err)
+	}
+}

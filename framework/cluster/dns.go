@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// findDNS returns the Service of the cluster DNS, or nil if there is none or Services may not be listed. Distributions
+// name it differently: kube-dns, coredns, rke2-coredns-rke2-coredns, dns-default.
+func (c *Cluster) findDNS(ctx context.Context) (*corev1.Service, error) {
+	for _, namespace := range []string{metav1.NamespaceSystem, "openshift-dns"} {
+		list, err := c.client.CoreV1().Services(namespace).List(ctx, metav1.ListOptions{})
+		if refused(err) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("look for the DNS Service: %w", err)
+		}
+		i := slices.IndexFunc(list.Items, func(s corev1.Service) bool { return s.Name == dnsService })
+		if i < 0 {
+			i = slices.IndexFunc(list.Items, servesDNS)
+		}
+		if i >= 0 {
+			return &list.Items[i], nil
+		}
+	}
+	return nil, nil
+}
+
+func servesDNS(s corev1.Service) bool {
+	return s.Spec.ClusterIP != corev1.ClusterIPNone &&
+		slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == 53 && p.Protocol == corev1.ProtocolUDP })
+}

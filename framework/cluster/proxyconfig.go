@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// kubeProxyConfiguration returns the configuration that a kube-proxy pod runs with, or nil if it cannot be read.
+// It follows the pod's --config flag to a ConfigMap: kubeadm and EKS, for example, use different names and keys.
+func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*candidate.KubeProxyConfiguration, error) {
+	name, key := "kube-proxy", "config.conf" // as kubeadm has it, for a pod whose command line says nothing
+	for _, container := range p.Spec.Containers {
+		if container.Name != "kube-proxy" && len(p.Spec.Containers) > 1 {
+			continue
+		}
+		line := strings.Join(slices.Concat(container.Command, container.Args), " ")
+		if file := flagValue(line, "config"); file != "" {
+			name, key = mountedFrom(p, &container, file)
+		} else if strings.Contains(line, "--") {
+			return configurationOfFlags(line), nil
+		}
+	}
+	if name == "" {
+		return nil, nil
+	}
+	stored, err := c.client.CoreV1().ConfigMaps(p.Namespace).Get(ctx, name, metav1.GetOptions{})
+	if refused(err) || err == nil && stored.Data[key] == "" {
+		return nil, nil //nolint:nilerr // the proxy is then tested like any other
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration of kube-proxy: %w", err)
+	}
+	configuration, _ := candidate.ParseKubeProxyConfiguration(stored.Data[key]) // nil if it is malformed
+	return configuration, nil
+}
+
+// flagValue finds a flag in a command line, which may be the argument of a shell.
+func flagValue(line, name string) string {
+	if found := regexp.MustCompile(`(?:^|\s)--` + name + `[= ]["']?([^\s"']+)`).FindStringSubmatch(line); found != nil {
+		return found[1]
+	}
+	return ""
+}
+
+func configurationOfFlags(line string) *candidate.KubeProxyConfiguration {
+	p := &candidate.KubeProxyConfiguration{
+		Mode: flagValue(line, "proxy-mode"), MetricsBindAddress: flagValue(line, "metrics-bind-address"), HealthzBindAddress: flagValue(line, "healthz-bind-address"),
+	}
+	if addresses := flagValue(line, "nodeport-addresses"); addresses != "" {
+		p.NodePortAddresses = strings.Split(addresses, ",")
+	}
+	p.IPTables.LocalhostNodePorts = new(flagValue(line, "iptables-localhost-nodeports") != "false")
+	return p
+}
+
+// mountedFrom returns the ConfigMap and key behind a file of a container, or empty strings if it comes from elsewhere.
+func mountedFrom(p *corev1.Pod, container *corev1.Container, file string) (name, key string) {
+	for _, mount := range container.VolumeMounts {
+		below, ok := strings.CutPrefix(path.Clean(file)+"/", path.Clean(mount.MountPath)+"/")
+		i := slices.IndexFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.ConfigMap != nil })
+		if !ok || i < 0 {
+			continue
+		}
+		source := p.Spec.Volumes[i].ConfigMap
+		key = path.Join(mount.SubPath, below)
+		for _, item := range source.Items {
+			if item.Path == key {
+				return source.Name, item.Key
+			}
+		}
+		return source.Name, key
+	}
+	return "", ""
+}

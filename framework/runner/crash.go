@@ -1,0 +1,182 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+// Supervisor watches the components that all checks share, and restarts them after a crash.
+type Supervisor interface {
+	// Crashed describes a crash since the last Recover, or returns nil. It is cheap and safe for concurrent use.
+	Crashed() error
+	// Latency is how long it can take from storing an object until Crashed reports the crash that it caused.
+	Latency() time.Duration
+	// Recover deletes the objects that the checks of a run created, restarts what crashed, and waits until it serves.
+	// No check is running when it is called.
+	Recover(ctx context.Context, runID string) error
+}
+
+// maxCulprits is how many checks may each crash a component. Past it, the component is considered to crash on anything.
+const maxCulprits = 3
+
+// batch selects checks by check.DisplayName.
+type batch struct {
+	Only   []string `json:"only,omitempty"` // empty selects all
+	Except []string `json:"except,omitempty"`
+}
+
+func (b batch) has(name string) bool {
+	return (len(b.Only) == 0 || slices.Contains(b.Only, name)) && !slices.Contains(b.Except, name)
+}
+
+// supervision runs checks, and bisects those that ran during a crash until one reproduces it alone.
+type supervision struct {
+	Options
+	// execute runs a batch. It does not call sink after it has returned.
+	execute func(ctx context.Context, b batch, sink check.Sink) error
+
+	culprits    []check.Event
+	unexplained int
+}
+
+// errUnstable ends a run whose components cannot be kept running.
+var errUnstable = errors.New("the component cannot be kept running")
+
+// run runs all selected checks.
+func (s *supervision) run(ctx context.Context) error {
+	err := s.finish(ctx, batch{})
+	unstable := errors.Is(err, errUnstable)
+	for _, e := range s.culprits {
+		if r := e.Result; unstable || s.unexplained > 0 { // the component also crashes without this check
+			r.Verdict, r.Reason, r.Failure = check.Unknown, r.Failure.Message, nil
+		}
+		s.Sink(e)
+	}
+	if unstable {
+		s.Unexplained(err)
+		return nil
+	}
+	return err
+}
+
+// finish runs a batch until every check in it has a result.
+func (s *supervision) finish(ctx context.Context, b batch) error {
+	for {
+		r, err := s.attempt(ctx, b)
+		if err != nil || r.crash == nil {
+			return err
+		}
+		if err := s.Supervisor.Recover(ctx, s.RunID); err != nil {
+			return fmt.Errorf("%w: %w; restarting it failed: %w", errUnstable, r.crash, err)
+		}
+		if err := s.isolate(ctx, b, r); err != nil || ctx.Err() != nil {
+			return err
+		}
+		if len(s.culprits)+s.unexplained > maxCulprits {
+			return fmt.Errorf("%w: %w", errUnstable, r.crash)
+		}
+		b.Except = slices.Concat(b.Except, r.started)
+		if len(b.Only) > 0 && !slices.ContainsFunc(b.Only, b.has) {
+			return nil
+		}
+	}
+}
+
+// isolate finds the cause of a round's crash, and gives each of its suspects a result.
+func (s *supervision) isolate(ctx context.Context, b batch, r *round) error {
+	suspects := slices.DeleteFunc(slices.Clone(r.started), func(name string) bool { return r.cleared[name] })
+	if len(b.Only) == 1 && len(suspects) == 1 {
+		s.culprits = append(s.culprits, r.blame())
+		return nil
+	}
+	s.Sink(check.Event{Check: fmt.Sprintf("%d checks", len(suspects)), Time: time.Now(), Postponed: "running them again to find the cause of a crash: " + r.crash.Error()})
+	before := len(s.culprits) + s.unexplained
+	for half := range slices.Chunk(suspects, max(1, (len(suspects)+1)/2)) {
+		if err := s.finish(ctx, batch{Only: half}); err != nil || ctx.Err() != nil {
+			return err
+		}
+	}
+	if len(s.culprits)+s.unexplained == before {
+		s.unexplained++
+		s.Unexplained(r.crash)
+	}
+	return nil
+}
+
+// round is one execution of a batch.
+type round struct {
+	first   check.Event     // the start of its first check
+	started []string        // names of the checks that began
+	held    []check.Event   // results that a crash may still invalidate
+	cleared map[string]bool // checks whose results were passed on
+	crash   error
+}
+
+// attempt executes a batch until it is complete or a component crashes.
+func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
+	r := &round{cleared: map[string]bool{}}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	events, done := make(chan check.Event), make(chan error)
+	go func() { done <- s.execute(running, b, func(e check.Event) { events <- e }) }()
+	poll := time.NewTicker(50 * time.Millisecond)
+	defer poll.Stop()
+	var err error
+	for ended := false; !ended || r.crash == nil && len(r.held) > 0; {
+		select {
+		case e := <-events:
+			if e.Result != nil {
+				r.held = append(r.held, e)
+				break
+			}
+			if r.started = append(r.started, e.DisplayName()); len(r.started) == 1 {
+				r.first = e
+			}
+			s.Sink(e)
+		case err = <-done:
+			ended = true
+		case <-poll.C:
+		}
+		if r.crash == nil && ctx.Err() == nil {
+			r.crash = s.Supervisor.Crashed()
+		}
+		if r.crash != nil {
+			stop()
+			continue
+		}
+		for len(r.held) > 0 && (ctx.Err() != nil || time.Since(r.held[0].Time) >= s.Supervisor.Latency()) {
+			r.cleared[r.held[0].DisplayName()] = true
+			s.Sink(r.held[0])
+			r.held = r.held[1:]
+		}
+	}
+	return r, err
+}
+
+// blame returns the result of the only check of a round that crashed: its first requirement fails, and no other.
+func (r *round) blame() check.Event {
+	e := r.first
+	e.Result = &check.Result{Check: e.Check, ServiceCIDR: e.ServiceCIDR}
+	if len(r.held) > 0 {
+		e.Result = r.held[0].Result
+	}
+	result := e.Result
+	for _, d := range check.Declarations() { // a worker that was stopped may not have sent a result
+		if d.Name == e.Check {
+			result.Suite, result.Requirements, result.Location = d.Suite, d.Requirements, d.Location
+		}
+	}
+	result.Verdict, result.Reason, result.JudgedBy = check.NonConformant, "", ""
+	result.Failure = &check.Failure{
+		Message: "a component crashed during this check, and again when the check ran alone: " + r.crash.Error(), Location: result.Location,
+	}
+	if ids := result.Requirements; len(ids) > 1 {
+		result.Failure.Violated, result.Failure.Undecided = ids[:1], ids[1:]
+	}
+	return e
+}

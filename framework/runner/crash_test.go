@@ -1,0 +1,87 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+// fragile is a component that crashes a moment after certain checks have passed.
+type fragile struct {
+	crashesOn func(name string, runs int) bool
+	runs      map[string]int
+	down      atomic.Bool
+}
+
+func (f *fragile) Latency() time.Duration { return time.Second }
+
+func (f *fragile) Crashed() error {
+	if f.down.Load() {
+		return errors.New("panic")
+	}
+	return nil
+}
+
+func (f *fragile) Recover(context.Context, string) error {
+	<-time.After(time.Second)
+	f.down.Store(false)
+	return nil
+}
+
+func (f *fragile) execute(ctx context.Context, b batch, sink check.Sink) error {
+	for name := range strings.SplitSeq("abcdefghijklmnop", "") {
+		if !b.has(name) || ctx.Err() != nil {
+			continue
+		}
+		sink(check.Event{Check: name, Time: time.Now()})
+		if f.runs[name]++; f.crashesOn(name, f.runs[name]) {
+			time.AfterFunc(500*time.Millisecond, func() { f.down.Store(true) })
+		}
+		<-time.After(200 * time.Millisecond)
+		verdict := check.Conformant
+		if f.down.Load() {
+			verdict = check.NonConformant
+		}
+		sink(check.Event{Check: name, Time: time.Now(), Result: &check.Result{Check: name, Verdict: verdict}})
+	}
+	return nil
+}
+
+func TestACrashFailsOnlyTheCheckThatReproducesIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		crashesOn           func(string, int) bool
+		failed              string
+		passed, unexplained int
+	}{
+		"never":          {func(string, int) bool { return false }, "", 16, 0},
+		"one check":      {func(n string, _ int) bool { return n == "h" }, "h", 15, 0},
+		"the last check": {func(n string, _ int) bool { return n == "p" }, "p", 15, 0},
+		"two checks":     {func(n string, _ int) bool { return n == "c" || n == "d" }, "cd", 14, 0},
+		"only once":      {func(n string, runs int) bool { return n == "h" && runs == 1 }, "", 16, 1},
+		"on anything":    {func(string, int) bool { return true }, "", 0, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := &fragile{crashesOn: c.crashesOn, runs: map[string]int{}}
+				by, unexplained := map[check.Verdict]string{}, 0
+				s := supervision{execute: f.execute, Options: Options{Supervisor: f, Unexplained: func(error) { unexplained++ }, Sink: func(e check.Event) {
+					if e.Result != nil {
+						by[e.Result.Verdict] += e.Check
+					}
+				}}}
+				if err := s.run(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				if by[check.NonConformant] != c.failed || len(by[check.Conformant]) != c.passed || unexplained != c.unexplained {
+					t.Errorf("results %v, %d unexplained crashes", by, unexplained)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,77 @@
+package hazard
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// echo is an API server that rejects bodies containing "invalid", and counts the writes that it stores.
+type echo struct{ stored int }
+
+func (e *echo) RoundTrip(r *http.Request) (*http.Response, error) {
+	body, _ := io.ReadAll(r.Body)
+	code := http.StatusCreated
+	switch {
+	case bytes.Contains(body, []byte("invalid")):
+		code = http.StatusUnprocessableEntity
+	case !r.URL.Query().Has("dryRun") || r.Method == http.MethodDelete:
+		e.stored++
+	}
+	return &http.Response{StatusCode: code, Body: io.NopCloser(bytes.NewReader(body))}, nil
+}
+
+func send(g *Guard, method, target, body string) (reason string) {
+	g.Owns, g.Primary = func(ns string) bool { return ns == "own" }, corev1.IPv4Protocol
+	g.Blocked = func(r string) { reason = r }
+	g.RoundTrip(httptest.NewRequest(method, target, strings.NewReader(body)))
+	return reason
+}
+
+const services, endpointSlices = "/api/v1/namespaces/own/services", "/apis/discovery.k8s.io/v1/namespaces/own/endpointslices"
+
+func TestGuardStoresOnlyOrdinaryObjects(t *testing.T) {
+	for _, c := range []struct{ method, target, body, blocked string }{
+		{"POST", "/api/v1/namespaces", `{}`, ""},
+		{"POST", "/k8s/clusters/behind-a-proxy" + services, `{"spec":{"ports":[{"port":80}],"externalIPs":["192.0.2.1"]}}`, ""},
+		{"POST", services, `{"metadata":{"name":"invalid"},"spec":{"externalIPs":["127.0.0.1"]}}`, ""},
+		{"POST", services + "?dryRun=All", `{"spec":{"type":"LoadBalancer"}}`, ""},
+		{"POST", services, `{"spec":{"type":"LoadBalancer"}}`, "load balancer"},
+		{"PATCH", services + "/a", "spec:\n  externalIPs: [10.0.0.1]", "real host"},
+		{"PATCH", services + "/a", `{"spec":{"externalIPs":["192.0.02.1"]}}`, "non-canonical"},
+		{"PATCH", services + "/a", `{"spec":{"externalIPs":["192.0.2.1","192.0.2.1"]}}`, "twice"},
+		{"PATCH", services + "/a/status", `{"status":{"loadBalancer":{"ingress":[{"ip":"2001:db8::1"}]}}}`, "another IP family"},
+		{"PUT", services + "/a", `{"spec":{"loadBalancerSourceRanges":[" 10.0.0.0/8"]}}`, "loadBalancerSourceRanges"},
+		{"PUT", services + "/a", `{"spec":{"ports":[{"protocol":"SCTP"}]}}`, "SCTP"},
+		{"PATCH", services + "/a", `[{"op":"add"}]`, "cannot be predicted"},
+		{"POST", endpointSlices, `{"ports":[{"port":80}],"endpoints":[{"addresses":["10.0.0.1"]}]}`, ""},
+		{"POST", endpointSlices, `{"ports":[{"name":"a"}]}`, "no number"},
+		{"POST", endpointSlices, `{"addressType":"FQDN"}`, "FQDN"},
+		{"POST", "/api/v1/namespaces/own/endpoints", `{"subsets":[{"addresses":[` + strings.Repeat("{},", maxEndpoints) + `{}]}]}`, "endpoints"},
+		{"POST", "/api/v1/namespaces/own/configmaps", `{}`, "configmaps"},
+		{"PATCH", "/api/v1/nodes/a", `{}`, "outside its own namespaces"},
+		{"DELETE", "/api/v1/namespaces/kube-system/services/kube-dns", `{}`, "outside its own namespaces"},
+	} {
+		server := &echo{}
+		reason := send(&Guard{Next: server, DryRun: true}, c.method, c.target, c.body)
+		if !strings.Contains(reason, c.blocked) || (reason == "") != (c.blocked == "") || reason != "" && server.stored > 0 {
+			t.Errorf("%s %s %s: blocked for %q with %d writes, want %q", c.method, c.target, c.body, reason, server.stored, c.blocked)
+		}
+	}
+}
+
+func TestGuardLimitsTheNumberOfServices(t *testing.T) {
+	server := &echo{}
+	g := &Guard{Next: server}
+	for range 2 * maxServices {
+		send(g, http.MethodPost, services, `{}`)
+	}
+	if server.stored != maxServices {
+		t.Errorf("%d Services were stored, want %d", server.stored, maxServices)
+	}
+}

@@ -1,0 +1,114 @@
+// Package hazard recognizes API objects that could affect other workloads if a service proxy, a DNS server or a
+// controller mishandles them. Those components are shared, so one object can stop them for a whole cluster.
+package hazard
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+)
+
+// Size limits of an ordinary object.
+const (
+	maxPorts = 32
+	// maxEndpoints stays below 100, the size at which the EndpointSlice controller starts another slice.
+	maxEndpoints = 64
+)
+
+// reserved are the ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).
+var reserved = []netip.Prefix{
+	netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("203.0.113.0/24"),
+	netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("2001:db8::/32"),
+}
+
+// Of describes what makes an object unsafe to store in a cluster in use, or returns "" for an ordinary object.
+// primary is the IP family of a Service that names none. An object of an unknown kind is unsafe.
+func Of(object runtime.Object, primary corev1.IPFamily) string {
+	switch o := object.(type) {
+	case *corev1.Service:
+		return cmp.Or(servicePorts(o), externalAddresses(o, primary), sourceRanges(o))
+	case *discoveryv1.EndpointSlice:
+		return endpointSlice(o)
+	case *corev1.Endpoints:
+		n := 0
+		for _, s := range o.Subsets {
+			n += len(s.Addresses) + len(s.NotReadyAddresses)
+		}
+		return endpointCount(n)
+	}
+	return fmt.Sprintf("an object of type %T", object)
+}
+
+func servicePorts(s *corev1.Service) string {
+	switch {
+	case s.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.LoadBalancerClass == nil:
+		return "a Service that provisions a load balancer"
+	case len(s.Spec.Ports) > maxPorts:
+		return fmt.Sprintf("a Service with more than %d ports", maxPorts)
+	case slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Protocol == corev1.ProtocolSCTP }):
+		// Proxies write all rules in one transaction, which fails on a kernel that cannot match SCTP.
+		return "a Service with an SCTP port"
+	}
+	return ""
+}
+
+// externalAddresses inspects the addresses that every node intercepts on behalf of a Service.
+func externalAddresses(s *corev1.Service, primary corev1.IPFamily) string {
+	addresses := slices.Clone(s.Spec.ExternalIPs)
+	for _, ingress := range s.Status.LoadBalancer.Ingress {
+		if ingress.IP != "" {
+			addresses = append(addresses, ingress.IP)
+		}
+	}
+	families := s.Spec.IPFamilies
+	if len(families) == 0 {
+		families = []corev1.IPFamily{primary}
+	}
+	for i, text := range addresses {
+		a, err := netip.ParseAddr(text)
+		switch {
+		case err != nil || a.String() != text || a.Is4In6():
+			return "a Service with an external address in non-canonical form"
+		case !slices.ContainsFunc(reserved, func(r netip.Prefix) bool { return r.Contains(a) }):
+			return "a Service with an external address that a real host may use"
+		case slices.Contains(addresses[:i], text):
+			return "a Service that lists an external address twice"
+		case !slices.ContainsFunc(families, func(f corev1.IPFamily) bool { return a.Is4() == (f == corev1.IPv4Protocol) }):
+			return "a Service with an external address of another IP family"
+		}
+	}
+	return ""
+}
+
+func sourceRanges(s *corev1.Service) string {
+	for _, text := range s.Spec.LoadBalancerSourceRanges {
+		if r, err := netip.ParsePrefix(text); err != nil || r.Masked().String() != text {
+			return "a Service with loadBalancerSourceRanges in non-canonical form"
+		}
+	}
+	return ""
+}
+
+func endpointSlice(s *discoveryv1.EndpointSlice) string {
+	switch {
+	case s.AddressType == discoveryv1.AddressTypeFQDN:
+		return "an EndpointSlice with addressType FQDN"
+	case slices.ContainsFunc(s.Ports, func(p discoveryv1.EndpointPort) bool { return p.Port == nil }):
+		return "an EndpointSlice with a port that has no number"
+	case slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool { return len(e.Addresses) != 1 }):
+		return "an endpoint that does not have exactly one address"
+	}
+	return endpointCount(len(s.Endpoints))
+}
+
+func endpointCount(n int) string {
+	if n > maxEndpoints {
+		return fmt.Sprintf("more than %d endpoints", maxEndpoints)
+	}
+	return ""
+}

@@ -1,0 +1,28 @@
+package lab
+
+import (
+	"context"
+	"time"
+)
+
+// Crashed implements runner.Supervisor.
+func (l *Lab) Crashed() error {
+	if !l.worldMu.TryLock() { // it is held while the nodes start
+		return nil
+	}
+	defer l.worldMu.Unlock()
+	if l.World == nil {
+		return nil
+	}
+	return l.World.Crashed()
+}
+
+// Latency implements runner.Supervisor. The exit of a child process is seen at once, so this is the time of one sync.
+func (*Lab) Latency() time.Duration { return time.Second }
+
+// Recover implements runner.Supervisor.
+func (l *Lab) Recover(ctx context.Context, runID string) error {
+	l.worldMu.Lock()
+	defer l.worldMu.Unlock()
+	return l.World.Recover(ctx, runID)
+}
