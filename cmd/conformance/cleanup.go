@@ -1,29 +1,33 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/internal/kubeconfig"
 )
 
 func newCleanup() *cobra.Command {
-	var kubeconfig string
+	var files, contextName string
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "cleanup",
-		Short: "Remove what killed runs have left, on this machine and in a cluster",
-		Long: `Remove what runs that were killed have left. The next run does the same on this machine.
+		Short: "Remove what killed runs left behind, on this machine and in a cluster",
+		Long: `Remove what killed runs left behind. The next run also does this on this machine.
 
-On this machine it removes this user's temporary folders whose process is gone, and the processes of their labs. It deletes clusters of tier
-kind, for which a Docker engine must answer. It calls the teardown command for clusters of --cluster-command.
+On this machine, it removes your orphaned temporary directories, lab processes and kind clusters, and runs the teardown
+command for clusters of --cluster-command.
 
-In a cluster, if you name one, it removes the namespaces with the label service-conformance/run, and all that is in them.
-It touches nothing else. Do not name a cluster while a run goes on there. The command waits until the namespaces are gone.
-It exits with 70 if something is left.`,
+With --kubeconfig or --context, or in a pod, it also deletes the namespaces labeled service-conformance/run and waits
+until they are gone. Do not do that while a run is using the cluster.
+
+It exits 70 if something could not be removed.`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if timeout <= 0 {
@@ -36,10 +40,13 @@ It exits with 70 if something is left.`,
 			if left != nil {
 				left = harness("remove what a killed run has left on this machine: %w", left)
 			}
-			if kubeconfig == "" && !inPod() {
+			if files == "" && contextName != "" {
+				files = cmp.Or(kubeconfig.Default(), clientcmd.RecommendedHomeFile)
+			}
+			if files == "" && !inPod() {
 				return left
 			}
-			client, err := cluster.Connect(kubeconfig)
+			client, err := cluster.ConnectTo(files, contextName)
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -59,7 +66,8 @@ It exits with 70 if something is left.`,
 			return left
 		},
 	}
-	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig of a cluster (default in a pod: its service account; else none)")
-	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long it waits until all namespaces are gone")
+	cmd.Flags().StringVar(&files, "kubeconfig", "", "kubeconfig of the cluster to clean up (default in a pod: its service account)")
+	cmd.Flags().StringVar(&contextName, "context", "", "kubeconfig context of the cluster to clean up")
+	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long to wait for the namespaces to be deleted")
 	return cmd
 }

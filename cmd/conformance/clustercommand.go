@@ -1,63 +1,49 @@
 package main
 
 import (
-	"context"
 	"runtime"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"github.com/service-conformance/conformance/internal/clusterrun"
+	"github.com/service-conformance/conformance/internal/pipeline"
 )
 
 // clusterCommands make the clusters of tier cluster, and remove them.
 type clusterCommands struct{ create, teardown string }
 
-func (c *clusterCommands) register(flags *pflag.FlagSet) {
-	flags.StringVar(&c.create, "cluster-command", "", "shell command that makes the cluster of tier cluster and prints its kubeconfig, once for each --service-cidr. {name} and {service-cidr} are filled in")
-	flags.StringVar(&c.teardown, "cluster-teardown-command", "", "command that removes what --cluster-command has made, or a part of it; placeholders as above")
-}
-
-// refuse returns wrong usage if there are commands.
-func (c *clusterCommands) refuse() error {
-	if c.create != "" || c.teardown != "" {
-		return usage("--cluster-command and --cluster-teardown-command are for --tier cluster")
-	}
-	return nil
-}
-
 // validate finds what contradicts.
 func (c *clusterCommands) validate(f *runFlags) error {
 	switch {
+	case c.create == "" && f.keep:
+		return usage("--keep requires --tier kind or --cluster-command")
 	case c.create == "" && c.teardown == "":
 		return nil
 	case c.create == "":
-		return usage("--cluster-teardown-command removes what --cluster-command has made: name both")
+		return usage("--cluster-teardown-command requires --cluster-command")
 	case f.sonobuoy.on:
-		return usage("--sonobuoy judges the cluster whose pod it runs in: leave out --cluster-command")
-	case f.cluster.kubeconfig != "":
-		return usage("--cluster-command prints the kubeconfig of its cluster: leave out --kubeconfig")
+		return usage("--sonobuoy tests the cluster that it runs in; omit --cluster-command")
+	case f.cluster.kubeconfig != "" || f.cluster.context != "":
+		return usage("--cluster-command prints the kubeconfig of its cluster; omit --kubeconfig and --context")
 	case f.cluster.outside != "":
-		return usage("--outside is for one cluster that there is: leave it out with --cluster-command")
+		return usage("--outside is for an existing cluster and cannot be combined with --cluster-command")
 	case c.teardown == "" && !f.keep:
-		return usage("say by --cluster-teardown-command how what --cluster-command makes is removed, or leave it with --keep")
+		return usage("--cluster-command requires --cluster-teardown-command, or --keep to leave the clusters running")
 	case runtime.GOOS == "windows":
-		return usage("--cluster-command needs /bin/sh, which Windows has not")
+		return usage("--cluster-command needs /bin/sh, so it is not available on Windows")
+	case len(f.ServiceCIDRs) > 1 && !c.namesRange():
+		return usage("--cluster-command has no {service-cidr}, so it would create the same cluster for each --service-cidr")
 	}
-	return f.noPrinting()
+	return nil
 }
 
 // namesRange reports whether the command takes a Service range.
 func (c *clusterCommands) namesRange() bool { return strings.Contains(c.create, "{service-cidr}") }
 
-// onCommands judges each cluster that the commands make.
-func (t *clusterTier) onCommands(ctx context.Context, r *plan) error {
+// onCommands provisions a run on the clusters that the commands create.
+func (t *clusterTier) onCommands(f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	c := t.commands
-	if len(r.ServiceCIDRs) > 1 && !c.namesRange() {
-		return usage("--cluster-command has no {service-cidr}: it would make the same cluster for each --service-cidr")
-	}
-	return r.onClusters(ctx, t, t.how(), func(o clusterrun.Options) (*clusterrun.Run, error) {
-		return clusterrun.Command(o, c.create, c.teardown, r.rangesForClusters(), len(r.ServiceCIDRs) == 0 && !c.namesRange())
+	return f.onClusters(p, t.how(), func(o clusterrun.Options) (*clusterrun.Run, error) {
+		return clusterrun.Command(o, c.create, c.teardown, f.rangesForClusters(), len(f.ServiceCIDRs) == 0 && !c.namesRange())
 	})
 }
 

@@ -261,10 +261,10 @@ func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
 // TestArgumentsOfTheProcessThatJudgesAClusterOfACommand demands that what is billed is not made without --allow-disruptive, and that what was made is removed.
 func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 	for _, disruptive := range []bool{false, true} {
-		f := &runFlags{}
+		f := parsedFlags(t, "--tier=cluster")
 		f.cluster.commands.create, f.cluster.disruptive = "x", disruptive
 		cmd := newRun()
-		if err := cmd.ParseFlags(f.arguments(&f.cluster, f.cluster.how(), clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.96.0.0/24"})[1:]); err != nil {
+		if err := cmd.ParseFlags(f.childArguments(f.cluster.how(), clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.96.0.0/24"})[1:]); err != nil {
 			t.Fatal(err)
 		}
 		for name, want := range map[string]string{"tier-name": "cluster", "allow-disruptive": fmt.Sprint(disruptive), "disposable": "false", "cluster-command": ""} {

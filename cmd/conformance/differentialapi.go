@@ -38,7 +38,7 @@ Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or
 	flags := cmd.Flags()
 	f.register(flags, 8)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
-	registerServers(flags, &f.servers)
+	serverOptions(&f.servers).Register(flags)
 	return cmd
 }
 

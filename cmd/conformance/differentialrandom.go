@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/differential/random"
 	"github.com/service-conformance/conformance/internal/differential/traffic"
 	"github.com/service-conformance/conformance/internal/lab"
+	"github.com/service-conformance/conformance/internal/pipeline"
 	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
@@ -74,8 +75,7 @@ func (f *randomFlags) besideLab(ctx context.Context, out io.Writer, o lab.Option
 	if err != nil {
 		return err
 	}
-	p := &place{Candidate: other}
-	defer p.close()
+	defer pipeline.Close(other)
 	return do(sound, other)
 }
 

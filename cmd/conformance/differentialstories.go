@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/differential"
 	"github.com/service-conformance/conformance/internal/differential/random"
 	"github.com/service-conformance/conformance/internal/lab"
+	"github.com/service-conformance/conformance/internal/pipeline"
 )
 
 // stories are those that are told to the reference and to a kube-apiserver.
@@ -52,8 +53,7 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 	if err != nil {
 		return err
 	}
-	p := &place{Candidate: other}
-	defer p.close()
+	defer pipeline.Close(other)
 	cp, err := other.ControlPlane(ctx, candidate.Request{ServiceCIDRs: differential.Ranges(), Exclusive: true})
 	if err != nil {
 		return incomplete(ctx, err)
@@ -91,7 +91,7 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 // beside says what is compared.
 func beside(out io.Writer, other candidate.Candidate, f *randomFlags) {
 	what := other.Describe()
-	fmt.Fprintf(out, "the reference beside %s, seed %d, from input %d on\n", title(&what), f.seed, f.from)
+	fmt.Fprintf(out, "the reference beside %s, seed %d, from input %d on\n", pipeline.Title(&what, nil), f.seed, f.from)
 }
 
 // requests are a story as commands that send it.

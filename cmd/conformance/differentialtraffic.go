@@ -44,8 +44,8 @@ Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or
 	f.register(flags, 24)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
 	flags.DurationVar(&f.patience, "patience", traffic.Patience, "how long the lab may take to follow a change")
-	registerProxyMode(flags, &f.proxy.Mode)
-	registerProxy(flags, &f.proxy)
+	proxyModeOption(&f.proxy.Mode).Register(flags)
+	proxyOptions(&f.proxy).Register(flags)
 	return cmd
 }
 

@@ -5,29 +5,30 @@ import (
 	"os"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/lab/programs"
+	"github.com/service-conformance/conformance/internal/options"
 )
 
-// registerProxyMode adds the flag that chooses what kube-proxy does.
-func registerProxyMode(flags *pflag.FlagSet, mode *string) {
-	flags.StringVar(mode, "proxy-mode", "", "mode of kube-proxy: iptables, nftables or ipvs (default iptables)")
+func proxyModeOption(mode *string) options.Table {
+	return options.Table{{Name: "proxy-mode", Value: mode, Help: "kube-proxy mode: iptables (default), nftables or ipvs"}}
 }
 
-// registerProxy adds the flags that choose what else runs on the nodes of the lab.
-func registerProxy(flags *pflag.FlagSet, o *dataplane.ProxyOptions) {
-	flags.StringVar(&o.Configuration, "proxy-configuration", "", "file with a part of a KubeProxyConfiguration, which changes that of every kube-proxy of the lab, such as nodePortAddresses: [primary]")
-	flags.StringVar(&o.Command, "proxy-command", "", "shell command that runs on each node of the lab instead of kube-proxy. {kubeconfig}, {node}, {pod-cidr} and {cgroup} (a folder, or empty) are filled in")
-	flags.StringVar(&o.Ready, "proxy-ready", "", "command that succeeds on a node of the lab once the proxy of --proxy-command serves there; checks begin then; placeholders as above")
-	flags.BoolVar(&o.UsesIPVS, "proxy-ipvs", false, "the program of --proxy-command needs IPVS: on a kernel without it the lab boots itself in user-mode-linux, where everything takes many times as long")
-	flags.StringVar(&o.Setup, "node-setup", "", "command to run on each node of the lab before its proxy starts; placeholders as above")
-	flags.StringVar(&o.Teardown, "node-teardown", "", "command to run on each node of the lab after its proxy was stopped, if the one before succeeded; placeholders as above")
-	flags.StringVar(&o.PodSetup, "pod-setup", "", "command to run on its node for each pod of the lab before its first use, as a CNI plugin is called. {pod-interface}, {pod-namespace} and {pod-name} are filled in")
-	flags.StringVar(&o.PodInterfaces, "pod-interface-prefix", "", "what names of pods' interfaces on nodes of the lab begin with. A program of --proxy-command may know pods by that (default pod)")
-	flags.StringVar(&o.PodTeardown, "pod-teardown", "", "command to run on its node for each pod of the lab before the pod goes; placeholders as for --pod-setup")
+// proxyOptions configure what runs on the nodes of the lab.
+func proxyOptions(o *dataplane.ProxyOptions) options.Table {
+	const placeholders = "; same placeholders as --proxy-command"
+	return options.Table{
+		{Name: "proxy-configuration", Value: &o.Configuration, Help: "file with KubeProxyConfiguration fields to override, such as nodePortAddresses: [primary]"},
+		{Name: "proxy-command", Value: &o.Command, Help: "shell command to run on each node in place of kube-proxy; placeholders: {kubeconfig}, {node}, {pod-cidr}, {cgroup}"},
+		{Name: "proxy-ready", Value: &o.Ready, Help: "shell command that succeeds on a node once its proxy is ready" + placeholders},
+		{Name: "proxy-ipvs", Value: &o.UsesIPVS, Help: "the proxy needs IPVS; if the kernel lacks it, the lab runs in user-mode-linux, which is much slower"},
+		{Name: "node-setup", Value: &o.Setup, Help: "shell command to run on each node before its proxy starts" + placeholders},
+		{Name: "node-teardown", Value: &o.Teardown, Help: "shell command that undoes a successful --node-setup after the proxy stops" + placeholders},
+		{Name: "pod-setup", Value: &o.PodSetup, Help: "shell command to run on the node of each new pod, like a CNI plugin; placeholders: {pod-interface}, {pod-namespace}, {pod-name}"},
+		{Name: "pod-teardown", Value: &o.PodTeardown, Help: "shell command to run on the node of each pod before it is deleted; same placeholders as --pod-setup"},
+		{Name: "pod-interface-prefix", Value: &o.PodInterfaces, Help: "name prefix of the pod interfaces on a node, for a proxy that matches on it (default pod)"},
+	}
 }
 
 // readProxyConfiguration puts the content of the file in the place of its name.
@@ -48,11 +49,13 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 	return nil
 }
 
-// registerServers adds the flags that replace what the lab stores in and serves the API with.
-func registerServers(flags *pflag.FlagSet, o *programs.ServerOptions) {
-	flags.StringVar(&o.EtcdCommand, "etcd-command", "", "shell command that runs in the lab instead of etcd. {endpoint} (the URL to listen on) and {data} (a folder) are filled in")
-	flags.StringVar(&o.APIServerCommand, "kube-apiserver-command", "", "shell command that runs in the lab instead of kube-apiserver. It is given the flags of kube-apiserver and must answer --version")
-	flags.StringArrayVar(&o.APIServerFlags, "kube-apiserver-flag", nil, "further flag of the lab's API servers, such as --kube-apiserver-flag=--enable-admission-plugins=DenyServiceExternalIPs; may be repeated")
+// serverOptions replace the storage and the API server of the lab.
+func serverOptions(o *programs.ServerOptions) options.Table {
+	return options.Table{
+		{Name: "etcd-command", Value: &o.EtcdCommand, Help: "shell command to run in place of etcd; placeholders: {endpoint} (the URL to listen on), {data} (a directory)"},
+		{Name: "kube-apiserver-command", Value: &o.APIServerCommand, Help: "shell command to run in place of kube-apiserver; it receives the same flags and must support --version"},
+		{Name: "kube-apiserver-flag", Value: &o.APIServerFlags, Traits: options.Repeated, Help: "extra API server flag, as in --kube-apiserver-flag=--enable-admission-plugins=DenyServiceExternalIPs; repeat it for more"},
+	}
 }
 
 func validateServers(o programs.ServerOptions) error {
@@ -68,21 +71,21 @@ func validateServers(o programs.ServerOptions) error {
 func validateProxy(o *dataplane.ProxyOptions) error {
 	switch {
 	case o.Mode != "" && o.Command != "":
-		return usage("--proxy-mode is a mode of kube-proxy, which --proxy-command replaces: name one of them")
+		return usage("--proxy-mode configures kube-proxy, which --proxy-command replaces; specify only one of them")
 	case o.Configuration != "" && o.Command != "":
-		return usage("--proxy-configuration is that of kube-proxy, which --proxy-command replaces: name one of them")
+		return usage("--proxy-configuration configures kube-proxy, which --proxy-command replaces; specify only one of them")
 	case o.Ready != "" && o.Command == "":
-		return usage("--proxy-ready is for the program of --proxy-command: when kube-proxy is ready is known")
+		return usage("--proxy-ready requires --proxy-command")
 	case o.UsesIPVS && o.Command == "":
-		return usage("--proxy-ipvs is for the program of --proxy-command: for kube-proxy, --proxy-mode ipvs says it")
+		return usage("--proxy-ipvs requires --proxy-command")
 	case o.PodInterfaces != "" && o.Command == "":
-		return usage("--pod-interface-prefix is for the program of --proxy-command: kube-proxy knows pods by their addresses")
+		return usage("--pod-interface-prefix requires --proxy-command")
 	case o.Teardown != "" && o.Setup == "":
-		return usage("--node-teardown undoes what --node-setup has done: name both")
+		return usage("--node-teardown requires --node-setup")
 	case o.PodSetup != "" && o.Command == "":
-		return usage("--pod-setup is for the program of --proxy-command: kube-proxy needs to know of no pod")
+		return usage("--pod-setup requires --proxy-command")
 	case o.PodTeardown != "" && o.PodSetup == "":
-		return usage("--pod-teardown undoes what --pod-setup has done: name both")
+		return usage("--pod-teardown requires --pod-setup")
 	}
 	if err := o.CheckPodInterfaces(); err != nil {
 		return usage("--pod-interface-prefix: %w", err)

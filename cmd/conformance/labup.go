@@ -83,9 +83,9 @@ Where this user may have no network namespaces, the control plane runs alone, as
 	flags.StringVar(&cidrs, "service-cidr", spec.DefaultServiceCIDRs.String(), "Service range; two joined by a comma are dual stack")
 	flags.IntVar(&o.Nodes, "nodes", 3, "number of nodes; 0 is the control plane alone")
 	registerLabName(cmd, &o.Name)
-	registerProxyMode(flags, &o.Proxy.Mode)
-	registerProxy(flags, &o.Proxy)
-	registerServers(flags, &o.Servers)
+	proxyModeOption(&o.Proxy.Mode).Register(flags)
+	proxyOptions(&o.Proxy).Register(flags)
+	serverOptions(&o.Servers).Register(flags)
 	return cmd
 }
 

@@ -26,7 +26,8 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asRecorder) != "" {
 		os.Exit(recordChecks())
 	}
-	os.Unsetenv("KUBERNETES_SERVICE_HOST") // or a test in a pod could judge the cluster that it runs in
+	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // or a test in a pod could judge the cluster that it runs in
+	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // or the developer's cluster
 	code := m.Run()
 	os.RemoveAll(certifiedOnce())
 	os.Exit(code)
@@ -114,7 +115,7 @@ func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 	if code != report.ExitConformant {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if plan := strings.Index(stdout, "Service ranges"); plan < 0 || plan > strings.Index(stdout, "checks, suite") {
+	if plan := strings.Index(stdout, "Service CIDRs"); plan < 0 || plan > strings.Index(stdout, "checks, suite") {
 		t.Errorf("it is not said beforehand what the run will do:\n%s", stdout)
 	}
 }
@@ -157,7 +158,7 @@ func TestExplainTellsEverythingAboutARequirement(t *testing.T) {
 
 func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-upper-band-*", "--fault", "lower-band-first", "--skip", "alloc-upper-band-again", "--fail-fast")
-	if code != report.ExitNonConformant || !strings.Contains(stdout, "ended with the first failure (--fail-fast)") || !strings.Contains(stdout, "checks did not run") {
+	if code != report.ExitNonConformant || !strings.Contains(stdout, "a check failed (--fail-fast)") || !strings.Contains(stdout, "checks did not run") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }
@@ -191,16 +192,5 @@ func TestColoursAreForATerminalThatWantsThem(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	if paletteOf(true) != (report.Palette{}) {
 		t.Error("NO_COLOR is not heeded")
-	}
-}
-
-func TestWorkersAreNoMoreThanChecksNorThanTheMachineBears(t *testing.T) {
-	var out strings.Builder
-	f := &runFlags{parallel: 5000}
-	if n := f.workers(&out, 1, 4); n != 1 {
-		t.Errorf("%d workers for one check", n)
-	}
-	if n := f.workers(&out, 4000, 4); n >= 4000 || !strings.Contains(out.String(), "instead of 5000: this machine bears no more") {
-		t.Errorf("%d workers, %q", n, out.String())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/site"
 	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/pipeline"
 )
 
 // writeFailed gives a write error its exit code: a foreign file in the way is for the user to resolve.
@@ -65,16 +66,7 @@ func writeSite(dir string, files map[string][]byte) error {
 }
 
 // setReportAside moves an earlier report in dir, if there is one, to previous/.
-func setReportAside(dir string) error {
-	if !isDirectory(dir) {
-		return nil
-	}
-	folder, err := report.OpenFolder(dir)
-	if err != nil {
-		return err
-	}
-	return folder.Close()
-}
+func setReportAside(dir string) error { return (&pipeline.Output{ReportDir: dir}).SetAside() }
 
 func isDirectory(name string) bool {
 	info, err := os.Stat(name)

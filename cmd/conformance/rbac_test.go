@@ -160,8 +160,14 @@ func checksOn(t *testing.T, like standInOptions) []sent {
 	t.Helper()
 	var r recorder
 	like.after = r.add
-	s := startStandIn(t, like)
-	options, err := json.Marshal(s.tier())
+	said := recordAll(t, startStandIn(t, like).tier())
+	return append(r.sent, said.Sent...)
+}
+
+// recordAll runs all checks on a stand-in, and fails unless each passes or is skipped.
+func recordAll(t *testing.T, o cluster.Options) recording {
+	t.Helper()
+	options, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +195,7 @@ func checksOn(t *testing.T, like standInOptions) []sent {
 	if decided < 400 {
 		t.Errorf("%d checks were decided: that cannot be what a cluster in use decides", decided)
 	}
-	return append(r.sent, said.Sent...)
+	return said
 }
 
 // tierOn returns what the tier itself sends: everything that checks can ask it for, and `conformance cleanup`.

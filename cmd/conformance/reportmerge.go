@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,10 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/pipeline"
 )
 
 func newReportMerge() *cobra.Command {
 	out := ""
+	var c pipeline.Config
 	cmd := &cobra.Command{
 		Use:   "merge SHARD... --out FOLDER",
 		Short: "join the reports of all shards of a run (run --shard) into the one that the run has undivided",
@@ -55,23 +56,12 @@ All shards must be there and complete. They must be of one run: same suite, flag
 			for _, s := range shards {
 				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
-			paths, writing := folder.Finish(merged)
-			if err = errors.Join(err, writing); err != nil {
-				return harness("%w", err)
-			}
-			w := cmd.OutOrStdout()
-			palette := paletteOf(isTerminal(w))
-			merged.WriteReasons(w, palette)
-			merged.WriteFailures(w, palette, nil)
-			merged.WriteSummary(w, palette)
-			fmt.Fprintf(w, "reports: %s\n", reportsLine(paths))
-			if code := merged.ExitCode(); code != 0 {
-				return &exitError{code: code}
-			}
-			return nil
+			c.Out, c.Palette = cmd.OutOrStdout(), paletteOf(isTerminal(cmd.OutOrStdout()))
+			return exitOf(cmd.Context(), &c, merged, errors.Join(err, c.Finish(folder, merged)))
 		},
 	}
 	cmd.Flags().StringVar(&out, "out", "", "folder of the merged report; one that is there before goes to previous/")
+	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any shard")
 	return cmd
 }
 

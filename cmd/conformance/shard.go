@@ -32,11 +32,3 @@ func parseShard(text, index string) (s candidate.Shard, err error) {
 	s.Index++
 	return s, nil
 }
-
-// ofShard says which shard the run judges; empty for a whole run.
-func (f *runFlags) ofShard() string {
-	if f.Shard.Of == 0 {
-		return ""
-	}
-	return ", shard " + f.Shard.String()
-}

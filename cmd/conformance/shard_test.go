@@ -45,8 +45,11 @@ func planned(s runner.Selection) (results map[string]int, others []string) {
 		if d.Runs > 0 {
 			results[d.Name] = d.Runs
 		}
+		if d.OtherRanges {
+			others = append(others, string(d.Requirements[0]))
+		}
 	}
-	return results, leftOut()
+	return results, others
 }
 
 // TestShardsOfASelectionAreItsParts demands that shards together run what the run runs undivided, each check in one of them, and that all leave out the same.

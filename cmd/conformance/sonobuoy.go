@@ -21,10 +21,6 @@ type sonobuoyFlags struct {
 	progress *sonobuoy.Progress // nil if it is off
 }
 
-func (s *sonobuoyFlags) register(flags *pflag.FlagSet) {
-	flags.BoolVar(&s.on, "sonobuoy", false, "run as a plugin of Sonobuoy: reports go to its folder of results, news of the progress to its worker")
-}
-
 // told tells Sonobuoy of a check that has ended, as JUnit will.
 func (s *sonobuoyFlags) told(c *report.CheckVerdict) {
 	s.progress.Done(c.StableName(), c.Red(), string(c.Verdict))
@@ -37,14 +33,14 @@ func (f *runFlags) forSonobuoy(out io.Writer, flags *pflag.FlagSet, run func() e
 		return usage("--sonobuoy: %w", err)
 	}
 	named := flags.Changed("report-dir")
-	f.reportDir = results.ReportDir()
+	f.ReportDir = results.ReportDir()
 	f.sonobuoy.progress = sonobuoy.StartProgress()
 	defer func() {
 		panicked := recover()
 		if panicked != nil {
 			err = harness("the program panicked: %v\n%s", panicked, debug.Stack())
 		}
-		outcome := outcomeOf(f.reportDir, err)
+		outcome := outcomeOf(f.ReportDir, err)
 		message, _, _ := strings.Cut(outcome.Text, "\n")
 		if lost := f.sonobuoy.progress.Stop(message); lost != nil {
 			fmt.Fprintln(os.Stderr, "conformance:", lost)

@@ -2,23 +2,25 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/spf13/pflag"
-
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/cluster"
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/kubeconfig"
+	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/preflight"
 )
 
 // clusterTier is any cluster that a kubeconfig reaches, or clusters of the user's commands.
 type clusterTier struct {
 	kubeconfig string
+	context    string
 	outside    string // file
 	disruptive bool
 	commands   clusterCommands
@@ -29,180 +31,171 @@ type clusterTier struct {
 	setUp        bool   // a command has installed what is judged
 	ofKind       string // name of the cluster
 	sharing      []string
-	elsewhere    []string
 
 	disposable bool
 }
 
-func (*clusterTier) name() string { return "cluster" }
-
-func (t *clusterTier) register(flags *pflag.FlagSet) {
-	flags.StringVar(&t.kubeconfig, "kubeconfig", "", "kubeconfig of the cluster (default in a pod: its service account)")
-	flags.StringVar(&t.outside, "outside", "", "file that tells where an agent outside of the cluster is, for --tier cluster: its url, token and gateways")
-	flags.BoolVar(&t.disruptive, "allow-disruptive", false, "let checks on tier cluster do what others could feel: have the cluster make load balancers")
-	t.commands.register(flags)
-	flags.StringVar(&t.reportedTier, "tier-name", "", "name of the tier in reports")
-	flags.BoolVar(&t.disposable, "disposable", false, "the cluster of --tier cluster, --cluster-command or --reuse is for tests alone: fill its Service range, and set its DNS aside meanwhile")
-	flags.BoolVar(&t.deletedAfter, "deleted-after", false, "leave what the run has made: the cluster is deleted after it")
-	flags.BoolVar(&t.setUp, "set-up", false, "the user has installed in the cluster what may make load balancers")
-	flags.StringVar(&t.ofKind, "of-kind", "", "the cluster is the one of kind of this name, whose nodes answer for addresses that nobody has")
-	flags.StringSliceVar(&t.sharing, "sharing", nil, "what checks need of this cluster that run on it: any, nodes, both, own, other (check.Sharing)")
-	flags.StringArrayVar(&t.elsewhere, "elsewhere", nil, "Service range of another cluster that shares the work; repeat it for more")
-	for _, name := range []string{"tier-name", "deleted-after", "set-up", "of-kind", "sharing", "elsewhere"} {
-		_ = flags.MarkHidden(name)
+func (t *clusterTier) validate(f *runFlags) error {
+	if t.outside != "" && f.agentImage == "" {
+		return usage("--outside requires --agent-image")
 	}
-}
-
-func (t *clusterTier) validate(f *runFlags, chosen bool) error {
+	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
+		return err
+	}
+	implicit := t.kubeconfig == ""
+	if implicit {
+		t.kubeconfig = kubeconfig.Default()
+	}
 	switch {
-	case t.disruptive && !chosen:
-		return usage("--allow-disruptive is for --tier cluster; on the others nobody could feel anything")
-	case t.disposable && !chosen && f.kind.reuse == "":
-		return usage("--disposable is for a cluster that there is: --tier cluster, or --tier kind with --reuse")
-	case t.outside != "" && (!chosen || f.agentImage == ""):
-		return usage("--outside is for --tier cluster with an --agent-image")
-	case t.kubeconfig != "" && !chosen:
-		return usage("--kubeconfig is for --tier cluster")
-	case !chosen:
-		return t.commands.refuse()
-	case f.proxyMode != "":
-		return f.noProxyMode()
-	case t.kubeconfig == "" && t.commands.create == "" && !inPod():
-		return usage("--tier cluster needs --kubeconfig, or --cluster-command, unless it runs in a pod of the cluster")
+	case len(f.ServiceCIDRs) > 1:
+		return usage("--tier cluster tests one cluster; specify at most one --service-cidr")
+	case t.kubeconfig == "" && t.context == "" && inPod():
+		return nil
+	case implicit && t.disposable && t.context == "":
+		return usage("--disposable can break a cluster, so it never uses the default context; select the cluster with --context or --kubeconfig")
+	case t.kubeconfig == "":
+		return usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
 	}
-	return t.commands.validate(f)
+	config, pinned, err := kubeconfig.Source{Files: t.kubeconfig, Context: t.context}.Load()
+	if err != nil {
+		return usage("%w", err)
+	}
+	f.pin("context", pinned.Context)
+	if implicit {
+		fmt.Fprintf(f.Out, "using context %q with server %s, from %s\n", t.context, config.Host, t.kubeconfig)
+	}
+	return nil
 }
 
 // inPod reports whether there may be a service account that leads to a cluster.
 func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
-// run judges the cluster, or has a process for each cluster of the user's commands judge it.
-func (t *clusterTier) run(ctx context.Context, r *plan) error {
-	if t.commands.create != "" {
-		return t.onCommands(ctx, r)
+// open connects to the cluster, and narrows the plan to its Service CIDR.
+func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (c *cluster.Cluster, err error) {
+	o := cluster.Options{
+		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
+		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
 	}
-	p, err := t.open(ctx, r)
-	if err != nil {
-		return err
-	}
-	return r.judge(ctx, p)
-}
-
-func (t *clusterTier) open(ctx context.Context, r *plan) (*place, error) {
-	o := cluster.Options{Kubeconfig: t.kubeconfig, AgentImage: r.agentImage, AllowDisruptive: t.disruptive, Tier: t.reportedTier, Shard: r.Shard, Fenced: t.ofKind != "", Disposable: t.disposable, NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp}
 	if t.outside != "" {
-		var err error
-		if o.Outside, err = cluster.ReadOutside(t.outside); err != nil {
-			return nil, usage("%w", err)
-		}
+		o.Outside, err = cluster.ReadOutside(t.outside)
 	}
-	if len(r.ServiceCIDRs) > 1 {
-		return nil, usage("a cluster has one Service range (or two joined by a comma), not %d", len(r.ServiceCIDRs))
+	if err == nil && len(p.ServiceCIDRs) > 0 {
+		o.ServiceCIDRs, err = spec.ParseUsableServiceCIDRs(p.ServiceCIDRs[0])
 	}
-	for _, entry := range r.ServiceCIDRs {
-		ranges, err := spec.ParseUsableServiceCIDRs(entry)
-		if err != nil {
-			return nil, usage("--service-cidr %s: %w", entry, err)
-		}
-		o.ServiceCIDRs = ranges
-	}
-	if t.ofKind != "" {
-		// Without them some checks are not judged, and the report says so.
-		servers, err := kindcluster.OpenServers(ctx, t.ofKind, runner.NewRunID(), filepath.Dir(t.kubeconfig))
-		if err == nil {
-			o.Servers = servers
-		} else {
-			fmt.Fprintf(r.out, "no API servers for checks alone: %v\n", err)
-		}
-		if links, err := kindcluster.OpenLinks(t.ofKind); err == nil {
-			o.Links = links
-		} else {
-			fmt.Fprintf(r.out, "no link can be made narrow: %v\n", err)
-		}
-		if t.disposable {
-			t.openProxies(ctx, r, &o)
-			if controllers, err := kindcluster.OpenControllers(ctx, t.ofKind); err == nil {
-				o.Controllers = controllers
-			} else {
-				fmt.Fprintf(r.out, "no controller can be stopped: %v\n", err)
-			}
-		}
-	}
-	c, err := cluster.Open(ctx, o)
 	if err != nil {
-		if e := interrupted(ctx, err); e != nil {
-			return nil, e
-		}
 		return nil, usage("%w", err)
 	}
-	if len(r.ServiceCIDRs) == 0 { // checks that run on any range run on the one that it has
-		r.ServiceCIDRs, r.OtherRanges = []string{spec.ServiceCIDRs(c.ServiceCIDRs()).String()}, true
-		r.count()
+	if t.ofKind != "" {
+		t.openKind(ctx, p, &o)
 	}
-	p := &place{Candidate: c, workers: fewWorkers, shared: !t.deletedAfter, outlives: !t.deletedAfter, disposable: t.deletedAfter, surrounded: true}
-	if r.traffic && r.agentImage != "" {
-		p.workers = 8 // they wait for the pods of the cluster
+	switch c, err = cluster.Open(ctx, o); {
+	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR):
+		return nil, usage("%w", err)
+	case err != nil:
+		return nil, &pipeline.EnvironmentError{Err: err}
 	}
-	if !t.deletedAfter {
-		p.removeRun = t.removeRun
+	if len(p.ServiceCIDRs) == 0 {
+		p.ServiceCIDRs, p.OtherRanges = []string{spec.ServiceCIDRs(c.ServiceCIDRs()).String()}, true
+		p.Count()
 	}
-	if !r.isPart() { // a cluster that was made for the run has nothing of others
-		p.leaves = "namespaces: `conformance cleanup` removes them"
-		fmt.Fprint(r.out, c.Plan(r.traffic))
-		sweep(ctx, r.out, t.kubeconfig)
+	if !p.Part {
+		fmt.Fprint(p.Out, c.Plan(p.Traffic))
 	}
-	return p, nil
+	return c, nil
 }
 
-// openProxies finds what checks may do with proxies: have nodes of their own, or stop those of nodes that all share.
-func (t *clusterTier) openProxies(ctx context.Context, r *plan, o *cluster.Options) {
-	spares, err := kindcluster.OpenSpares(ctx, t.ofKind)
-	switch {
-	case err != nil:
-		fmt.Fprintf(r.out, "no node for a check alone: %v\n", err)
-	case spares != nil:
-		o.Spares = spares
-		return
+func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	if t.commands.create != "" {
+		return []preflight.Finding{checksFinding(p, nil), finding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
 	}
-	proxies, err := kindcluster.OpenProxies(ctx, t.ofKind)
+	c, err := t.open(ctx, f, p)
+	if environment := (*pipeline.EnvironmentError)(nil); errors.As(err, &environment) {
+		return []preflight.Finding{finding("API server", "", err)}, nil
+	}
 	if err != nil {
-		fmt.Fprintf(r.out, "no proxy can be stopped: %v\n", err)
-		return
+		return nil, err
 	}
-	o.Proxies = proxies
+	defer pipeline.Close(c)
+	what := c.Describe()
+	server := finding("API server", "Kubernetes "+what.Version, nil)
+	if warning := spec.VersionWarning(what.Version); warning != "" {
+		server.Severity, server.Detail = preflight.Warning, warning
+	}
+	return append([]preflight.Finding{server, checksFinding(p, &what)}, preflight.Cluster(ctx, c, p.Traffic)...), nil
 }
 
-// sweep removes what a killed run has left a day ago. What resists does not keep another run from its work.
-func sweep(ctx context.Context, out io.Writer, kubeconfig string) {
-	ctx, cancel := context.WithTimeout(ctx, sweepWithin)
-	defer cancel()
-	client, err := cluster.Connect(kubeconfig)
-	var left []string
-	if err == nil {
-		left, err = cluster.Cleanup(ctx, client, cluster.NoRunLasts)
+func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+	if t.commands.create != "" {
+		return t.onCommands(f, p)
 	}
-	switch {
+	c, err := t.open(ctx, f, p)
+	if err != nil {
+		return nil, err
+	}
+	if !p.Part { // a cluster that was created for this run has no leftovers
+		ending.mayLeave("namespaces: `conformance cleanup` removes them")
+		sweep(ctx, p.Out, c.Client())
+	}
+	if t.ofKind == "" {
+		if err := heed(p.Out, preflight.Cluster(ctx, c, p.Traffic)); err != nil {
+			pipeline.Close(c)
+			return nil, &pipeline.EnvironmentError{Err: err}
+		}
+	}
+	stays := !t.deletedAfter
+	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true}
+	if p.Traffic && f.agentImage != "" {
+		target.Workers = c.TrafficWorkers()
+	}
+	if stays {
+		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }
+	}
+	t.watch(ctx, c, p, target)
+	return target, nil
+}
+
+// watch has the run recover from a crash in a disposable cluster, and stop at the first sign of harm in any other.
+func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
+	switch components, err := c.WatchComponents(ctx); {
 	case err != nil:
-		fmt.Fprintf(out, "what a killed run has left could not be removed: %v\n", err)
+		fmt.Fprintf(p.Out, "warning: restarts of the proxy and DNS pods will go unnoticed: %v\n", err)
+	case t.disposable:
+		target.Supervisor = components
+	default:
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: "a component of the cluster", Watch: components.Watch})
+	}
+	if t.disposable || !p.Traffic {
+		return
+	}
+	switch canary, err := c.StartCanary(ctx); {
+	case err == nil:
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: "the canary Service", Watch: canary.Watch})
+	case !candidate.IsUnavailable(err):
+		fmt.Fprintf(p.Out, "warning: running without a canary Service: %v\n", err)
+	}
+}
+
+// sweep deletes what a killed run left behind at least a day ago. A failure does not stop this run.
+func sweep(ctx context.Context, out io.Writer, client apiclient.Interface) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	switch left, err := cluster.Cleanup(ctx, client, cluster.NoRunLasts); {
+	case err != nil:
+		fmt.Fprintf(out, "warning: cannot remove the leftovers of a killed run: %v\n", err)
 	case len(left) > 0:
 		fmt.Fprintf(out, "removed %d namespaces that a killed run had left\n", len(left))
 	}
 }
 
-// removeRun removes from the cluster what the checks of an interrupted run had no time to remove.
-func (t *clusterTier) removeRun(id string) {
-	ctx, cancel := context.WithTimeout(context.Background(), removeWithin)
-	defer cancel()
-	client, err := cluster.Connect(t.kubeconfig)
-	if err == nil {
-		err = cluster.RemoveRun(ctx, client, id)
+// removeRun deletes the namespaces of a stopped run. After a signal there is little time for that.
+func removeRun(ctx context.Context, client apiclient.Interface, id string) {
+	timeout := time.Minute
+	if ctx.Err() != nil {
+		timeout = 2 * time.Second
 	}
-	if err != nil {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	if err := cluster.RemoveRun(ctx, client, id); err != nil {
 		fmt.Fprintf(os.Stderr, "conformance: the interrupted run may have left namespaces, `conformance cleanup` removes them: %v\n", err)
 	}
 }
-
-const (
-	sweepWithin  = time.Minute
-	removeWithin = 2 * time.Second
-)

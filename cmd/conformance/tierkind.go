@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/pflag"
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -16,7 +15,8 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
-	"github.com/service-conformance/conformance/internal/lab/programs"
+	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/preflight"
 )
 
 // kindTier is clusters of containers that are made for the run, or one that there is.
@@ -35,39 +35,21 @@ const (
 	spareNodes     = 3 // for checks that have nodes of their own
 )
 
-func (*kindTier) name() string { return "kind" }
-
-func (t *kindTier) register(flags *pflag.FlagSet) {
-	flags.StringVar(&t.nodeImage, "node-image", "", "image of the nodes of tier kind, of the Kubernetes version that is wanted (default kind's own)")
-	flags.StringArrayVar(&t.files, "kind-cluster", nil, "file that describes a kind cluster (fixtures/kind), instead of --service-cidr and --proxy-mode; repeat it for more")
-	flags.IntVar(&t.workers, "workers", defaultWorkers, "number of nodes of a kind cluster beside its control plane")
-	flags.IntVar(&t.most, "kind-parallel", defaultMost, "largest number of kind clusters at a time. Fewer are made if the memory would not hold them")
-	flags.StringVar(&t.setUp, "kind-setup", "", "shell command that installs what is judged on each kind cluster that is made. {name} and {kubeconfig} are filled in")
-	flags.StringVar(&t.reuse, "reuse", "", "judge the kind cluster of this name, and leave it")
-}
-
-func (t *kindTier) validate(f *runFlags, chosen bool) error {
+func (t *kindTier) validate(f *runFlags) error {
 	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.most != defaultMost || len(t.files) > 0
-	if !chosen {
-		if shaped || t.reuse != "" || t.setUp != "" || f.keep && f.cluster.commands.create == "" {
-			return usage("--node-image, --workers, --kind-cluster, --kind-parallel, --kind-setup, --keep and --reuse are for --tier kind; --keep also for --cluster-command")
-		}
-		return nil
-	}
-	if err := cmp.Or(f.noPod(), f.noPrinting()); err != nil {
-		return err
-	}
 	switch {
-	case f.version != programs.DefaultVersion:
-		return usage("--tier kind has the Kubernetes version of its nodes: name an image of it with --node-image")
 	case t.most < 1:
 		return usage("--kind-parallel %d: at least one cluster is needed", t.most)
 	case t.reuse != "" && (shaped || f.keep || f.proxyMode != "" || t.setUp != ""):
-		return usage("--reuse takes a cluster as it is: leave out --node-image, --workers, --kind-cluster, --proxy-mode, --kind-parallel, --kind-setup and --keep")
+		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --proxy-mode, --kind-parallel, --kind-setup and --keep")
+	case t.reuse != "" && len(f.ServiceCIDRs) > 1:
+		return usage("--reuse tests one cluster; specify at most one --service-cidr")
+	case t.reuse == "" && f.cluster.disposable:
+		return usage("--disposable requires --tier cluster, or --tier kind with --reuse")
 	case t.setUp != "" && runtime.GOOS == "windows":
-		return usage("--kind-setup needs /bin/sh, which Windows has not")
+		return usage("--kind-setup needs /bin/sh, so it is not available on Windows")
 	case len(t.files) > 0 && f.proxyMode != "":
-		return usage("--proxy-mode: with --kind-cluster the files say it (proxyMode)")
+		return usage("--proxy-mode: with --kind-cluster, set proxyMode in the file")
 	}
 	if err := candidate.CheckProxyMode(f.proxyMode); err != nil {
 		return usage("%w", err)
@@ -75,31 +57,53 @@ func (t *kindTier) validate(f *runFlags, chosen bool) error {
 	return nil
 }
 
-// run has a process for each cluster judge it.
-func (t *kindTier) run(ctx context.Context, r *plan) error {
-	if t.reuse != "" {
-		if len(r.ServiceCIDRs) > 1 {
-			return usage("--reuse judges one cluster, which has one Service range (or two joined by a comma), not %d", len(r.ServiceCIDRs))
-		}
-		return r.onClusters(ctx, t, t.how(r.runFlags), func(o clusterrun.Options) (*clusterrun.Run, error) {
-			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(r.ServiceCIDRs, "")) // asked for if none is named
-		})
-	}
-	clusters, err := t.clusters(r.runFlags)
+func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	clusters, err := t.planned(f, p)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	findings := []preflight.Finding{checksFinding(p, nil)}
+	for _, c := range clusters {
+		findings = append(findings, finding("creates", fmt.Sprintf("a %d-node cluster with Service CIDR %s", 1+c.Workers+c.Spares, spec.ServiceCIDRs(c.ServiceCIDRs)), nil))
+	}
+	return append(findings, preflight.Kind(ctx, clusters)...), nil
+}
+
+func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+	clusters, err := t.planned(f, p)
+	if err != nil {
+		return nil, err
+	}
+	if err := heed(p.Out, preflight.Kind(ctx, clusters)); err != nil {
+		return nil, usage("%w", err)
+	}
+	return f.onClusters(p, t.how(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
+		if t.reuse != "" {
+			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(f.ServiceCIDRs, "")) // discovered if none is given
+		}
+		return clusterrun.Kind(o, clusters, t.most)
+	})
+}
+
+// planned returns the clusters that the run will create.
+func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) ([]kindcluster.Options, error) {
+	if t.reuse != "" {
+		return nil, nil
+	}
+	clusters, err := t.clusters(f)
+	if err != nil {
+		return nil, err
 	}
 	for i := range clusters {
-		if r.traffic && clusters[i].Workers > 0 && clusters[i].ProxyMode != kindcluster.NoProxy { // spare nodes are for kube-proxy
+		if p.Traffic && clusters[i].Workers > 0 && clusters[i].ProxyMode != kindcluster.NoProxy { // spare nodes are for kube-proxy
 			clusters[i].Spares = spareNodes
 		}
 	}
-	clusters = r.withChecks(clusters)
-	return r.onClusters(ctx, t, t.how(r.runFlags), func(o clusterrun.Options) (*clusterrun.Run, error) { return clusterrun.Kind(o, clusters, t.most) })
+	return withChecks(p, clusters), nil
 }
 
 // withChecks leaves out the clusters that no selected check is left for, and tells of them. The first one stays where none has a check.
-func (r *plan) withChecks(all []kindcluster.Options) (some []kindcluster.Options) {
+func withChecks(r *pipeline.Plan, all []kindcluster.Options) (some []kindcluster.Options) {
 	var ranges, without []string
 	for _, c := range all {
 		ranges = append(ranges, spec.ServiceCIDRs(c.ServiceCIDRs).String())
@@ -119,9 +123,9 @@ func (r *plan) withChecks(all []kindcluster.Options) (some []kindcluster.Options
 	if len(some) == 0 {
 		some, without = all[:1], without[1:]
 	}
-	r.count() // is that of the whole run again
+	r.Count() // is that of the whole run again
 	if len(without) > 0 {
-		fmt.Fprintf(r.out, "no selected check is for a cluster of Service range %s\n", strings.Join(without, " or "))
+		fmt.Fprintf(r.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(without, " or "))
 	}
 	return some
 }
@@ -129,7 +133,7 @@ func (r *plan) withChecks(all []kindcluster.Options) (some []kindcluster.Options
 // clusters are those that are to be made: one for each file or Service range.
 func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err error) {
 	if len(f.ServiceCIDRs) > 0 && len(t.files) > 0 {
-		return nil, usage("--service-cidr: with --kind-cluster the files say it (serviceCIDR)")
+		return nil, usage("--service-cidr: with --kind-cluster, set serviceCIDR in the file")
 	}
 	var files []kindcluster.File
 	for _, path := range t.files {
@@ -144,7 +148,7 @@ func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err er
 	}
 	switch {
 	case len(files) > 0:
-	case len(f.ServiceCIDRs) == 0 && t.workers == defaultWorkers:
+	case len(f.ServiceCIDRs) == 0:
 		for _, file := range kindcluster.Matrix() {
 			file.ProxyMode = f.proxyMode
 			files = append(files, file)

@@ -3,116 +3,131 @@ package main
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"reflect"
 
-	"github.com/spf13/pflag"
-
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/internal/lab"
 	"github.com/service-conformance/conformance/internal/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/lab/network"
 	"github.com/service-conformance/conformance/internal/lab/programs"
 	"github.com/service-conformance/conformance/internal/lab/standing"
+	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/preflight"
 )
 
 // labTier is a lab: one of the run's own, or one that is up.
 type labTier struct {
-	binDir  string
-	around  string // surroundings
-	attach  string // name of a lab that is up
-	proxy   dataplane.ProxyOptions
-	servers programs.ServerOptions
+	binDir        string
+	around        string // surroundings
+	attach        string // name of a lab that is up
+	proxy         dataplane.ProxyOptions
+	configuration string // the content of the file that proxy.Configuration names
+	servers       programs.ServerOptions
 }
 
-func (*labTier) name() string { return "lab" }
-
-func (t *labTier) register(flags *pflag.FlagSet) {
-	flags.StringVar(&t.binDir, "kubernetes-bin-dir", "", "folder with kube-apiserver and etcd for the lab (default: fetched by conformance lab fetch, or built from Go modules, once)")
-	registerProxy(flags, &t.proxy)
-	registerServers(flags, &t.servers)
-	flags.StringVar(&t.around, "surroundings", "", "what the network around the lab does with unused addresses: unreachable, silent, resetting or accepting (default unreachable). Verdicts must not depend on it")
-	flags.StringVar(&t.attach, "attach", "", "judge the lab of this name that is up (conformance lab up), for --tier lab; --attach alone means the one without a name")
-	flags.Lookup("attach").NoOptDefVal = standing.DefaultName
-}
-
-func (t *labTier) validate(f *runFlags, chosen bool) error {
+func (t *labTier) validate(f *runFlags) error {
 	if err := standing.CheckName(t.attach); err != nil {
 		return usage("--attach: %w", err)
 	}
 	if _, err := network.ParseSurroundings(t.around); err != nil {
 		return usage("--surroundings: %w", err)
 	}
-	if !chosen {
-		return t.refuse()
-	}
-	if err := f.noPod(); err != nil {
-		return err
-	}
 	o := t.options(f, false)
 	if t.attach != "" && (t.around != "" || t.binDir != "" || f.version != programs.DefaultVersion || o.Proxy != (dataplane.ProxyOptions{}) || !reflect.ValueOf(t.servers).IsZero()) {
-		return usage("--attach judges a lab as it was started: give conformance lab up the flags that choose its programs")
+		return usage("--attach tests a lab as it was started; pass the flags that configure its components to conformance lab up")
 	}
-	err := cmp.Or(f.noAgentImage(), validateServers(t.servers), validateProxy(&o.Proxy))
-	t.proxy.Configuration = o.Proxy.Configuration // it was the name of a file
+	err := cmp.Or(validateServers(t.servers), validateProxy(&o.Proxy))
+	t.configuration = o.Proxy.Configuration
 	return err
-}
-
-// refuse returns wrong usage if a flag is set although another tier is chosen.
-func (t *labTier) refuse() error {
-	switch {
-	case t.around != "":
-		return usage("--surroundings is for --tier lab")
-	case t.attach != "":
-		return usage("--attach is for --tier lab")
-	case t.binDir != "":
-		return usage("--kubernetes-bin-dir is for --tier lab")
-	case t.proxy.Command != "":
-		return usage("--proxy-command is for --tier lab")
-	case t.proxy.Configuration != "":
-		return usage("--proxy-configuration is for --tier lab")
-	case t.proxy.Setup != "" || t.proxy.Teardown != "":
-		return usage("--node-setup and --node-teardown are for --tier lab")
-	case t.proxy.PodSetup != "" || t.proxy.PodTeardown != "":
-		return usage("--pod-setup and --pod-teardown are for --tier lab")
-	case t.proxy.PodInterfaces != "":
-		return usage("--pod-interface-prefix is for --tier lab")
-	case t.servers.EtcdCommand != "" || t.servers.APIServerCommand != "" || len(t.servers.APIServerFlags) > 0:
-		return usage("--etcd-command, --kube-apiserver-command and --kube-apiserver-flag are for --tier lab")
-	}
-	return validateProxy(&t.proxy)
 }
 
 // options are those of a lab of the run's own, with nodes or without.
 func (t *labTier) options(f *runFlags, nodes bool) lab.Options {
 	o := lab.Options{Version: f.version, BinDir: t.binDir, DataPlane: nodes, Proxy: t.proxy, Servers: t.servers, Surroundings: t.around}
-	o.Proxy.Mode = f.proxyMode
+	o.Proxy.Mode, o.Proxy.Configuration = f.proxyMode, cmp.Or(t.configuration, t.proxy.Configuration)
 	if (t.binDir != "" || t.servers.APIServerCommand != "") && f.version == programs.DefaultVersion {
 		o.Version = "" // whatever the folder holds
 	}
 	return o
 }
 
-// run goes on in another process, in the network of the lab, unless this one is there already or needs none.
-func (t *labTier) run(ctx context.Context, r *plan) (err error) {
+// enter runs this program again inside the network of the lab, if the run needs that. It reports whether it did; the
+// error then carries the exit code of that process.
+func (t *labTier) enter(ctx context.Context, f *runFlags, p *pipeline.Plan) (done bool, err error) {
 	switch {
 	case t.attach != "":
-		r.begun, err = enterLab(ctx, t.attach)
-	case r.traffic:
-		r.begun, err = isolate(ctx, r.out, t.options(r.runFlags, true))
+		return enterLab(ctx, t.attach)
+	case f.Tier == onLab && p.Traffic:
+		return isolate(ctx, p.Out, t.options(f, true))
 	}
-	if r.begun || err != nil {
-		return err
-	}
-	p := &place{workers: fewWorkers, shared: t.attach != "", surrounded: t.around != ""}
-	if r.traffic {
-		p.workers = lab.TrafficWorkers()
-	}
+	return false, nil
+}
+
+func (t *labTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	findings := []preflight.Finding{checksFinding(p, nil)}
 	if t.attach != "" {
-		p.Candidate, err = attachLab(ctx)
+		up, err := standing.List("")
+		if err == nil {
+			err = standing.NotUp("", t.attach)
+		}
+		for _, running := range up {
+			if running.Name == t.attach {
+				err = nil
+			}
+		}
+		return append(findings, finding("lab", t.attach+" is running", err)), nil
+	}
+	o := t.options(f, p.Traffic)
+	findings = append(findings, finding("creates", "local processes and a temporary directory, all removed at the end", nil))
+	if p.Traffic {
+		findings = append(findings, finding("nodes", "network namespaces and the packet filter are available", dataplane.NodesWork(o.Proxy)))
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	o.Compiling, o.Progress = cancel, func(string, int, int) {}
+	_, _, err := lab.ProgramsOf(ctx, o)
+	binaries := finding("binaries", "all present", err)
+	if ctx.Err() != nil {
+		binaries.Severity, binaries.Detail, binaries.Fix = preflight.Warning, "the first run compiles them, which takes minutes", "conformance lab fetch downloads them"
+	}
+	return append(findings, binaries), nil
+}
+
+func (t *labTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (_ *pipeline.Target, err error) {
+	target := &pipeline.Target{Workers: apiWorkers, Shared: t.attach != "", ProbeAdmission: true, ProbeNetwork: t.around != ""}
+	if t.attach != "" {
+		target.Candidate, err = attachLab(ctx)
 	} else {
-		p.Candidate, err = openLab(ctx, r.out, t.options(r.runFlags, r.traffic))
+		target.Candidate, err = openLab(ctx, p.Out, t.options(f, p.Traffic))
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return r.judge(ctx, p)
+	if p.Traffic {
+		target.Workers = lab.TrafficWorkers()
+		target.Supervisor, _ = target.Candidate.(runner.Supervisor)
+	}
+	if components, ok := target.Candidate.(runsPrograms); ok {
+		target.Monitors = []pipeline.Monitor{{Name: "the lab's storage", Watch: func(ctx context.Context) error { return storageExit(ctx, components) }}}
+		target.Annotate = func(run *report.Run) {
+			run.Ended = append(keepLogs(p.Out, components, filepath.Join(p.ReportDir, report.LogsFolder)), run.Ended...)
+			run.Programs = spent(target.Candidate)
+		}
+	}
+	return target, nil
+}
+
+// storageExit waits until ctx ends or the lab's etcd exits, without which no check can run.
+func storageExit(ctx context.Context, components runsPrograms) error {
+	ctx, exited := context.WithCancelCause(ctx)
+	defer exited(nil)
+	components.OnEnd(func(ended lab.Log) {
+		if ended.BearsAll() {
+			exited(ended.Died)
+		}
+	})
+	<-ctx.Done()
+	return context.Cause(ctx)
 }

@@ -1,17 +1,16 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"runtime/debug"
-
-	"github.com/spf13/pflag"
 
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/preflight"
 )
 
 // referenceTier is the reference, in this process.
@@ -20,35 +19,22 @@ type referenceTier struct {
 	without []string
 }
 
-func (*referenceTier) name() string { return "reference" }
-
-func (t *referenceTier) register(flags *pflag.FlagSet) {
-	flags.StringSliceVar(&t.faults, "fault", nil, "deliberate bugs to start the reference with")
-	flags.StringSliceVar(&t.without, "without", nil, "optional features that the reference is started without and does not claim, unless --feature names them; \"proxy:NAME\" takes one from the proxy alone")
-}
-
-func (t *referenceTier) validate(f *runFlags, chosen bool) error {
-	if _, err := namedFaults(t.faults); err != nil {
-		return err
-	}
+func (t *referenceTier) validate(*runFlags) error {
 	if _, err := absent.Parse(t.without...); err != nil {
 		return usage("--without: %w", err)
 	}
-	switch {
-	case chosen:
-		return cmp.Or(f.noProxyMode(), f.noAgentImage())
-	case len(t.without) > 0:
-		return usage("--without is for --tier reference: with --feature, name the features that others claim")
-	case len(t.faults) > 0:
-		return usage("--fault is for --tier reference: a real API server has only its own bugs")
-	}
-	return nil
+	_, err := namedFaults(t.faults)
+	return err
+}
+
+func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	return []preflight.Finding{checksFinding(p, nil), finding("creates", "only reports", nil)}, nil
 }
 
 // namedFaults are those that --fault names. An empty one is wrong usage: a script whose list is empty would judge without any, or try all.
 func namedFaults(names []string) (fault.Set, error) {
 	if names != nil && len(names) == 0 {
-		return fault.Set{}, usage("--fault is empty: name a fault, or leave it out")
+		return fault.Set{}, usage("--fault is empty; specify a fault or omit the flag")
 	}
 	set, err := fault.Parse(names...)
 	if err != nil {
@@ -66,21 +52,21 @@ func (t *referenceTier) features() []string {
 	return spec.Default().FeaturesWithout(lacks.Features()...)
 }
 
-func (t *referenceTier) run(ctx context.Context, r *plan) error {
+func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	collectSeldom()
 	faults, err := namedFaults(t.faults)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	lacks, err := absent.Parse(t.without...)
 	if err != nil {
-		return usage("--without: %w", err)
+		return nil, usage("--without: %w", err)
 	}
-	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Seed: uint64(r.seed), Version: r.version})
+	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Seed: uint64(p.Seed), Version: f.version})
 	if err != nil {
-		return usage("start the reference: %w", err)
+		return nil, usage("start the reference: %w", err)
 	}
-	return r.judge(ctx, &place{Candidate: c, workers: 1})
+	return &pipeline.Target{Candidate: c, ProbeAdmission: true}, nil
 }
 
 // collectSeldom lets memory grow more than Go does by itself. The reference runs in this process, for two seconds: a seventh of them would

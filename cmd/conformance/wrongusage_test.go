@@ -103,12 +103,11 @@ var unseen = map[string]string{
 	"no traffic can be sent here: %w; without it, judge the API server alone: --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
 	"there can be no nodes here: %w": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
 	"--output: %w":                   "it needs a program for an image, see TestImageWithWrongUsage",
-	"--report-dir: with --sonobuoy the reports are in Sonobuoy's folder of results":          "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
-	"--sonobuoy is for a pod of a cluster, which tier %s does not judge: use --tier cluster": "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
-	"--sonobuoy judges the cluster whose pod it runs in: leave out --cluster-command":        "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
-	"--cluster-command needs /bin/sh, which Windows has not":                                 "it needs Windows",
-	"--kind-setup needs /bin/sh, which Windows has not":                                      "it needs Windows",
-	"score card: %w; name another file with --write":                                         "the self-test runs for minutes before",
+	"--report-dir: with --sonobuoy the reports are in Sonobuoy's folder of results": "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
+	"--sonobuoy tests the cluster that it runs in; omit --cluster-command":          "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
+	"--cluster-command needs /bin/sh, so it is not available on Windows":            "it needs Windows",
+	"--kind-setup needs /bin/sh, so it is not available on Windows":                 "it needs Windows",
+	"score card: %w; name another file with --write":                                "the self-test runs for minutes before",
 }
 
 // TestEveryMessageOfWrongUsageIsListed finds messages in the source that no command of the golden file prints.
@@ -177,8 +176,8 @@ func TestSonobuoyIsRefusedWhatItCannotHave(t *testing.T) {
 	t.Setenv("SONOBUOY_RESULTS_DIR", t.TempDir())
 	for args, want := range map[string]string{
 		"run --sonobuoy --report-dir x":                            "--report-dir: with --sonobuoy the reports are in Sonobuoy's folder of results",
-		"run --sonobuoy --tier lab":                                "--sonobuoy is for a pod of a cluster, which tier lab does not judge: use --tier cluster",
-		"run --sonobuoy --tier cluster --cluster-command x --keep": "--sonobuoy judges the cluster whose pod it runs in: leave out --cluster-command",
+		"run --sonobuoy --tier lab":                                "--sonobuoy is for --tier cluster",
+		"run --sonobuoy --tier cluster --cluster-command x --keep": "--sonobuoy tests the cluster that it runs in; omit --cluster-command",
 	} {
 		if _, stderr, code := conformance(t, t.TempDir(), strings.Fields(args)...); code != report.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d, want 64 and %q\n%s", args, code, want, stderr)

@@ -4,26 +4,31 @@ package gotest
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/pipeline"
 )
 
 // Options say what is judged and where the reports go. The zero value judges everything and writes no file.
 type Options struct {
 	runner.Selection
-	// ReportDir is the folder for junit_01.xml and report.json; empty writes none.
+	// ReportDir is the directory for junit_01.xml and the other reports; empty writes none.
 	ReportDir string
 	// Expectations is a file of known deviations; empty takes the published list for the candidate.
 	Expectations string
 	// Seed makes random choices repeatable; 0 makes a seed, which the log tells.
 	Seed int64
+	// FailFast stops at the first failed MUST requirement that is not a known deviation.
+	FailFast bool
+	// Probe first finds out how admission control treats Services and how the network treats unused addresses, as the command does.
+	Probe bool
 }
 
 // Run judges the candidate with the suites that the test imports, and returns the report. The test fails unless the run
@@ -80,80 +85,17 @@ func (o *Options) Checks() (selected []check.Declaration, err error) {
 // at a time; nil drops them. The error never says that a check failed. It is one of Options.Checks, of the list of known deviations, or of the harness. There is a report
 // with an error if only its files could not be written. For use by one goroutine.
 func Judge(ctx context.Context, c candidate.Candidate, o Options, tell func(*report.CheckVerdict)) (*report.Report, error) {
-	selected, err := o.Checks()
+	if _, err := o.Checks(); err != nil {
+		return nil, err
+	}
+	plan, err := pipeline.NewPlan(pipeline.Config{
+		Selection: o.Selection, Seed: o.Seed, InProcess: true, Expectations: o.Expectations, FailFast: o.FailFast, Arguments: os.Args[1:],
+		Output: pipeline.Output{Out: io.Discard, ReportDir: o.ReportDir, OnVerdict: tell},
+	})
 	if err != nil {
 		return nil, err
 	}
-	planned := 0
-	for _, d := range selected {
-		planned += d.Runs
-	}
-	if o.Seed == 0 {
-		o.Seed = o.NewSeed()
-	}
-	what := c.Describe()
-	expectations, err := expected(o.Expectations, &what)
-	if err != nil {
-		return nil, err
-	}
-	o.ExpectedToFail = expectations.Failing(check.Declarations(), &what)
-	run := report.Run{
-		SuiteVersion: check.BuildVersion(), Candidate: what, Started: time.Now(), Seed: o.Seed, Planned: planned, Expectations: expectations, Selection: o.selected(),
-	}
-	var folder *report.Folder
-	if o.ReportDir != "" {
-		if folder, err = report.OpenFolder(o.ReportDir); err != nil {
-			return nil, err
-		}
-	}
-	live := report.NewLive(run)
-	var results []check.Result
-	var lost error
-	err = runner.Run(ctx, runner.Options{Selection: o.Selection, Candidate: c, Parallel: 1, Seed: o.Seed, Version: run.SuiteVersion, Sink: func(e check.Event) {
-		if e.Result == nil {
-			return
-		}
-		results = append(results, *e.Result)
-		if folder != nil {
-			lost = errors.Join(lost, folder.Add(e.Result))
-		}
-		if tell != nil {
-			tell(live.Judge(*e.Result))
-		}
-	}})
-	run.Duration, run.Interrupted = time.Since(run.Started), ctx.Err() != nil
-	r := report.Build(run, results)
-	if folder != nil {
-		_, writing := folder.Finish(r)
-		lost = errors.Join(lost, writing)
-	}
-	return r, errors.Join(err, lost)
-}
-
-// expected is the list of known deviations.
-func expected(file string, what *candidate.Description) (report.Expectations, error) {
-	if file == "" {
-		return report.PublishedExpectations(what)
-	}
-	list, err := report.ReadExpectations(file)
-	if err == nil {
-		err = list.MarkOwn(what)
-	}
-	return list, err
-}
-
-// selected is what the report says of what was judged.
-func (o *Options) selected() *report.Selection {
-	list := "published"
-	if o.Expectations != "" {
-		list = o.Expectations
-	}
-	s := &report.Selection{
-		Suites: o.Suites, Focus: o.Focus, Skip: o.Skip, ServiceCIDRs: o.ServiceCIDRs, Profiles: o.Profiles, Features: o.Features, Slow: o.Slow,
-		MaxWaitSeconds: o.MaxWait.Seconds(), Expectations: list, Arguments: os.Args[1:], Claimed: len(o.Claimed(check.Declarations())), Unasked: o.Unasked(check.Declarations()),
-	}
-	if o.Shard.Of > 0 {
-		s.Shard = &report.Shard{Shard: o.Shard, Checks: o.Divided(check.Declarations())}
-	}
-	return s
+	return plan.Run(ctx, func(context.Context) (*pipeline.Target, error) {
+		return &pipeline.Target{Candidate: c, KeepOpen: true, Shared: o.Beside, ProbeAdmission: o.Probe, ProbeNetwork: o.Probe}, nil
+	})
 }

@@ -36,8 +36,10 @@ type Options struct {
 	Arguments func(Judged) []string
 	// ReportDir is the folder of the reports, which has the logs of clusters too.
 	ReportDir string
-	// Published says that the known deviations are those of the published list for what is judged.
-	Published bool
+	// Expectations returns the failures that are expected of an implementation.
+	Expectations func(*candidate.Description) (report.Expectations, error)
+	// FailFast skips the remaining clusters once a MUST requirement has failed.
+	FailFast bool
 	// Out is told what happens. Err is told what could not be removed, and what processes that judge say of errors. Both are written to from several goroutines.
 	Out, Err io.Writer
 	// Terminal says that Out is a terminal, on which a process that judges draws its progress.
@@ -105,16 +107,24 @@ func open(o Options, serviceCIDRs ...string) (*Run, error) {
 	return &Run{Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), folder: folder, most: 1, end: func() {}}, nil
 }
 
-// Clusters is how many clusters are judged.
-func (r *Run) Clusters() int { return len(r.cidrs) }
-
 // Judge makes, judges and removes all clusters, and merges their reports. Of run it takes what the clusters cannot know. There is a report unless its known deviations could
 // not be read; the error tells of that, and of processes that broke. What an interrupted run has not removed is removed by Close: a report is wanted first.
 func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error) {
 	parts := make([]report.Part, len(r.cidrs))
-	inTurn(ctx, len(parts), r.most, r.create, func(ctx context.Context, i int, c *made, err error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	create := func(ctx context.Context, i int) (*made, error) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		return r.create(ctx, i)
+	}
+	inTurn(ctx, len(parts), r.most, create, func(ctx context.Context, i int, c *made, err error) {
 		result := r.judge(ctx, i, c, err)
 		parts[i] = report.Part{ServiceCIDR: r.cidrs[i], Report: result}
+		if r.FailFast && result.Verdict == check.NonConformant {
+			stop()
+		}
 	}, func(removing context.Context, c *made) {
 		r.atEnd(ctx, func() { r.remove(removing, c) })
 	})
@@ -124,6 +134,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	}
 	if ctx.Err() == nil && !r.Keep && !r.kept {
 		run.Residue = r.residue()
+	}
+	if len(parts) > 1 {
+		fmt.Fprintf(r.Out, "\nall %d clusters:\n", len(parts))
 	}
 	return report.Merge(run, parts), r.broken
 }
@@ -144,14 +157,10 @@ func (r *Run) residue() *candidate.Residue {
 // expect decides on the known deviations of what the parts judged.
 func (r *Run) expect(run *report.Run, parts []report.Part) (err error) {
 	what := report.Described(parts)
-	switch {
-	case what.Implementation == "": // nobody has seen it
-		return nil
-	case r.Published:
-		run.Expectations, err = report.PublishedExpectations(&what)
-		return err
+	if what.Implementation != "" { // otherwise no cluster was reached
+		run.Expectations, err = r.Expectations(&what)
 	}
-	return run.Expectations.MarkOwn(&what)
+	return err
 }
 
 // RemoveParts removes the reports of the clusters, which are merged.

@@ -1,4 +1,4 @@
-// Package preflight checks, quickly and without changing anything, whether an environment can support a run.
+// Package preflight checks quickly whether an environment can support a run.
 package preflight
 
 import (

@@ -1,0 +1,178 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/service-conformance/conformance/internal/lab/programs"
+	"github.com/service-conformance/conformance/internal/lab/standing"
+	"github.com/service-conformance/conformance/internal/options"
+	"github.com/service-conformance/conformance/internal/pipeline"
+)
+
+const (
+	onReference = "reference"
+	onLab       = "lab"
+	onKind      = "kind"
+	onCluster   = "cluster"
+)
+
+// runFlags hold the options of run, certify and doctor.
+type runFlags struct {
+	pipeline.Config
+	reference referenceTier
+	lab       labTier
+	kind      kindTier
+	cluster   clusterTier
+	sonobuoy  sonobuoyFlags
+
+	config, declared, shard        string
+	version, proxyMode, agentImage string
+	profiles                       []string
+	strict, keep                   bool
+
+	table options.Table
+	given *pflag.FlagSet
+}
+
+// newRunFlags adds the options of a run to a command.
+func newRunFlags(cmd *cobra.Command) *runFlags {
+	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, most: defaultMost}, given: cmd.Flags()}
+	f.Tier, f.ReportDir = onReference, "conformance-report"
+	f.table = f.optionTable()
+	f.table.Register(f.given)
+	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
+		cmd.Printf("Usage:\n  %s\n\nExamples:\n%s\n%s", cmd.UseLine(), cmd.Example, f.table.Usage(f.given))
+		return nil
+	})
+	return f
+}
+
+func (f *runFlags) optionTable() options.Table {
+	const (
+		local, once, uncertified, repeated = options.NoForward, options.NoRerun, options.NoCertify, options.Repeated
+	)
+	return slices.Concat(
+		options.Table{
+			{Name: "tier", Value: &f.Tier, Traits: local, Help: "what to test: kind (new kind clusters), cluster (an existing cluster), lab (real components in network namespaces) or reference (built in)"},
+			{Name: "service-cidr", Value: &f.ServiceCIDRs, Traits: local | repeated, Help: "Service CIDR to test in place of the default matrix; repeat it for more, or join two with a comma for dual-stack"},
+			{Name: "config", Value: &f.config, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
+			{Name: "suite", Value: &f.Suites, Traits: once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
+			{Name: "focus", Value: &f.Focus, Traits: once | uncertified | repeated, Help: "run only these requirement IDs or check names; globs such as 'alloc-*' are allowed"},
+			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement IDs or check names; globs are allowed"},
+			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes, such as filling a /16"},
+			{Name: "report-dir", Value: &f.ReportDir, Traits: local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
+			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
+			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
+			{Name: "implementation", Value: &f.declared, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
+			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all)"},
+			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
+			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of expected failures to use in place of the built-in known deviations, or "none"`},
+			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
+			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
+			{Name: "show-known-deviations", Value: &f.ShowKnown, Help: "print each known deviation, not only their number"},
+			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "longest wait for a change to take effect, such as 3s during development (default: set by each check, usually 30s)"},
+			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
+			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: random, or 1 with --shard)"},
+			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
+			{Name: "metrics", Value: &f.Metrics, Traits: local | once, Help: "also write verdicts and durations to this file in OpenMetrics format"},
+			{Name: "print-report", Value: &f.PrintReport, Traits: local | once | uncertified, Help: "also print report.json on one line, for example to read it from the log of a pod"},
+		},
+		options.Table{
+			{Name: "node-image", Value: &f.kind.nodeImage, Help: "kind node image, which sets the Kubernetes version (default: kind's own)"},
+			{Name: "kind-cluster", Value: &f.kind.files, Traits: repeated, Help: "file that describes a cluster (see fixtures/kind), in place of --service-cidr and --proxy-mode; repeat it for more"},
+			{Name: "workers", Value: &f.kind.workers, Help: "number of worker nodes in each cluster that carries traffic"},
+			{Name: "kind-parallel", Value: &f.kind.most, Help: "most clusters at a time; fewer if memory is short"},
+			{Name: "kind-setup", Value: &f.kind.setUp, Help: "shell command that installs the implementation in each new cluster; placeholders: {name}, {kubeconfig}"},
+			{Name: "reuse", Value: &f.kind.reuse, Traits: uncertified, Help: "test the existing kind cluster with this name, and keep it"},
+		}.For(local, onKind),
+		proxyModeOption(&f.proxyMode).For(local, onKind, onLab),
+		options.Table{
+			{Name: "agent-image", Value: &f.agentImage, Help: "image for test pods (see conformance image); the kind tier builds its own by default"},
+			{Name: "disposable", Value: &f.cluster.disposable, Help: "the existing cluster is only for tests: checks may fill its Service CIDR, remove its DNS Service temporarily, and crash a faulty proxy"},
+			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are"},
+		}.For(local, onKind, onCluster),
+		options.Table{
+			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},
+			{Name: "context", Value: &f.cluster.context, Help: "kubeconfig context (default: the current context)"},
+			{Name: "allow-disruptive", Value: &f.cluster.disruptive, Help: "allow checks that provision load balancers, or that could crash a faulty proxy, DNS server or controller"},
+			{Name: "outside", Value: &f.cluster.outside, Help: "file with the url, token and gateways of an agent that acts as the external client"},
+			{Name: "cluster-command", Value: &f.cluster.commands.create, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
+			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},
+		}.For(local, onCluster),
+		options.Table{
+			{Name: "sonobuoy", Value: &f.sonobuoy.on, Help: "run as a Sonobuoy plugin, and send it progress and results"},
+		}.For(local|once|uncertified, onCluster, onReference),
+		slices.Concat(options.Table{
+			{Name: "kubernetes-bin-dir", Value: &f.lab.binDir, Help: "directory with etcd and the Kubernetes binaries (default: the cache of conformance lab fetch or lab build)"},
+			{Name: "attach", Value: &f.lab.attach, Bare: standing.DefaultName, Traits: uncertified, Help: "test the running lab with this name (see conformance lab up)"},
+			{Name: "surroundings", Value: &f.lab.around, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
+		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, onLab),
+		options.Table{
+			{Name: "kubernetes-version", Value: &f.version, IgnoredOn: onCluster, Hint: "a cluster has its own version, which on kind comes from --node-image", Help: "Kubernetes version that the lab runs or the reference follows"},
+		}.For(local, onLab, onReference),
+		options.Table{
+			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
+			{Name: "without", Value: &f.reference.without, Hint: "use --feature to list what another implementation supports", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
+		}.For(local|uncertified, onReference),
+		options.Table{
+			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},
+			{Name: "deleted-after", Value: &f.cluster.deletedAfter, Help: "skip cleanup, because the cluster is deleted after the run"},
+			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
+			{Name: "of-kind", Value: &f.cluster.ofKind, Help: "name of the kind cluster"},
+			{Name: "sharing", Value: &f.cluster.sharing, Help: "classes of checks that run on this cluster (check.Sharing)"},
+			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},
+		}.For(local|once|options.Internal, onCluster),
+	)
+}
+
+// readConfig applies --config. The recorded command line has the options of the file in place of its name.
+func (f *runFlags) readConfig() error {
+	var fromFile []string
+	if f.config != "" {
+		data, err := os.ReadFile(f.config)
+		if err == nil {
+			fromFile, err = options.ApplyFile(f.given, data)
+		}
+		if err != nil {
+			return usage("--config %s: %w", f.config, plainFlagError(nil, err))
+		}
+	}
+	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], fromFile), "--config", "--sign") // where a vendor keeps its key is private
+	return nil
+}
+
+// withoutFlags removes flags that take a value from a command line.
+func withoutFlags(arguments []string, names ...string) (rest []string) {
+	for i := 0; i < len(arguments); i++ {
+		switch name, _, joined := strings.Cut(arguments[i], "="); {
+		case !slices.Contains(names, name):
+			rest = append(rest, arguments[i])
+		case !joined:
+			i++
+		}
+	}
+	return rest
+}
+
+// pin sets a flag to a value that the run has chosen, so that child processes and the rerun command repeat it.
+func (f *runFlags) pin(name string, value any) {
+	if err := f.given.Set(name, fmt.Sprint(value)); err != nil {
+		panic(err)
+	}
+}
+
+// rerun returns the command that tests the given requirements as this run did.
+func (f *runFlags) rerun(ids []string) string {
+	return commandLine(slices.Concat([]string{"run"}, f.table.Arguments(f.given, options.NoRerun), []string{"--focus", strings.Join(ids, ",")}))
+}
+
+func commandLine(arguments []string) string {
+	return "conformance " + shellescape.QuoteCommand(arguments)
+}

@@ -1,0 +1,62 @@
+package options
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
+)
+
+// ApplyFile sets flags from a YAML mapping of flag names to values. Flags given on the command line take precedence.
+// It returns what it has set as command-line arguments.
+func ApplyFile(flags *pflag.FlagSet, data []byte) (words []string, err error) {
+	var values map[string]yaml.Node
+	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	if err := decoder.Decode(&values); err != nil && !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("%w; expected flag names and their values, such as `tier: kind`", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		value, flag := values[name], flags.Lookup(name)
+		if flag == nil || name == "config" || name == "help" {
+			return nil, fmt.Errorf("line %d: unknown option %q; use the name of a flag without its leading dashes", value.Line, name)
+		}
+		if flag.Changed {
+			continue
+		}
+		if err := set(flags, flag, &value); err != nil {
+			return nil, fmt.Errorf("line %d: %w", value.Line, err)
+		}
+		words = append(words, arguments(flag)...)
+	}
+	return words, nil
+}
+
+func set(flags *pflag.FlagSet, flag *pflag.Flag, value *yaml.Node) error {
+	items := []*yaml.Node{value}
+	if _, list := flag.Value.(pflag.SliceValue); list && value.Kind == yaml.SequenceNode {
+		items = value.Content
+	}
+	if len(items) == 0 || value.Tag == "!!null" {
+		return fmt.Errorf("%s is empty; give it a value, or remove it to use the default", flag.Name)
+	}
+	for _, item := range items {
+		if item = cmp.Or(item.Alias, item); item.Kind != yaml.ScalarNode {
+			return fmt.Errorf("%s needs a plain value; quote it if it starts with a bracket or a brace", flag.Name)
+		}
+		text, enabled := item.Value, false
+		if flag.Value.Type() == "bool" && item.Decode(&enabled) == nil { // YAML also has yes and no
+			text = strconv.FormatBool(enabled)
+		}
+		if err := flags.Set(flag.Name, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}

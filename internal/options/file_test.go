@@ -1,0 +1,54 @@
+package options
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+)
+
+func exampleFlags() *pflag.FlagSet {
+	flags := &pflag.FlagSet{}
+	Table{{Name: "version", Value: new("")}, {Name: "slow", Value: new(false)}, {Name: "cidr", Value: new([]string), Traits: Repeated}}.Register(flags)
+	return flags
+}
+
+var files = map[string]string{
+	"version: 1.30\r\nslow: yes\r\n": "--slow --version 1.30",
+	"slow: false\ncidr: ['a,b', c]":  "--cidr a,b --cidr c --slow=false",
+	"slow: true\nverison: 1":         `line 2: unknown option "verison"`,
+	"cidr: []":                       "cidr is empty",
+	"version: {name}":                "needs a plain value",
+	"slow: true\nslow: false":        "slow",
+}
+
+func TestApplyFile(t *testing.T) {
+	for text, want := range files {
+		words, err := ApplyFile(exampleFlags(), []byte(text))
+		if got := strings.Join(words, " "); got != want && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%q gives %q, %v; want %q", text, got, err, want)
+		}
+	}
+}
+
+// FuzzApplyFile checks that the returned arguments mean the same as the file.
+func FuzzApplyFile(f *testing.F) {
+	for text := range files {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		fromFile, fromWords := exampleFlags(), exampleFlags()
+		words, err := ApplyFile(fromFile, data)
+		if err != nil {
+			return
+		}
+		if err := fromWords.Parse(words); err != nil {
+			t.Fatal(err)
+		}
+		fromFile.VisitAll(func(flag *pflag.Flag) {
+			if got := fromWords.Lookup(flag.Name).Value.String(); got != flag.Value.String() {
+				t.Errorf("--%s is %q, but %q in the file", flag.Name, got, flag.Value)
+			}
+		})
+	})
+}

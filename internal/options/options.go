@@ -1,0 +1,165 @@
+// Package options derives everything about a command's flags from one table: registration, help, the tiers that accept
+// each flag, the arguments of child processes, and the configuration file.
+package options
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+// Trait says how an option differs from the default, which is to be passed to child processes, repeated in the rerun
+// command, and allowed in a certification.
+type Trait uint
+
+const (
+	// NoForward options are handled by the process that creates clusters, not by those that test them.
+	NoForward Trait = 1 << iota
+	// NoRerun options are left out of the rerun command.
+	NoRerun
+	// NoCertify options narrow a run, excuse failures or change its subject.
+	NoCertify
+	// Internal options are for child processes and are hidden.
+	Internal
+	// Repeated options are lists whose values may contain commas.
+	Repeated
+)
+
+// Option is one flag.
+type Option struct {
+	Name string
+	// Value points to a string, bool, int, int64, time.Duration or []string that holds the default.
+	Value any
+	Help  string
+	// Bare is the value of the flag when it is given without one.
+	Bare   string
+	Traits Trait
+	// Tiers are those on which the option has an effect. Empty means all.
+	Tiers []string
+	// IgnoredOn is a tier that accepts the option with a warning, because a release has accepted it there.
+	IgnoredOn string
+	// Hint says what to use on other tiers.
+	Hint string
+}
+
+// Table lists options in the order of the help.
+type Table []Option
+
+// For restricts the options to some tiers, and adds traits.
+func (t Table) For(traits Trait, tiers ...string) Table {
+	for i := range t {
+		t[i].Tiers, t[i].Traits = tiers, t[i].Traits|traits
+	}
+	return t
+}
+
+// Register adds the options to a flag set.
+func (t Table) Register(flags *pflag.FlagSet) {
+	for _, o := range t {
+		switch v := o.Value.(type) {
+		case *string:
+			flags.StringVar(v, o.Name, *v, o.Help)
+		case *bool:
+			flags.BoolVar(v, o.Name, *v, o.Help)
+		case *int:
+			flags.IntVar(v, o.Name, *v, o.Help)
+		case *int64:
+			flags.Int64Var(v, o.Name, *v, o.Help)
+		case *time.Duration:
+			flags.DurationVar(v, o.Name, *v, o.Help)
+		case *[]string:
+			if o.Traits&Repeated != 0 {
+				flags.StringArrayVar(v, o.Name, *v, o.Help)
+			} else {
+				flags.StringSliceVar(v, o.Name, *v, o.Help)
+			}
+		default:
+			panic(fmt.Sprintf("option %s has the unsupported type %T", o.Name, v))
+		}
+		flag := flags.Lookup(o.Name)
+		flag.Hidden, flag.NoOptDefVal = o.Traits&Internal != 0, cmp.Or(o.Bare, flag.NoOptDefVal)
+	}
+}
+
+// TrimLists removes the spaces around the values of list options.
+func (t Table) TrimLists() {
+	for _, o := range t {
+		if list, ok := o.Value.(*[]string); ok && o.Traits&Repeated == 0 {
+			for i, value := range *list {
+				(*list)[i] = strings.TrimSpace(value)
+			}
+		}
+	}
+}
+
+// CheckTier rejects an option that was given for another tier. One that is merely set to its default gets a warning.
+func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, err error) {
+	for _, o := range t {
+		if !flags.Changed(o.Name) || len(o.Tiers) == 0 || slices.Contains(o.Tiers, tier) {
+			continue
+		}
+		message := strings.TrimSuffix(fmt.Sprintf("--%s is for --tier %s; %s", o.Name, strings.Join(o.Tiers, " or "), o.Hint), "; ")
+		if flag := flags.Lookup(o.Name); flag.Value.String() != flag.DefValue && o.IgnoredOn != tier && o.Traits&Internal == 0 {
+			return nil, errors.New(message)
+		}
+		warnings = append(warnings, message+" (ignored)")
+	}
+	return warnings, nil
+}
+
+// Arguments returns the options that were given and have none of the traits, as command-line arguments.
+func (t Table) Arguments(flags *pflag.FlagSet, without Trait) (words []string) {
+	for _, o := range t {
+		if o.Traits&without == 0 && flags.Changed(o.Name) {
+			words = append(words, arguments(flags.Lookup(o.Name))...)
+		}
+	}
+	return words
+}
+
+func arguments(flag *pflag.Flag) (words []string) {
+	values := []string{flag.Value.String()}
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		values = list.GetSlice()
+	}
+	for _, v := range values {
+		switch flag.NoOptDefVal {
+		case "":
+			words = append(words, "--"+flag.Name, v)
+		case v:
+			words = append(words, "--"+flag.Name)
+		default:
+			words = append(words, "--"+flag.Name+"="+v)
+		}
+	}
+	return words
+}
+
+// Usage returns the help for a flag set, grouped by tier. Flags that are not in the table count as common ones.
+func (t Table) Usage(flags *pflag.FlagSet) string {
+	groups := map[string]*pflag.FlagSet{}
+	var titles []string
+	flags.SortFlags = false
+	flags.VisitAll(func(flag *pflag.Flag) {
+		title := "Flags"
+		if i := slices.IndexFunc(t, func(o Option) bool { return o.Name == flag.Name }); i >= 0 && len(t[i].Tiers) > 0 {
+			title += " for --tier " + strings.Join(t[i].Tiers, " or ")
+		}
+		if groups[title] == nil {
+			groups[title], titles = &pflag.FlagSet{}, append(titles, title)
+		}
+		groups[title].AddFlag(flag)
+	})
+	var text strings.Builder
+	for _, title := range titles {
+		if groups[title].HasAvailableFlags() {
+			fmt.Fprintf(&text, "\n%s:\n%s", title, groups[title].FlagUsagesWrapped(120))
+		}
+	}
+	return text.String()
+}

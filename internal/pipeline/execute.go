@@ -1,0 +1,180 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+)
+
+// ErrFailFast is the cause of a run that stopped at its first failure.
+var ErrFailFast = errors.New("a check failed (--fail-fast)")
+
+// execution collects the results of a run as they arrive.
+type execution struct {
+	*Plan
+	folder   *report.Folder
+	progress *runner.Progress
+	live     *report.Live
+	log      report.Log
+	stop     context.CancelCauseFunc
+
+	mu      sync.Mutex
+	results []check.Result
+	ended   []report.EndedProgram
+	lost    error // of saving results
+}
+
+// execute runs the checks and builds their report.
+func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *report.Folder) (*report.Report, error) {
+	p.announce(&run)
+	if folder != nil {
+		if err := folder.Begin(&run); err != nil {
+			return nil, err
+		}
+	}
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	e := &execution{
+		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette},
+		progress: runner.NewProgress(p.Out, p.Terminal, p.Checks),
+	}
+	o := runner.Options{
+		Selection: p.Selection, Candidate: described{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
+		Parallel: p.workers(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
+		Sink: e.record, Supervisor: t.Supervisor, Unexplained: func(err error) { e.componentFailed("a shared component", err) },
+	}
+	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(check.Declarations(), &run.Candidate)
+	stopMonitors := e.monitor(running, t.Monitors)
+	err := runner.Run(running, o)
+	stopMonitors()
+	e.progress.Stop()
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	run.Duration, run.Ended = time.Since(run.Started), e.ended
+	if t.Annotate != nil {
+		t.Annotate(&run)
+	}
+	// A run that already had all its results when it was stopped is complete.
+	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r check.Result) bool { return r.Reason == check.Interrupted })
+	run.Interrupted = incomplete && (running.Err() != nil || len(e.ended) > 0)
+	switch {
+	case ctx.Err() != nil:
+		fmt.Fprintln(p.Out, "interrupted: reporting the results so far")
+	case run.Interrupted && running.Err() != nil:
+		fmt.Fprintf(p.Out, "stopped early: %v\n", context.Cause(running))
+	}
+	if run.Interrupted {
+		t.stoppedRun = o.RunID
+	} else {
+		run.Residue = t.close(o.RunID)
+	}
+	result := report.Build(run, e.results)
+	if err == nil && result.NotRun > 0 && !run.Interrupted {
+		err = fmt.Errorf("%d of %d checks gave no result: a worker died", result.NotRun, p.Checks)
+	}
+	return result, errors.Join(err, e.lost)
+}
+
+func (p *Plan) announce(run *report.Run) {
+	shard := ""
+	if p.Shard.Of > 0 {
+		shard = ", shard " + p.Shard.String()
+	}
+	fmt.Fprintf(p.Out, "%s: %d checks, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, run.SuiteVersion, p.Seed, shard)
+	if len(p.otherRanges) > 0 {
+		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherRanges))
+	}
+	if p.OnStart != nil {
+		p.OnStart(p.Checks)
+	}
+}
+
+// Title names an implementation and its tier.
+func Title(what *candidate.Description, submitter *report.Submitter) string {
+	return fmt.Sprintf("%s (tier %s)", (&report.Report{Candidate: *what, Submitter: submitter}).Title(), what.Tier)
+}
+
+// workers returns the number of worker processes.
+func (p *Plan) workers(tierDefault int) int {
+	wanted := cmp.Or(p.Parallel, tierDefault, 1)
+	if most := max(16, 8*runtime.NumCPU()); wanted > most {
+		fmt.Fprintf(p.Out, "using %d workers instead of %d (limited by CPU count)\n", most, wanted)
+		wanted = most
+	}
+	return min(wanted, p.Checks)
+}
+
+// record handles one event of the runner.
+func (e *execution) record(event check.Event) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.progress.Event(event)
+	var text strings.Builder
+	if event.Postponed != "" {
+		e.log.Postpone(&text, event.DisplayName(), event.Postponed)
+	}
+	if r := event.Result; r != nil {
+		e.results = append(e.results, *r)
+		if e.folder != nil {
+			e.lost = errors.Join(e.lost, e.folder.Add(r))
+		}
+		if r.Reason != check.Interrupted {
+			e.publish(&text, e.live.Judge(*r))
+		}
+	}
+	if text.Len() > 0 {
+		e.progress.Println(text.String())
+	}
+}
+
+func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
+	if verdict.KnownDeviation != nil {
+		e.progress.Known()
+	}
+	e.log.Write(w, verdict)
+	if e.OnVerdict != nil {
+		e.OnVerdict(verdict)
+	}
+	if e.FailFast && verdict.BreaksMust() {
+		e.stop(ErrFailFast)
+	}
+}
+
+// monitor starts the monitors, and returns the function that stops them.
+func (e *execution) monitor(ctx context.Context, monitors []Monitor) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	for _, m := range monitors {
+		watching.Go(func() {
+			if err := m.Watch(ctx); err != nil && ctx.Err() == nil {
+				e.componentFailed(m.Name, fmt.Errorf("%w; running at the time: %s", err, cmp.Or(strings.Join(e.progress.Running(), "; "), "no check")))
+				e.stop(err)
+			}
+		})
+	}
+	return func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
+// componentFailed records a failure that no check accounts for. The run can then no longer pass.
+func (e *execution) componentFailed(name string, err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ended = append(e.ended, report.EndedProgram{Program: name, How: err.Error()})
+	e.progress.Println(fmt.Sprintf("%s%s failed%s: %v\n", e.Palette.Red, name, e.Palette.Reset, err))
+}

@@ -1,0 +1,126 @@
+// Package pipeline takes a run through its stages: plan, provision, probe, execute and report. The command, runs on
+// several clusters, certification and the go test API all use it. It knows no tier.
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+)
+
+// Config says what a run tests and where its results go.
+type Config struct {
+	runner.Selection
+	// Tier names the tier in the report of a run that never reaches its implementation.
+	Tier string
+	// Seed makes random choices repeatable. Zero picks one.
+	Seed int64
+	// Parallel overrides Target.Workers.
+	Parallel int
+	// InProcess says that this binary cannot be started as a worker, so no check is retried.
+	InProcess bool
+
+	// Expectations is a file of expected failures, "none", or empty for the built-in known deviations.
+	Expectations                                    string
+	FailOnUnexpectedPass, FailFast, RequireComplete bool
+
+	// Submitter and Declare come from the implementation file. Both may be nil.
+	Submitter *report.Submitter
+	Declare   func(candidate.Candidate) candidate.Candidate
+	// Arguments is the command line, for the report.
+	Arguments []string
+
+	Output
+}
+
+// Output says where a run reports. Every field but Out is optional.
+type Output struct {
+	Out      io.Writer
+	Terminal bool
+	Palette  report.Palette
+	// ShowKnown prints each known deviation, not only their number.
+	ShowKnown          bool
+	ReportDir, Metrics string
+	PrintReport        bool
+	// Part says that a parent process merges this report with others.
+	Part bool
+	// Rerun returns the command that tests the given requirements again.
+	Rerun func(ids []string) string
+	// OnStart receives the number of checks, and OnVerdict each result.
+	OnStart   func(checks int)
+	OnVerdict func(*report.CheckVerdict)
+}
+
+// EnvironmentError says that the configuration is valid, but the implementation cannot be tested. Returned by the
+// provision stage, it results in a report in which every check is unknown.
+type EnvironmentError struct{ Err error }
+
+func (e *EnvironmentError) Error() string { return e.Err.Error() }
+
+func (e *EnvironmentError) Unwrap() error { return e.Err }
+
+// Run provisions the implementation, tests it and reports. A failed check is not an error. The report is nil if the
+// configuration kept the run from starting. It can be called once per process.
+func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target, error)) (*report.Report, error) {
+	// Provision.
+	target, err := provision(ctx)
+	if err != nil {
+		return p.abandon(ctx, err)
+	}
+	defer target.close("")
+
+	// Probe.
+	run := p.newRun()
+	if target.Delegate == nil {
+		if err := p.probe(ctx, target, &run); err != nil || ctx.Err() != nil {
+			return p.abandon(ctx, err)
+		}
+	}
+
+	// Execute.
+	folder, err := p.openFolder()
+	if err != nil {
+		return nil, err
+	}
+	var result *report.Report
+	if target.Delegate != nil {
+		result, err = target.Delegate(ctx, run)
+	} else {
+		result, err = p.execute(ctx, target, run, folder)
+	}
+	if result == nil {
+		return nil, err
+	}
+
+	// Report. An interrupted run does this before it cleans up, because it may be killed soon.
+	written := p.Finish(folder, result)
+	if written == nil && target.Reported != nil {
+		written = target.Reported()
+	}
+	return result, errors.Join(err, written)
+}
+
+// abandon ends a run before its first check. Unless the configuration is at fault, it writes a report that says why.
+func (p *Plan) abandon(ctx context.Context, cause error) (*report.Report, error) {
+	run, environment := p.newRun(), (*EnvironmentError)(nil)
+	var result *report.Report
+	switch {
+	case ctx.Err() != nil:
+		run.Interrupted = true
+		result = report.Build(run, nil)
+	case errors.As(cause, &environment):
+		result = report.Merge(run, []report.Part{{Report: report.Undecided(check.Declarations(), cause.Error())}})
+	default:
+		return nil, cause
+	}
+	folder, err := p.openFolder()
+	if err == nil {
+		err = p.Finish(folder, result)
+	}
+	return result, errors.Join(cause, err)
+}

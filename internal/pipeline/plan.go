@@ -1,0 +1,107 @@
+package pipeline
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Plan is a run whose configuration is valid.
+type Plan struct {
+	Config
+	// Checks is the number of results that the run will have.
+	Checks int
+	// Traffic says that a check sends traffic, in this shard or another: all shards need the same environment.
+	Traffic bool
+
+	expectations report.Expectations
+	otherRanges  []spec.ID // requirements with checks that need another Service CIDR
+}
+
+// NewPlan selects the checks and validates the configuration. It starts and writes nothing.
+func NewPlan(c Config) (*Plan, error) {
+	p := &Plan{Config: c}
+	if p.Seed == 0 {
+		p.Seed = p.NewSeed()
+	}
+	p.Count()
+	if err := p.Validate(check.Declarations()); err != nil {
+		return nil, err
+	}
+	switch {
+	case p.Checks == 0 && len(p.otherRanges) > 0:
+		return nil, fmt.Errorf("the checks of %s need a different Service CIDR; omit --service-cidr", joinIDs(p.otherRanges))
+	case p.Checks == 0:
+		return nil, errors.New("no check matches the selection; `conformance list` shows the requirements and their checks")
+	}
+	var err error
+	if p.Expectations != "" && p.Expectations != "none" {
+		p.expectations, err = report.ReadExpectations(p.Expectations)
+	}
+	if err == nil && p.ReportDir != "" {
+		err = report.CheckFolder(p.ReportDir)
+	}
+	return p, err
+}
+
+// Count declares the selected checks. Call it again after changing the selection.
+func (p *Plan) Count() {
+	whole := p.Selection
+	whole.Shard = candidate.Shard{}
+	p.Checks = runner.Plan(whole)
+	p.Traffic = slices.ContainsFunc(check.Declarations(), func(d check.Declaration) bool { return d.Runs > 0 && d.Traffic })
+	if p.Shard.Of > 0 {
+		p.Checks = runner.Plan(p.Selection)
+	}
+	p.otherRanges = nil
+	for _, d := range check.Declarations() {
+		if id := d.Requirements[0]; d.OtherRanges && !slices.Contains(p.otherRanges, id) {
+			p.otherRanges = append(p.otherRanges, id)
+		}
+	}
+}
+
+// newRun returns what is known of the run before the implementation is.
+func (p *Plan) newRun() report.Run {
+	all := check.Declarations()
+	s := &report.Selection{
+		Suites: p.Suites, Focus: p.Focus, Skip: p.Skip, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
+		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
+		Arguments: p.Arguments, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
+	}
+	if p.Shard.Of > 0 {
+		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all)}
+	}
+	return report.Run{
+		SuiteVersion: check.BuildVersion(), Candidate: candidate.Description{Tier: p.Tier, Capabilities: []spec.Capability{}},
+		Started: time.Now(), Seed: p.Seed, Planned: p.Checks, Selection: s, Submitter: p.Submitter,
+	}
+}
+
+// ExpectationsFor returns the failures that are expected of an implementation.
+func (p *Plan) ExpectationsFor(what *candidate.Description) (list report.Expectations, err error) {
+	if list = p.expectations; p.Expectations == "" && len(what.Faults) == 0 {
+		list, err = report.PublishedExpectations(what)
+	} else {
+		err = list.MarkOwn(what)
+	}
+	list.FailOnUnexpectedPass = p.FailOnUnexpectedPass
+	return list, err
+}
+
+func joinIDs(ids []spec.ID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = string(id)
+	}
+	return strings.Join(names, ", ")
+}

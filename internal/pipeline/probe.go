@@ -1,0 +1,65 @@
+package pipeline
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// described is a candidate with the description that the probes have completed.
+type described struct {
+	candidate.Candidate
+	description candidate.Description
+}
+
+func (d described) Describe() candidate.Description { return d.description }
+
+// probe finds out what the checks need to know about the implementation, and which failures to expect. If a probe
+// fails, the checks that depend on it find that out for themselves.
+func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error) {
+	c := t.Candidate
+	if p.Declare != nil {
+		c = p.Declare(c)
+	}
+	what := c.Describe()
+	if warning := spec.VersionWarning(what.Version); warning != "" {
+		fmt.Fprintln(p.Out, "warning:", warning)
+	}
+	if t.ProbeAdmission && what.Admission != nil {
+		what.Admission = p.probeAdmission(ctx, c)
+	}
+	if t.ProbeNetwork && p.Traffic {
+		switch what.Surroundings, err = check.FindSurroundings(ctx, c); {
+		case err == nil:
+			fmt.Fprintf(p.Out, "traffic to unused addresses: %s\n", candidate.SurroundingsText(what.Surroundings))
+		case !candidate.IsUnavailable(err):
+			fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
+		}
+	}
+	run.Candidate, run.Started = what, time.Now()
+	run.Expectations, err = p.ExpectationsFor(&what)
+	return err
+}
+
+func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *candidate.Admission {
+	onlyTraffic := !slices.ContainsFunc(check.Declarations(), func(d check.Declaration) bool { return d.Runs > 0 && !d.Traffic })
+	found, accepted, err := check.FindAdmission(ctx, c, onlyTraffic)
+	if err != nil {
+		fmt.Fprintf(p.Out, "warning: cannot determine how admission control treats Services: %v\n", err)
+	}
+	for _, line := range found.Lines() {
+		fmt.Fprintln(p.Out, line)
+	}
+	for _, feature := range accepted {
+		if !p.Claims(feature) {
+			fmt.Fprintf(p.Out, "note: the API server accepts Services that use %s, which is not claimed and so not tested\n", feature)
+		}
+	}
+	return found
+}

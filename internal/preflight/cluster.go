@@ -1,0 +1,115 @@
+package preflight
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/cluster"
+)
+
+// Cluster checks the permissions of a run on a cluster. If the run sends traffic, it also starts two agent pods and
+// calls them, which tests admission, the image and the firewall. Closing the cluster deletes the pods.
+func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
+	findings := []Finding{permissions(ctx, c.Client())}
+	if !traffic || Err(findings) != nil {
+		return findings
+	}
+	pods := Finding{Name: "test pods", Detail: "admitted, started and reachable through the API server"}
+	host := Finding{Name: "host network", Detail: pods.Detail}
+	switch err := c.TryAgent(ctx, false); {
+	case candidate.IsUnavailable(err):
+		pods.Severity, pods.Detail = Warning, "checks that send traffic will not run: "+err.Error()
+		return append(findings, pods)
+	case err != nil:
+		pods.Severity, pods.Detail, pods.Fix = Problem, err.Error(), "or test the API alone with --suite allocation,apischema"
+		return append(findings, pods)
+	}
+	if err := c.TryAgent(ctx, true); err != nil {
+		host.Severity, host.Detail = Warning, "checks that use it will be unknown: "+err.Error()
+	}
+	return append(findings, pods, host)
+}
+
+// permissions asks the API server about each permission of the published ClusterRole.
+func permissions(ctx context.Context, client apiclient.Interface) Finding {
+	f := Finding{Name: "RBAC", Detail: "all permissions are granted"}
+	needed, err := neededPermissions()
+	if err != nil {
+		return Finding{Name: f.Name, Severity: Warning, Detail: err.Error()}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	denied := make([]string, len(needed))
+	var reviews errgroup.Group
+	reviews.SetLimit(8)
+	for i, a := range needed {
+		reviews.Go(func() error {
+			ok, err := allowed(ctx, client, a)
+			if !ok {
+				denied[i] = strings.TrimSpace(a.Verb + " " + path.Join(a.Resource, a.Subresource) + " " + a.Name)
+			}
+			return err
+		})
+	}
+	if err := reviews.Wait(); err != nil {
+		return Finding{Name: f.Name, Severity: Warning, Detail: "cannot review the permissions: " + err.Error()}
+	}
+	if denied = slices.DeleteFunc(denied, func(d string) bool { return d == "" }); len(denied) > 0 {
+		f.Severity, f.Detail, f.Fix = Warning, "not allowed to "+strings.Join(denied, ", "), "grant the ClusterRole in fixtures/rbac.yaml"
+	}
+	// Without these, no check can run or clean up.
+	for _, essential := range []string{"create namespaces", "delete namespaces"} {
+		if slices.Contains(denied, essential) {
+			f.Severity = Problem
+		}
+	}
+	return f
+}
+
+func allowed(ctx context.Context, client apiclient.Interface, a authorizationv1.ResourceAttributes) (bool, error) {
+	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &a}}
+	body, err := json.Marshal(review)
+	if err == nil {
+		body, err = client.CoreV1().RESTClient().Post().AbsPath("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews").
+			SetHeader("Content-Type", "application/json").SetHeader("Accept", "application/json").Body(body).DoRaw(ctx)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &review)
+	}
+	return review.Status.Allowed, err
+}
+
+func neededPermissions() (all []authorizationv1.ResourceAttributes, err error) {
+	for document := range bytes.SplitSeq(fixtures.RBAC, []byte("\n---")) {
+		var role struct {
+			Rules []struct{ APIGroups, Resources, ResourceNames, Verbs []string }
+		}
+		if err := yaml.Unmarshal(document, &role); err != nil {
+			return nil, err
+		}
+		for _, rule := range role.Rules { // each names one resource
+			a := authorizationv1.ResourceAttributes{Group: rule.APIGroups[0]}
+			a.Resource, a.Subresource, _ = strings.Cut(rule.Resources[0], "/")
+			if len(rule.ResourceNames) > 0 {
+				a.Namespace, a.Name = metav1.NamespaceSystem, rule.ResourceNames[0]
+			}
+			for _, a.Verb = range rule.Verbs {
+				all = append(all, a)
+			}
+		}
+	}
+	return all, nil
+}
