@@ -28,7 +28,7 @@ current-context: c
 		"empty":       {write("empty", ""), "is empty"},
 		"not YAML":    {write("junk", "{"), "kubeconfig"},
 		"no server":   {write("noserver", "apiVersion: v1\nkind: Config\n"), "kubeconfig"},
-		"unreachable": {unreachable, "no Kubernetes API server answers at http://127.0.0.1:1"},
+		"unreachable": {unreachable, "cannot reach the API server at http://127.0.0.1:1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Open(t.Context(), Options{Kubeconfig: c.path})
