@@ -276,10 +276,14 @@ func Abort(format string, args ...any) {
 }
 
 // Must aborts the check if err is set: for the arrangements of a check, which say nothing about the candidate.
+// A *candidate.UnavailableError skips the check instead.
 func Must(err error) {
 	ginkgo.GinkgoHelper()
 	if err == nil {
 		return
+	}
+	if candidate.IsUnavailable(err) {
+		cannot(err)
 	}
 	if current != nil && Transient(err) {
 		current.transient = true

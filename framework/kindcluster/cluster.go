@@ -57,11 +57,22 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	config, err := o.config()
+	k := NewKind(o.Name, kubeconfigPath(dir, o.Name))
+	if o.Isolated {
+		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == ""})
+	}
+	var mounts []v1alpha4.Mount
+	if o.Isolated && !o.Lasting { // a node does not restart once a mounted file is gone
+		var err error
+		if mounts, err = bootMounts(ctx, k.engine, dir); err != nil {
+			return nil, fmt.Errorf("create cluster %s: %w", o.Name, err)
+		}
+	}
+	config, err := o.config(mounts...)
 	if err != nil {
 		return nil, err
 	}
-	return createKind(ctx, o.Name, config, 1+o.Workers+o.Spares, dir, logs, o.SetUp)
+	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logs, o.SetUp)
 }
 
 // CreateFromFile is Create from a file in kind's own form, whose nodes it counts. The name in the file gives way to that of the caller.
@@ -74,23 +85,24 @@ func CreateFromFile(ctx context.Context, name, file, dir, logs string) (*Cluster
 	if err := yaml.Unmarshal(config, &told); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return createKind(ctx, name, config, max(1, len(told.Nodes)), dir, logs, "")
+	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(told.Nodes)), dir, logs, "")
 }
 
-func createKind(ctx context.Context, name string, config []byte, nodes int, dir, logs, setUpBy string) (*Cluster, error) {
+func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logs, setUpBy string) (*Cluster, error) {
+	name := k.name
 	// Before anything is written: the next process would take a file as proof that the cluster is one to delete.
-	there, err := NewKind("", "").clusters()
+	there, err := k.clusters()
 	if err != nil {
 		return nil, err
 	}
 	if slices.Contains(there, name) {
-		return nil, fmt.Errorf("there is a cluster of kind called %q already: take another name, or remove it with `kind delete cluster --name %s`", name, name)
+		return nil, fmt.Errorf("a kind cluster named %q already exists: choose another name, or delete it with `kind delete cluster --name %s`", name, name)
 	}
 	file := filepath.Join(dir, name+configSuffix)
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
-	return create(ctx, NewKind(name, kubeconfigPath(dir, name)), name, file, logs, func(ctx context.Context, kubeconfig string) error {
+	return create(ctx, k, name, file, logs, func(ctx context.Context, kubeconfig string) error {
 		if setUpBy == "" {
 			return nil
 		}
@@ -112,7 +124,7 @@ func CreateWith(ctx context.Context, p Provider, name, config string, nodes int,
 func asNodes(nodes int) func(ctx context.Context, kubeconfig string) error {
 	return func(ctx context.Context, kubeconfig string) error {
 		if err := waitReady(ctx, kubeconfig, nodes); err != nil {
-			return err
+			return fmt.Errorf("%w%s", err, inotifyHint(inotifyInstances()))
 		}
 		return nameZonesAgain(ctx, kubeconfig)
 	}
@@ -191,7 +203,7 @@ func (c *Cluster) HasImage(name string) bool {
 func (c *Cluster) StartOutside(ctx context.Context, program string) (*Outside, error) {
 	k, is := c.provider.(*Kind)
 	if !is {
-		return nil, fmt.Errorf("cluster %s is not one of kind", c.Name)
+		return nil, fmt.Errorf("cluster %s is not a kind cluster", c.Name)
 	}
 	return k.StartOutside(ctx, program)
 }

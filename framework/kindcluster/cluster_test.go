@@ -152,7 +152,7 @@ func TestCreateLeavesAClusterOfThatNameAlone(t *testing.T) {
 	_, err := Create(t.Context(), Options{Name: "mine", ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}}, dir, dir)
 	_, fromFile := CreateFromFile(t.Context(), "mine", file, dir, dir)
 	for _, err := range []error{err, fromFile} {
-		if err == nil || !strings.Contains(err.Error(), `a cluster of kind called "mine" already`) {
+		if err == nil || !strings.Contains(err.Error(), `a kind cluster named "mine" already`) {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -95,7 +95,7 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 		return "", err
 	}
 	if err := checkKubeconfig(text); err != nil {
-		return "", fmt.Errorf("cluster command: it must print a kubeconfig, and nothing else, on its standard output: %w%s", err, c.said())
+		return "", fmt.Errorf("cluster command: it must print a kubeconfig and nothing else to standard output: %w%s", err, c.said())
 	}
 	kubeconfig := kubeconfigPath(c.Folder, c.Name)
 	return kubeconfig, os.WriteFile(kubeconfig, text, 0o600)
@@ -115,7 +115,7 @@ func checkKubeconfig(text []byte) error {
 		return fmt.Errorf("it printed something else, which begins with %q", shortened(first))
 	}
 	if file := relativeFile(config); file != "" {
-		return fmt.Errorf("it names the file %s, and where that lies is not known: have the kubeconfig hold what is in it (kubectl config view --raw --flatten)", file)
+		return fmt.Errorf("it refers to %s by a relative path: embed the file in the kubeconfig (kubectl config view --raw --flatten)", file)
 	}
 	_, err = clientcmd.NewDefaultClientConfig(*config, nil).ClientConfig()
 	return err
@@ -140,7 +140,7 @@ func relativeFile(config *clientcmdapi.Config) string {
 
 // LoadImageArchive implements Provider: no command loads images.
 func (c *Command) LoadImageArchive(context.Context, string, ...string) error {
-	return fmt.Errorf("cluster %s takes no image archives: name an image that its nodes can pull", c.Name)
+	return fmt.Errorf("cannot load an image archive into cluster %s: specify an image that its nodes can pull", c.Name)
 }
 
 // ExportLogs implements Provider: it copies what the commands have said.

@@ -228,7 +228,7 @@ func TestCheckKubeconfig(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "nothing", " \n": "nothing", "{": "something else", "a: b": "something else", "[]": "something else",
 		strings.Replace(good, `"current-context":"c"`, `"current-context":"d"`, 1):          "d",
-		strings.Replace(good, `"server":`, `"certificate-authority":"ca.crt","server":`, 1): "names the file ca.crt",
+		strings.Replace(good, `"server":`, `"certificate-authority":"ca.crt","server":`, 1): "refers to ca.crt",
 	} {
 		if err := checkKubeconfig([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", text, err, want)

@@ -37,6 +37,9 @@ type Options struct {
 	Workers int
 	// Spares is the number of further workers that are for checks alone (candidate.SpareLabel).
 	Spares int
+	// Isolated keeps traffic, including upstream DNS queries of pods, inside the cluster from its creation on. Nodes can still pull images. With
+	// SetUp, whose pods may need the network, it covers only Service, pod and test addresses.
+	Isolated bool
 }
 
 // NoProxy is the ProxyMode of a cluster without kube-proxy.
@@ -84,34 +87,43 @@ nodeRegistration:
     effect: NoSchedule
 `
 
+// noLeaderElection keeps the only controller manager and scheduler from exiting when a loaded machine delays their leases, and from waiting
+// for the old lease after a restart. kind converts extraArgs to the form of the node's kubeadm API.
+const noLeaderElection = `kind: ClusterConfiguration
+controllerManager:
+  extraArgs: {leader-elect: "false"}
+scheduler:
+  extraArgs: {leader-elect: "false"}
+`
+
 func (o *Options) kubeadmPatches() []string {
 	if o.Lasting {
-		return []string{fewKubeletStats}
+		return []string{fewKubeletStats, noLeaderElection}
 	}
-	return []string{fewKubeletStats, etcdInMemory}
+	return []string{fewKubeletStats, noLeaderElection, etcdInMemory}
 }
 
 // Validate finds what no cluster can be made with. The errors speak of the flags of `conformance run`.
 func (o *Options) Validate() error {
 	if len(o.ServiceCIDRs) == 0 {
-		return errors.New("a cluster needs a Service range")
+		return errors.New("a cluster needs a Service CIDR")
 	}
 	pods := o.podCIDRs()
 	for _, s := range o.ServiceCIDRs {
 		if s.Addr().BitLen()-s.Bits() < 4 {
-			return fmt.Errorf("range %s is too small for a cluster of kind, whose DNS has the tenth address: name a /28 (IPv6: /124) or a larger one", s)
+			return fmt.Errorf("the Service CIDR %s is too small for kind, whose DNS Service uses the tenth address: use a /28 (IPv6: /124) or larger", s)
 		}
 		for _, p := range pods {
 			if p.Overlaps(s) {
-				return fmt.Errorf("range %s overlaps that of the pods, %s: name another", s, p)
+				return fmt.Errorf("the Service CIDR %s overlaps the pod CIDR %s: choose another", s, p)
 			}
 		}
 	}
 	if (o.ProxyMode == NoProxy || o.NoNetwork) && o.SetUp == "" {
-		return errors.New("a cluster without kube-proxy or kind's network gets neither by itself: name by --kind-setup what installs another one")
+		return errors.New("a cluster without kube-proxy or kind's pod network requires a --kind-setup command that installs a replacement")
 	}
 	if o.Workers < 0 || o.Workers > maxWorkers {
-		return fmt.Errorf("--workers %d: there can be 0 to %d", o.Workers, maxWorkers)
+		return fmt.Errorf("--workers %d: must be between 0 and %d", o.Workers, maxWorkers)
 	}
 	return nil
 }
@@ -132,7 +144,7 @@ func (o *Options) podCIDRs() []netip.Prefix {
 }
 
 // config is the cluster in kind's form.
-func (o *Options) config() ([]byte, error) {
+func (o *Options) config(mounts ...v1alpha4.Mount) ([]byte, error) {
 	family := v1alpha4.IPv4Family
 	switch {
 	case len(o.ServiceCIDRs) == 2:
@@ -160,6 +172,12 @@ func (o *Options) config() ([]byte, error) {
 		n.Labels[candidate.SpareLabel] = "true"
 		n.KubeadmConfigPatches = []string{unscheduled}
 		c.Nodes = append(c.Nodes, n)
+	}
+	for i := range c.Nodes {
+		c.Nodes[i].ExtraMounts = mounts
+	}
+	if o.Isolated && o.SetUp == "" {
+		c.Networking.DNSSearch = &[]string{} // the host's search domains would turn lookups of cluster names into upstream queries
 	}
 	return yaml.Marshal(c)
 }

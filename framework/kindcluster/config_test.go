@@ -73,10 +73,10 @@ func TestValidateFindsWhatNoClusterCanHave(t *testing.T) {
 		o    Options
 		want string
 	}{
-		"no range":           {Options{}, "needs a Service range"},
+		"no range":           {Options{}, "needs a Service CIDR"},
 		"too small":          {Options{ServiceCIDRs: ranges("10.96.0.0/29")}, "too small"},
 		"too small, IPv6":    {Options{ServiceCIDRs: ranges("10.96.0.0/28,fd00::/125")}, "too small"},
-		"the range of pods":  {Options{ServiceCIDRs: ranges("10.244.8.0/24")}, "overlaps that of the pods"},
+		"the range of pods":  {Options{ServiceCIDRs: ranges("10.244.8.0/24")}, "overlaps the pod CIDR"},
 		"negative":           {Options{ServiceCIDRs: ranges("10.96.0.0/24"), Workers: -1}, "--workers -1"},
 		"more than there is": {Options{ServiceCIDRs: ranges("10.96.0.0/24"), Workers: 256}, "--workers 256"},
 	} {

@@ -6,6 +6,8 @@ import (
 
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // Controllers are those of the kube-controller-manager of a cluster of kind. Their methods are for one caller at a time.
@@ -17,7 +19,8 @@ const thawed = `for p in $(pidof kube-controller-manager); do
 done
 `
 
-// OpenControllers prepares to stop them, and starts those that a killed run has left stopped. The error says why that cannot be.
+// OpenControllers prepares to stop them, and starts those that a killed run has left stopped. The error is a *candidate.UnavailableError if the cluster has
+// several control-plane nodes.
 func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) {
 	all, err := NewKind(cluster, "").nodes()
 	if err != nil {
@@ -28,13 +31,13 @@ func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) 
 		return nil, err
 	}
 	if len(control) != 1 {
-		return nil, fmt.Errorf("the cluster has %d control planes, and which has the controllers is not known", len(control))
+		return nil, candidate.Unavailable("stopping kube-controller-manager requires exactly one control-plane node, but the cluster has %d", len(control))
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachableWithin)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	c := &Controllers{node: control}
-	if _, err := onNodes(ctx, c.node, func(int) string { return "pidof kube-controller-manager >/dev/null\n" + thawed }); err != nil {
-		return nil, fmt.Errorf("no kube-controller-manager runs: %w", err)
+	if _, err := onNodes(ctx, c.node, func(int) string { return thawed }); err != nil {
+		return nil, fmt.Errorf("restart a suspended kube-controller-manager: %w", err)
 	}
 	return c, nil
 }
@@ -47,14 +50,14 @@ func (c *Controllers) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Start ends the process that Stop has stopped, so that the kubelet starts another one, and waits until that runs. It finds the lease of the former one first, which
+// Start ends the process that Stop has stopped, so that the kubelet starts another one, and waits until that runs. With leader election it finds the lease of the former one first, which
 // lasts for 15 seconds.
 func (c *Controllers) Start(ctx context.Context) error {
 	script := thawed + `for i in $(seq 600); do
 	if p=$(pidof kube-controller-manager) && ! grep -q '^State:[[:space:]]*[TZ]' /proc/${p%% *}/status; then exit 0; fi
 	sleep 0.1
 done
-echo "the kubelet did not start it again within a minute" >&2
+echo "the kubelet did not restart it within a minute" >&2
 exit 1
 `
 	if _, err := onNodes(ctx, c.node, func(int) string { return script }); err != nil {

@@ -30,7 +30,7 @@ func explained(err error, said *journal) error {
 		image = run.Command[len(run.Command)-1]
 	}
 	if image != "" {
-		return fmt.Errorf("node image %s is not on this machine and cannot be pulled (%s): load it, or name another with --node-image",
+		return fmt.Errorf("node image %s is not on this machine and cannot be pulled (%s): load it, or choose another with --node-image",
 			image, telling(output))
 	}
 	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, shortened(run.PrettyCommand()), telling(output), inotifyHint(inotifyInstances()))
@@ -83,7 +83,7 @@ func inotifyHint(instances int) string {
 	if instances == 0 || instances >= enoughInotify {
 		return ""
 	}
-	return fmt.Sprintf(" (fs.inotify.max_user_instances is %d here, too few for several nodes: `sysctl fs.inotify.max_user_instances=1024`)", instances)
+	return fmt.Sprintf(" (fs.inotify.max_user_instances is %d, which is too low for several nodes: run `sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288`)", instances)
 }
 
 // inotifyInstances is how many a user may have; 0 where that is not known.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -23,6 +23,7 @@ import (
 type Fence struct {
 	nodes  []nodes.Node
 	before []string // limits on ICMP errors of each node
+	undo   string   // removes the egress filter, if the fence installed it
 }
 
 // testNetworks are those for documentation and benchmarks (RFC 5737, RFC 2544, RFC 3849) that no client of a run has.
@@ -38,27 +39,48 @@ var allClients = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.Mu
 // limits are read and lifted: a kernel tells a peer of errors once a second, and more look like silence.
 const limits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit"
 
-// fenceWithin bounds the commands on all nodes.
-const fenceWithin = time.Minute
-
 // Fence puts the fence up; ranges are those of the cluster's Services. The cluster must be one of kind.
 func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, err error) {
 	k, is := c.provider.(*Kind)
 	if !is {
-		return nil, fmt.Errorf("cluster %s is not one of kind", c.Name)
+		return nil, fmt.Errorf("cluster %s is not a kind cluster", c.Name)
 	}
 	all, err := k.nodes()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, fenceWithin)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	f := &Fence{nodes: all}
-	if f.before, err = onNodes(ctx, all, func(int) string { return fenceScript(ranges) }); err != nil {
+	f, script := &Fence{nodes: all}, fenceScript(ranges)
+	if !k.isolated.Load() { // not strict: other workloads may need the network
+		pods, err := podCIDRsOf(ctx, c.Kubeconfig)
+		if err != nil {
+			return nil, err
+		}
+		script += (&egressFilter{services: ranges, pods: pods}).script()
+		f.undo = removeEgress
+	}
+	if f.before, err = onNodes(ctx, all, func(int) string { return script }); err != nil {
 		_, removing := f.Remove(context.WithoutCancel(ctx))
-		return nil, errors.Join(fmt.Errorf("fence of cluster %s: %w", c.Name, err), removing)
+		return nil, errors.Join(fmt.Errorf("install the egress filter on cluster %s: %w", c.Name, err), removing)
 	}
 	return f, nil
+}
+
+// podCIDRsOf returns the pod CIDRs of all nodes of a cluster.
+func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, err error) {
+	client, err := connect(kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
+	}
+	for _, n := range list.Items {
+		cidrs = append(cidrs, prefixes(n.Spec.PodCIDRs)...)
+	}
+	return cidrs, nil
 }
 
 // fenceScript is for the shell of a node. The chains come behind those of every proxy. What a proxy has translated has
@@ -78,7 +100,7 @@ func fenceScript(ranges []netip.Prefix) string {
 		}
 	}
 	of(allClients, "return")
-	of(nobody, "reject with icmpx type admin-prohibited")
+	of(nobody, prohibited)
 	s.WriteString("\t}\n")
 	for _, hook := range []string{"forward", "output"} {
 		fmt.Fprintf(&s, "\tchain %s {\n\t\ttype filter hook %s priority 50; policy accept;\n\t\tjump fence\n\t}\n", hook, hook)
@@ -112,10 +134,10 @@ func counted(listing string) (packets int) {
 // Remove takes the fence down. left is how many packets to addresses that nobody has left a node all the same. That there is no
 // fence is no error.
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, fenceWithin)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	said, err := onNodes(ctx, f.nodes, func(i int) string { // one script: entering a node takes a second on a loaded machine
-		return "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
+		return f.undo + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
 			"for witness in " + candidate.Witness(false).String() + " " + candidate.Witness(true).String() + "; do ip addr del $witness dev lo 2>/dev/null || true; done\n" +
 			"for limit in " + strings.Join(strings.Fields(f.before[i]), " ") + "; do sysctl -w $limit >/dev/null 2>&1 || true; done\n"
 	})

@@ -39,9 +39,9 @@ func Compatible(files []File) error {
 	for _, f := range files {
 		switch {
 		case cmp.Or(f.ProxyMode, candidate.DefaultProxyMode) != cmp.Or(files[0].ProxyMode, candidate.DefaultProxyMode) || f.NodeImage != files[0].NodeImage || f.Network != files[0].Network:
-			return errors.New("clusters of different modes of kube-proxy, networks or node images need a run each, as a report is about one implementation")
+			return errors.New("clusters with different proxy modes, networks or node images need separate runs, because a report covers one implementation")
 		case seen[f.ServiceCIDR]:
-			return fmt.Errorf("two clusters have the Service range %s, and the report tells clusters apart by it", f.ServiceCIDR)
+			return fmt.Errorf("two clusters have the Service CIDR %s, which must be unique because it identifies a cluster in the report", f.ServiceCIDR)
 		}
 		seen[f.ServiceCIDR] = true
 	}
@@ -52,14 +52,14 @@ func Compatible(files []File) error {
 func ReadFile(path string) (c File, err error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return c, fmt.Errorf("read the description of a cluster: %w", err)
+		return c, fmt.Errorf("read the cluster file: %w", err)
 	}
 	if err := yaml.UnmarshalStrict(data, &c); err != nil {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
 	var problems []error
 	if c.ServiceCIDR == "" {
-		problems = append(problems, errors.New("serviceCIDR: a cluster needs a Service range"))
+		problems = append(problems, errors.New("serviceCIDR: a cluster needs a Service CIDR"))
 	} else if _, err := spec.ParseUsableServiceCIDRs(c.ServiceCIDR); err != nil {
 		problems = append(problems, fmt.Errorf("serviceCIDR: %w", err))
 	}
@@ -67,7 +67,7 @@ func ReadFile(path string) (c File, err error) {
 		problems = append(problems, fmt.Errorf("proxyMode: %w, and none", err))
 	}
 	if c.Network != "" && c.Network != noNetwork {
-		problems = append(problems, fmt.Errorf("network: %q is not known; leave it out for kind's own, or say none", c.Network))
+		problems = append(problems, fmt.Errorf("network: unknown value %q; omit it for kind's default network, or set it to none", c.Network))
 	}
 	if err := errors.Join(problems...); err != nil {
 		return c, fmt.Errorf("%s: %w", path, err)

@@ -12,6 +12,8 @@ import (
 type journal struct {
 	mu    sync.Mutex
 	stage string
+
+	onStage func(string) // if set, kind waits for it at the start of each stage
 }
 
 var _ log.Logger = (*journal)(nil)
@@ -46,6 +48,9 @@ func (s stages) Info(message string) {
 		}
 		return r
 	}, strings.TrimRight(text, " .")))
+	if s.journal.onStage != nil {
+		s.journal.onStage(text)
+	}
 	s.journal.mu.Lock()
 	defer s.journal.mu.Unlock()
 	s.journal.stage = text

@@ -15,17 +15,22 @@ import (
 	kind "sigs.k8s.io/kind/pkg/cluster"
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
+
+	"github.com/service-conformance/conformance/internal/containerengine"
 )
 
-// Kind is the Provider of clusters of containers, on Docker, Podman or nerdctl, whichever kind finds first. It never touches the user's
+// Kind is the Provider of clusters of containers, on Docker, Podman or nerdctl, whichever KIND_EXPERIMENTAL_PROVIDER names or is found first. It never touches the user's
 // own kubeconfig.
 type Kind struct {
 	name       string
 	kubeconfig string
 	said       *journal
 	library    *kind.Provider
+	engine     containerengine.Engine
+	engineErr  error // why there is no engine
 
 	interrupted atomic.Bool // creation was
+	isolated    atomic.Bool // the nodes have had an egress filter since creation
 
 	asking sync.Mutex
 	known  []nodes.Node // empty until they are asked for
@@ -36,25 +41,30 @@ var _ Provider = (*Kind)(nil)
 // NewKind returns the provider of the cluster of this name, whose kubeconfig is written to a path.
 func NewKind(name, kubeconfig string) *Kind {
 	said := &journal{}
-	return &Kind{name: name, kubeconfig: kubeconfig, said: said, library: kind.NewProvider(kind.ProviderWithLogger(said))}
+	engine, err := containerengine.Detect()
+	provider := kind.ProviderWithNerdctl(string(engine))
+	switch engine {
+	case containerengine.Docker, "":
+		provider = kind.ProviderWithDocker()
+	case containerengine.Podman:
+		provider = kind.ProviderWithPodman()
+	}
+	return &Kind{name: name, kubeconfig: kubeconfig, said: said, library: kind.NewProvider(kind.ProviderWithLogger(said), provider), engine: engine, engineErr: err}
 }
 
 // Available reports whether clusters can be made on this machine; the error says what is missing.
 func Available() error {
-	if _, err := kind.DetectNodeProvider(); err != nil {
-		return errors.New("tier kind needs a Docker engine (or Podman, or nerdctl), and this machine has none: install one, " +
-			"or judge a cluster that you have with --tier cluster")
-	}
-	if _, err := NewKind("", "").clusters(); err != nil {
-		return err
-	}
-	return nil
+	_, err := NewKind("", "").clusters()
+	return err
 }
 
 func (k *Kind) clusters() ([]string, error) {
+	if k.engineErr != nil {
+		return nil, k.engineErr
+	}
 	names, err := k.library.List()
 	if err != nil {
-		return nil, fmt.Errorf("tier kind needs a Docker engine that answers: start it, and see that you may use it: %w", explained(err, nil))
+		return nil, fmt.Errorf("cannot list kind clusters; start %s and make sure that your user may access it: %w", k.engine, explained(err, nil))
 	}
 	return names, nil
 }
@@ -83,7 +93,7 @@ const polling = 300 * time.Millisecond
 // CreateWithConfig implements Provider. kind's library takes no context. When the context ends, the nodes are removed
 // while kind still works, and again until it has noticed.
 func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error) {
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(ctx.Err(), k.engineErr); err != nil {
 		return "", err
 	}
 	done := make(chan error, 1)
@@ -188,11 +198,11 @@ func (k *Kind) find() error {
 		return err
 	}
 	if !slices.Contains(names, k.name) {
-		there := "there is none"
+		there := "no clusters exist"
 		if len(names) > 0 {
-			there = "there are " + strings.Join(names, ", ")
+			there = "existing clusters: " + strings.Join(names, ", ")
 		}
-		return fmt.Errorf("no cluster of kind is called %q; %s", k.name, there)
+		return fmt.Errorf("kind cluster %q not found; %s", k.name, there)
 	}
 	text, err := k.library.KubeConfig(k.name, false)
 	if err != nil {

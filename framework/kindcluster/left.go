@@ -42,7 +42,7 @@ func tearDownLeft(folder string) error {
 	names, err := Commands(folder)
 	errs := []error{err}
 	for _, name := range names {
-		fmt.Fprintf(os.Stderr, "a killed run may have left cluster %s: its teardown command is called\n", name)
+		fmt.Fprintf(os.Stderr, "a killed run may have left cluster %s behind; running its teardown command\n", name)
 		if err := tearDown(folder, name); err != nil {
 			errs = append(errs, fmt.Errorf("cluster %s: %w", name, err))
 		}

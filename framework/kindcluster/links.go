@@ -33,14 +33,14 @@ const noRoute = "no route of its own"
 func (l *Links) Narrow(ctx context.Context, node string, pod []netip.Addr, mtu int) error {
 	i := slices.IndexFunc(l.nodes, func(n nodes.Node) bool { return n.String() == node })
 	if i < 0 {
-		return errors.New("there is no node " + node)
+		return errors.New("unknown node " + node)
 	}
 	said, err := onNodes(ctx, l.nodes[i:i+1], func(int) string { return narrowing(pod, mtu) })
 	if err != nil {
 		return err
 	}
 	if strings.Contains(said[0], noRoute) {
-		return candidate.UnavailableHere("--tier lab", "the network of the cluster gives pods no routes of their own")
+		return candidate.UnavailableHere("--tier lab", "the cluster's pod network has no per-pod routes")
 	}
 	return nil
 }

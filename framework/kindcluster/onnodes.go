@@ -2,14 +2,20 @@ package kindcluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
+	"sigs.k8s.io/kind/pkg/exec"
 )
+
+// commandTimeout bounds a short script on the nodes. Entering a node can take many seconds on a loaded machine.
+const commandTimeout = time.Minute
 
 // onNodes runs a script of its own in the shell of each node, on all of them at a time, and returns what each printed. An error is of all that failed.
 func onNodes(ctx context.Context, all []nodes.Node, script func(i int) string) ([]string, error) {
@@ -19,11 +25,19 @@ func onNodes(ctx context.Context, all []nodes.Node, script func(i int) string) (
 		wait.Go(func() {
 			var out, stderr bytes.Buffer
 			if err := n.CommandContext(ctx, "sh", "-ec", script(i)).SetStdout(&out).SetStderr(&stderr).Run(); err != nil {
-				errs[i] = fmt.Errorf("node %s: %w: %s", n, explained(err, nil), strings.TrimSpace(stderr.String()))
+				errs[i] = fmt.Errorf("node %s: %w: %s", n, cmp.Or(ctx.Err(), exitStatus(err)), strings.TrimSpace(stderr.String()))
 			}
 			said[i] = out.String()
 		})
 	}
 	wait.Wait()
 	return said, errors.Join(errs...)
+}
+
+// exitStatus strips the command from an error of kind: a script is long, and may contain credentials.
+func exitStatus(err error) error {
+	if run := exec.RunErrorForError(err); run != nil && run.Inner != nil {
+		return run.Inner
+	}
+	return err
 }

@@ -1,7 +1,6 @@
 package kindcluster
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -10,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +19,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/containerengine"
 )
 
 // Outside is a container beside the nodes of a cluster, with an agent in it: the clients outside of the cluster. For
@@ -31,8 +30,9 @@ type Outside struct {
 	URL, Token string
 	Gateways   []string
 
-	engine, name string
-	nodes        []outsideNode
+	engine containerengine.Engine
+	name   string
+	nodes  []outsideNode
 }
 
 // outsideNode is a node as the gateway of clients.
@@ -59,16 +59,13 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, outsideWithin)
 	defer cancel()
-	o := &Outside{Token: rand.Text(), name: k.name + "-outside-" + strings.ToLower(rand.Text()[:6])}
-	if o.engine, err = engine(ctx, all[0].String()); err != nil {
-		return nil, err
-	}
+	o := &Outside{Token: rand.Text(), engine: k.engine, name: k.name + "-outside-" + strings.ToLower(rand.Text()[:6])}
 	if err := o.asGateways(all); err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("client outside of cluster %s: %w", k.name, err)
+			err = fmt.Errorf("start the external client of cluster %s: %w", k.name, err)
 			err = errors.Join(err, o.Remove(context.WithoutCancel(ctx)))
 		}
 	}()
@@ -135,38 +132,17 @@ func narrowOf(clients netip.Prefix) netip.Prefix {
 	return netip.PrefixFrom(a, a.BitLen())
 }
 
-// engine is the program of the container engine that has the node.
-func engine(ctx context.Context, node string) (string, error) {
-	for _, name := range []string{"docker", "nerdctl", "podman"} {
-		if path, err := exec.LookPath(name); err == nil && exec.CommandContext(ctx, path, "inspect", node).Run() == nil {
-			return path, nil
-		}
-	}
-	return "", fmt.Errorf("none of docker, nerdctl and podman knows the container %s", node)
-}
-
-// run runs the engine's program and returns what it printed.
-func (o *Outside) run(ctx context.Context, args ...string) (string, error) {
-	var out, errs bytes.Buffer
-	cmd := exec.CommandContext(ctx, o.engine, args...)
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", o.engine, args[0], err, strings.TrimSpace(errs.String()))
-	}
-	return strings.TrimSpace(out.String()), nil
-}
-
 // start creates the container, of the image of the nodes, which has what sets addresses and routes.
 func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	like := o.nodes[0].String()
-	told, err := o.run(ctx, "inspect", "--format", "{{.Image}} {{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}", like)
+	told, err := o.engine.Run(ctx, "inspect", "--format", "{{.Image}} {{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}", like)
 	if err != nil {
 		return err
 	}
 	image, network, _ := strings.Cut(told, " ")
 	networks := strings.Fields(network)
 	if len(networks) != 1 {
-		return fmt.Errorf("node %s is on the networks %q, and not on one", like, networks)
+		return fmt.Errorf("node %s must be attached to exactly one network, but has %q", like, networks)
 	}
 	config := agent.Config{TokenDigest: agent.TokenDigest(o.Token), Pod: candidate.PodName{Namespace: "outside", Name: o.name}, Control: outsideControl, Outside: map[string][]netip.Addr{}}
 	for _, n := range o.nodes {
@@ -184,13 +160,13 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	if slices.ContainsFunc(o.nodes[0].addresses, netip.Addr.Is6) {
 		args = append(args, "--sysctl", "net.ipv6.conf.all.disable_ipv6=0")
 	}
-	if _, err := o.run(ctx, append(args, "--entrypoint", "/bin/sh", image, "-ec", o.script())...); err != nil {
+	if _, err := o.engine.Run(ctx, append(args, "--entrypoint", "/bin/sh", image, "-ec", o.script())...); err != nil {
 		return err
 	}
-	if _, err := o.run(ctx, "cp", program, o.name+":/conformance"); err != nil {
+	if _, err := o.engine.Run(ctx, "cp", program, o.name+":/conformance"); err != nil {
 		return err
 	}
-	if _, err := o.run(ctx, "start", o.name); err != nil {
+	if _, err := o.engine.Run(ctx, "start", o.name); err != nil {
 		return err
 	}
 	return nil
@@ -198,7 +174,7 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 
 // whereabouts are the addresses of the container in the network of the nodes and, as "host:port", where its agent is published.
 func (o *Outside) whereabouts(ctx context.Context) (own []netip.Addr, agent string, err error) {
-	text, err := o.run(ctx, "inspect", "--format",
+	text, err := o.engine.Run(ctx, "inspect", "--format",
 		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, outsideControl), o.name)
 	if err != nil {
 		return nil, "", err
@@ -252,7 +228,7 @@ func (o *Outside) route(ctx context.Context, own []netip.Addr) error {
 				if i == g {
 					k := slices.IndexFunc(own, func(a netip.Addr) bool { return a.Is4() == address.Is4() })
 					if k < 0 {
-						return fmt.Errorf("the container has no address of the family of %s", address)
+						return fmt.Errorf("the container has no address in the IP family of %s", address)
 					}
 					by = own[k]
 				}
@@ -265,7 +241,7 @@ func (o *Outside) route(ctx context.Context, own []netip.Addr) error {
 		}
 	}
 	if _, err := onNodes(ctx, o.clusterNodes(), func(i int) string { return scripts[i].String() }); err != nil {
-		return fmt.Errorf("routes to clients: %w", err)
+		return fmt.Errorf("add routes to the external clients: %w", err)
 	}
 	return nil
 }
@@ -296,8 +272,8 @@ func (o *Outside) answers(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			said, _ := o.run(context.WithoutCancel(ctx), "logs", "--tail", "5", o.name)
-			return fmt.Errorf("the agent does not answer: %w: %s", err, said)
+			said, _ := o.engine.Run(context.WithoutCancel(ctx), "logs", "--tail", "5", o.name)
+			return fmt.Errorf("the agent is not responding: %w: %s", err, said)
 		case <-time.After(polling):
 		}
 	}
@@ -318,7 +294,7 @@ func (o *Outside) Remove(ctx context.Context) error {
 	routes.Go(func() {
 		_, _ = onNodes(ctx, o.clusterNodes(), func(int) string { return script.String() }) // there is none, or the nodes go as well
 	})
-	_, err := o.run(ctx, "rm", "--force", "--volumes", o.name)
+	_, err := o.engine.Run(ctx, "rm", "--force", "--volumes", o.name)
 	routes.Wait()
 	return err
 }

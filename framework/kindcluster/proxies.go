@@ -7,25 +7,30 @@ import (
 	"slices"
 
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // Proxies stop kube-proxy on the nodes of a cluster. Their methods are safe for concurrent use.
 type Proxies struct{ nodes []nodes.Node }
 
-// OpenProxies prepares to stop the proxies of a cluster of kind, and starts those that a killed run has left stopped. The error says why that cannot be, as where another
-// proxy runs.
+// OpenProxies prepares to stop the proxies of a cluster of kind, and starts those that a killed run has left stopped. The error is a
+// *candidate.UnavailableError if a node does not run kube-proxy.
 func OpenProxies(ctx context.Context, cluster string) (*Proxies, error) {
 	all, err := NewKind(cluster, "").nodes()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachableWithin)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	_, err = onNodes(ctx, all, func(int) string {
-		return "pids=$(pidof kube-proxy)\nfor p in $pids; do\n if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi\ndone\n"
+	pids, err := onNodes(ctx, all, func(int) string {
+		return "for p in $(pidof kube-proxy); do\n echo $p\n if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi\ndone\n"
 	})
 	if err != nil {
-		return nil, fmt.Errorf("no kube-proxy runs on every node: %w", err)
+		return nil, fmt.Errorf("look for kube-proxy on the nodes: %w", err)
+	}
+	if i := slices.Index(pids, ""); i >= 0 {
+		return nil, candidate.Unavailable("node %s does not run kube-proxy", all[i])
 	}
 	return &Proxies{nodes: all}, nil
 }
@@ -34,7 +39,7 @@ func OpenProxies(ctx context.Context, cluster string) (*Proxies, error) {
 func (p *Proxies) Stop(ctx context.Context, node string) error {
 	i := slices.IndexFunc(p.nodes, func(n nodes.Node) bool { return n.String() == node })
 	if i < 0 {
-		return errors.New("there is no node " + node)
+		return errors.New("unknown node " + node)
 	}
 	_, err := onNodes(ctx, p.nodes[i:i+1], func(int) string { return "kill -STOP $(pidof kube-proxy)\n" })
 	if err != nil {

@@ -56,7 +56,7 @@ func nameZonesAgain(ctx context.Context, kubeconfig string) error {
 	}
 	list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("read its nodes: %w", err)
+		return fmt.Errorf("list nodes: %w", err)
 	}
 	for _, n := range list.Items {
 		zone := n.Labels[corev1.LabelTopologyZone]
@@ -87,7 +87,7 @@ func poll(ctx context.Context, look func(context.Context) error) error {
 	case err == nil:
 		return nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded) && last != nil:
-		return fmt.Errorf("it does not get ready: %w", last)
+		return fmt.Errorf("the cluster did not become ready: %w", last)
 	}
 	return err
 }
@@ -96,10 +96,10 @@ func poll(ctx context.Context, look func(context.Context) error) error {
 func missingNodes(ctx context.Context, client apiclient.Interface, nodes int) error {
 	list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("read its nodes: %w", err)
+		return fmt.Errorf("list nodes: %w", err)
 	}
 	if len(list.Items) < nodes {
-		return fmt.Errorf("%d of %d nodes have come", len(list.Items), nodes)
+		return fmt.Errorf("%d of %d nodes have registered", len(list.Items), nodes)
 	}
 	for _, n := range list.Items {
 		if !ready(&n) {
@@ -116,7 +116,7 @@ func missing(ctx context.Context, client apiclient.Interface, nodes int) error {
 	}
 	sets, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("read its daemon sets: %w", err)
+		return fmt.Errorf("list DaemonSets: %w", err)
 	}
 	for _, s := range sets.Items {
 		if want, have := int32(nodes), s.Status.NumberReady; have < want {
@@ -125,7 +125,7 @@ func missing(ctx context.Context, client apiclient.Interface, nodes int) error {
 	}
 	deployments, err := client.AppsV1().Deployments(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("read its deployments: %w", err)
+		return fmt.Errorf("list Deployments: %w", err)
 	}
 	for _, d := range deployments.Items {
 		if want := *d.Spec.Replicas; d.Status.ReadyReplicas < want {
@@ -148,5 +148,5 @@ func proxyHint(name string) string {
 	if name != "kube-proxy" {
 		return ""
 	}
-	return " (does this machine's kernel know what --proxy-mode asks for?)"
+	return " (does the kernel support this --proxy-mode?)"
 }

@@ -37,7 +37,7 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 		"a node":           {[]runtime.Object{a, proxy(2), dns(2)}, "1 of 2 nodes"},
 		"a ready node":     {[]runtime.Object{a, node("b", corev1.ConditionFalse), proxy(2), dns(2)}, "node b is not ready"},
 		"a node's verdict": {[]runtime.Object{a, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "b"}}, proxy(2), dns(2)}, "node b is not ready"},
-		"a proxy":          {[]runtime.Object{a, b, proxy(1), dns(2)}, "kube-proxy is ready on 1 of 2 nodes (does this machine's kernel"},
+		"a proxy":          {[]runtime.Object{a, b, proxy(1), dns(2)}, "kube-proxy is ready on 1 of 2 nodes (does the kernel"},
 		"the DNS":          {[]runtime.Object{a, b, proxy(2), dns(1)}, "1 of 2 replicas of coredns"},
 		"nothing":          {[]runtime.Object{a, b, proxy(2), dns(2)}, ""},
 	} {

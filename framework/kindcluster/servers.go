@@ -1,17 +1,13 @@
 package kindcluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
-	"os"
 	"path"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,17 +22,21 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/apiservers"
+	"github.com/service-conformance/conformance/internal/containerengine"
 )
 
 // Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port
-// range or a server for themselves. They are of the cluster's own image and have its flags, but for the ranges and the
-// port. They keep their objects in the cluster's etcd, under keys of their own, so that nothing of the cluster is seen
+// range or a server for themselves. They are of the cluster's own image and have its flags, but for the ranges, the
+// port and leanFlags. They keep their objects in the cluster's etcd, under keys of their own, so that nothing of the cluster is seen
 // or changed. Their methods are safe for concurrent use.
 type Servers struct {
-	node    nodes.Node
-	address netip.Addr // of the node
-	version spec.Version
-	api     bool // the API has ServiceCIDR and IPAddress objects
+	engine   containerengine.Engine
+	tunneled bool   // this machine cannot reach the node's address
+	etcd     string // URL
+	node     nodes.Node
+	address  netip.Addr // of the node
+	version  spec.Version
+	api      bool // the API has ServiceCIDR and IPAddress objects
 
 	image, controllers string // images of kube-apiserver and kube-controller-manager; the latter may be unknown
 	flags              []string
@@ -58,18 +58,17 @@ const (
 	mostServers = 6
 	// serverWithin bounds how long a server may take to become usable.
 	serverWithin = 2 * time.Minute
-	// reachableWithin bounds the first contact with the node.
-	reachableWithin = 5 * time.Second
 )
 
 // OpenServers prepares to start servers for checks on a cluster of kind, whose kubeconfigs are written to a folder. It
-// removes those of a killed run. The error says why that cannot be: then the run goes without them.
+// removes those of a killed run.
 func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, error) {
-	all, err := NewKind(cluster, "").nodes()
+	k := NewKind(cluster, "")
+	all, err := k.nodes()
 	if err != nil {
 		return nil, err
 	}
-	s := &Servers{folder: folder, prefix: serverPrefix + run + "-"}
+	s := &Servers{engine: k.engine, folder: folder, prefix: serverPrefix + run + "-"}
 	for _, n := range all {
 		if role, err := n.Role(); err == nil && role == constants.ControlPlaneNodeRoleValue {
 			s.node = n
@@ -93,7 +92,7 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 		err = s.read(manifest)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read how the API server of cluster %s is started: %w", cluster, err)
+		return nil, fmt.Errorf("read the kube-apiserver manifest of cluster %s: %w", cluster, err)
 	}
 	// Since Kubernetes 1.29 the administrator of a cluster has rights by a binding, which a new server does not have.
 	credentials, err := s.on(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
@@ -107,8 +106,8 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 			s.controllers = pod.Spec.Containers[0].Image
 		}
 	}
-	if err := s.reachable(ctx); err != nil {
-		return nil, err
+	if err := s.chooseRoute(ctx); err != nil {
+		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.node, s.engine, err)
 	}
 	if err := s.removeAll(ctx, serverPrefix); err != nil {
 		return nil, err
@@ -136,8 +135,10 @@ func (s *Servers) read(manifest string) error {
 	c := pod.Spec.Containers[0]
 	s.image = c.Image
 	for _, flag := range slices.Concat(c.Command[1:], c.Args) {
-		name, _, _ := strings.Cut(flag, "=")
+		name, value, _ := strings.Cut(flag, "=")
 		switch name {
+		case "--etcd-servers": // on ::1 if the primary family is IPv6
+			s.etcd, _, _ = strings.Cut(value, ",")
 		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
 			continue
 		}
@@ -163,43 +164,10 @@ func (s *Servers) read(manifest string) error {
 	return nil
 }
 
-// reachable sees that this machine reaches the node by its own address, as it does where containers share its network.
-func (s *Servers) reachable(ctx context.Context) error {
-	client, _, err := s.clientOf("reachable", 6443)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, reachableWithin)
-	defer cancel()
-	if err := client.Get(ctx, "/livez", nil); err != nil {
-		return fmt.Errorf("the node %s is not reached from here at its own address: %w", s.node, err)
-	}
-	return nil
-}
-
 // on runs a script in the shell of the node, and returns what it printed.
 func (s *Servers) on(ctx context.Context, script string) (string, error) {
-	var out, stderr bytes.Buffer
-	if err := s.node.CommandContext(ctx, "sh", "-ec", script).SetStdout(&out).SetStderr(&stderr).Run(); err != nil {
-		return out.String(), fmt.Errorf("node %s: %w: %s", s.node, explained(err, nil), strings.TrimSpace(stderr.String()))
-	}
-	return out.String(), nil
-}
-
-// server line of a kubeconfig.
-var serverLine = regexp.MustCompile(`(?m)^(\s*server:).*$`)
-
-// clientOf makes a client of a server on a port, and its kubeconfig.
-func (s *Servers) clientOf(name string, port int64) (*apiservers.Client, candidate.Access, error) {
-	url := "https://" + netip.AddrPortFrom(s.address, uint16(port)).String()
-	file := filepath.Join(s.folder, name+".kubeconfig")
-	if err := os.WriteFile(file, serverLine.ReplaceAll(s.credentials, []byte("$1 "+url)), 0o600); err != nil {
-		return nil, candidate.Access{}, err
-	}
-	access := candidate.Access{URL: url, Kubeconfig: file}
-	c, err := apiservers.NewClient(access)
-	return c, access, err
+	said, err := onNodes(ctx, []nodes.Node{s.node}, func(int) string { return script })
+	return said[0], err
 }
 
 // Capabilities are what a cluster can be asked for with the servers.
@@ -265,7 +233,7 @@ func (s *Servers) removeKeys(ctx context.Context) error {
 	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key that does not begin so
 	of := base64.StdEncoding.EncodeToString
 	_, err := s.on(ctx, fmt.Sprintf(`cd /etc/kubernetes/pki/etcd
-curl -fsS --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' https://127.0.0.1:2379/v3/kv/deleterange >/dev/null`, of([]byte(first)), of([]byte(last))))
+curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, of([]byte(first)), of([]byte(last)), s.etcd))
 	if err != nil {
 		return fmt.Errorf("remove the keys %s from etcd: %w", first, err)
 	}
@@ -275,7 +243,9 @@ curl -fsS --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{
 // run starts a container of an image with the folders of the cluster's API server, and others of the node.
 func (s *Servers) run(ctx context.Context, name, image string, command []string, mounts ...string) error {
 	var script strings.Builder
-	fmt.Fprintf(&script, "mkdir -p /var/log/%[1]s\nctr -n k8s.io run -d --net-host --log-uri file:///var/log/%[1]s/%[2]s.log", strings.TrimSuffix(serverPrefix, "-"), name)
+	// ctr ignores the CRI plugin's snapshotter, which kind changes on rootless engines and on ZFS.
+	script.WriteString(`snapshotter=$(sed -n 's/^ *snapshotter = "\(.*\)"/\1/p' /etc/containerd/config.toml | head -n 1)` + "\n")
+	fmt.Fprintf(&script, "mkdir -p /var/log/%[1]s\nctr -n k8s.io run -d --snapshotter ${snapshotter:-overlayfs} --env GOGC=200 --net-host --log-uri file:///var/log/%[1]s/%[2]s.log", strings.TrimSuffix(serverPrefix, "-"), name)
 	for _, m := range slices.Concat(s.mounts, mounts) {
 		fmt.Fprintf(&script, " --mount type=bind,src=%[1]s,dst=%[1]s,options=rbind:ro", m)
 	}
@@ -301,8 +271,7 @@ type server struct {
 	name   string // of its first container
 	prefix string // of its keys
 	gates  map[string]bool
-	client *apiservers.Client
-	access candidate.Access
+	connection
 
 	mu        sync.Mutex
 	container string // the present one
@@ -323,7 +292,7 @@ func (s *Servers) startOn(ctx context.Context, r apiservers.Ranges, prefix strin
 		v.prefix = "/" + v.name
 	}
 	var err error
-	if v.client, v.access, err = s.clientOf(v.name, port); err == nil {
+	if v.connection, err = s.connect(v.name, port); err == nil {
 		err = v.begin(ctx)
 	}
 	if err != nil {
@@ -350,7 +319,7 @@ func (v *server) begin(ctx context.Context) error {
 	v.container = fmt.Sprintf("%s-%d", v.name, v.starts)
 	container, ranges := v.container, v.ranges
 	v.mu.Unlock()
-	command := slices.Concat([]string{"kube-apiserver"}, v.of.flags, []string{
+	command := slices.Concat([]string{"kube-apiserver"}, leanFlags(v.of.flags, v.of.version), []string{
 		"--advertise-address=" + v.advertised(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
 	})
@@ -363,8 +332,23 @@ func (v *server) begin(ctx context.Context) error {
 	return v.of.await(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.of.api) })
 }
 
+// leanFlags turns off what costs a per-check server time and has no bearing on Services. A cluster whose API groups, authorization or admission
+// were customized keeps its flags.
+func leanFlags(flags []string, version spec.Version) []string {
+	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
+	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
+	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, func(flag string) bool { return strings.HasPrefix(flag, "--feature-gates") }) {
+		return flags
+	}
+	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
+	if version.Minor != 37 { // which admission plugins wait for a disabled API group varies by release
+		return slices.Concat(flags, unqueued)
+	}
+	return slices.Concat(lean, unqueued, apiservers.ServicesOnly())
+}
+
 // errGate says that a server refused a feature gate.
-var errGate = errors.New("it does not start with the feature gates")
+var errGate = errors.New("the server rejected the feature gates")
 
 // await waits until there is no error. It gives up when the container has ended.
 func (s *Servers) await(ctx context.Context, container string, reached func(context.Context) error) error {
@@ -376,20 +360,20 @@ func (s *Servers) await(ctx context.Context, container string, reached func(cont
 		if last == nil {
 			return nil
 		}
-		if time.Since(looked) > time.Second {
+		if time.Since(looked) > 3*time.Second {
 			looked = time.Now()
 			if state, err := s.on(ctx, "ctr -n k8s.io tasks ls | grep '^"+container+" ' || true"); err == nil && !strings.Contains(state, "RUNNING") {
 				said := s.log(ctx, container)
 				if strings.Contains(said, "feature gate") {
 					return fmt.Errorf("%w: %s", errGate, said)
 				}
-				return fmt.Errorf("it has ended: %s", said)
+				return fmt.Errorf("the container exited: %s", said)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w (last answer: %w; its log ends with: %s)", context.Cause(ctx), last, s.log(context.WithoutCancel(ctx), container))
-		case <-time.After(50 * time.Millisecond):
+			return fmt.Errorf("%w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, s.log(context.WithoutCancel(ctx), container))
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
@@ -427,9 +411,7 @@ func (v *server) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
 	defer cancel()
 	_ = v.halt(ctx) // what stays goes when all servers are removed
-	if v.client != nil {
-		v.client.Close()
-	}
+	v.close()
 }
 
 // restart kills the server and starts it again on the same port and keys.
@@ -448,7 +430,7 @@ func (v *server) restart(ctx context.Context) error {
 func (v *server) startController(ctx context.Context) (string, error) {
 	name := v.name + "-controller"
 	file := "/var/log/" + strings.TrimSuffix(serverPrefix, "-") + "/" + name + ".kubeconfig"
-	kubeconfig, err := os.ReadFile(v.access.Kubeconfig)
+	kubeconfig, err := v.of.kubeconfigFor(fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
 	}
@@ -462,7 +444,7 @@ func (v *server) startController(ctx context.Context) (string, error) {
 		err = v.of.await(ctx, name, v.client.DefaultRangeHeld)
 	}
 	if err != nil {
-		return "", fmt.Errorf("start the controller of ServiceCIDRs: %w", err)
+		return "", fmt.Errorf("start the ServiceCIDR controller: %w", err)
 	}
 	return name, nil
 }
@@ -501,7 +483,7 @@ func (l *serverLease) NodePorts() (first, last int) {
 // Restart implements candidate.ServerOwner. It needs an exclusive lease: others would see their requests fail.
 func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if !l.exclusive {
-		return errors.New("restart of a control plane that is not leased exclusively")
+		return errors.New("restarting a control plane requires an exclusive lease")
 	}
 	if len(serviceCIDRs) > 0 {
 		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, versionOf{l.server.of.version})
@@ -518,7 +500,7 @@ func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix)
 // AnotherServer implements candidate.ServerOwner.
 func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) (candidate.Access, error) {
 	if !l.exclusive {
-		return candidate.Access{}, errors.New("another server for a control plane that is not leased exclusively")
+		return candidate.Access{}, errors.New("adding an API server requires an exclusive lease")
 	}
 	v, err := l.server.of.startOn(ctx, l.ranges, l.server.prefix, gates)
 	if errors.Is(err, errGate) {
@@ -545,7 +527,7 @@ func (l *serverLease) Alive(ctx context.Context) error {
 			v.mu.Lock()
 			container := v.container
 			v.mu.Unlock()
-			return fmt.Errorf("the API server of the check does not answer: %w; its log ends with: %s", err, v.of.log(ctx, container))
+			return fmt.Errorf("the check's API server is not responding: %w; its log ends with: %s", err, v.of.log(ctx, container))
 		}
 	}
 	return nil

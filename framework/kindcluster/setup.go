@@ -38,11 +38,11 @@ func setUp(ctx context.Context, line, name, kubeconfig, logs string) error {
 	case err == nil:
 		return nil
 	case errors.Is(bounded.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("it has not ended within %s", setUpWithin)
+		err = fmt.Errorf("timed out after %s", setUpWithin)
 	}
 	text, _ := os.ReadFile(path) // without one it has said nothing
 	if last := telling(string(text)); last != "" {
-		return fmt.Errorf("set up by `%s`: %w: %s", line, err, last)
+		return fmt.Errorf("setup command `%s`: %w: %s", line, err, last)
 	}
-	return fmt.Errorf("set up by `%s`: %w", line, err)
+	return fmt.Errorf("setup command `%s`: %w", line, err)
 }

@@ -21,12 +21,12 @@ import (
 // Spares are the workers of a cluster that its kube-proxy leaves to checks (candidate.SpareLabel). The program there is the cluster's own, taken from the pod that ran on
 // the node at first, and so are its configuration and its rights. Their methods are safe for concurrent use.
 type Spares struct {
-	nodes      map[string]nodes.Node
-	secondary  map[string][]netip.Addr
-	config     []byte // of the cluster's proxies
-	mode       string
-	kubeconfig []byte
-	ipvs       bool
+	nodes       map[string]nodes.Node
+	secondary   map[string][]netip.Addr
+	config      []byte // of the cluster's proxies
+	mode        string
+	kubeconfig  []byte
+	ipvs, ipset bool // the kernel has IPVS; the nodes have ipset
 }
 
 const (
@@ -35,12 +35,13 @@ const (
 	// sparePort is a further port of the API server, which only the proxies of spare nodes use: they can be cut off alone.
 	sparePort = "16443"
 	// sparesWithin bounds how long it may take to prepare the nodes, from which the DaemonSet removes its pods.
-	sparesWithin = 90 * time.Second
+	sparesWithin = 3 * time.Minute
 	// spareSynced bounds how long a proxy may take to write its rules for the first time.
 	spareSynced = time.Minute
 )
 
-// OpenSpares prepares the spare nodes of a cluster of kind; nil if it has none.
+// OpenSpares prepares the spare nodes of a cluster of kind; nil if it has none. The error is a *candidate.UnavailableError if the cluster
+// has no kube-proxy, or the node image no nft.
 func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	all, err := NewKind(cluster, "").nodes()
 	if err != nil {
@@ -78,6 +79,14 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if len(spare) == 0 {
 		return nil, nil
 	}
+	switch found, err := onPlane("command -v nft || true\nkubectl -n kube-system get daemonset kube-proxy --ignore-not-found -o name\n"); {
+	case err != nil:
+		return nil, err
+	case !strings.Contains(found, "kube-proxy"):
+		return nil, candidate.Unavailable("the cluster has no kube-proxy DaemonSet")
+	case !strings.Contains(found, "nft"):
+		return nil, candidate.UnavailableHere("--node-image", "spare nodes need nft, which this node image does not have")
+	}
 	if err := lastingRoutes(ctx, all, spare, pods); err != nil {
 		return nil, err
 	}
@@ -85,11 +94,11 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err := s.readProxy(plane[0], onPlane); err != nil {
 		return nil, err
 	}
-	if _, err := onNodes(ctx, spare, func(int) string { return takeProgram }); err != nil {
-		return nil, fmt.Errorf("take the program of kube-proxy: %w", err)
+	if _, err := onNodes(ctx, spare, func(int) string { return takeProgram + takeIPSet }); err != nil {
+		return nil, fmt.Errorf("copy the kube-proxy binary: %w", err)
 	}
 	if _, err := onPlane(leaveSpares); err != nil {
-		return nil, fmt.Errorf("have the DaemonSet of kube-proxy leave the spare nodes: %w", err)
+		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
 	said, err := onNodes(ctx, spare, func(int) string { return stopScript + withoutProxy + resetScript })
 	if err != nil {
@@ -98,13 +107,17 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	var adding []string
 	for i, n := range spare {
 		s.nodes[n.String()] = n
-		s.ipvs = strings.Contains(said[i], "ipvs\n")
+		s.ipvs, s.ipset = strings.Contains(said[i], "ipvs\n"), strings.Contains(said[i], "ipset\n")
 		further := furtherAddresses(said[i])
 		s.secondary[n.String()] = further
 		var add strings.Builder
 		fmt.Fprintf(&add, "echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareFolder)
 		for _, a := range further {
-			fmt.Fprintf(&add, "ip addr add %s dev eth0 2>/dev/null || true\n", netip.PrefixFrom(a, a.BitLen()))
+			options := ""
+			if a.Is6() { // deprecated, or the kernel may choose it as the node's source address
+				options = "nodad preferred_lft 0"
+			}
+			fmt.Fprintf(&add, "ip addr add %s dev eth0 %s 2>/dev/null || true\n", netip.PrefixFrom(a, a.BitLen()), options)
 		}
 		adding = append(adding, add.String())
 	}
@@ -145,7 +158,7 @@ func lastingRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]netip.
 		return script.String()
 	})
 	if err != nil {
-		return fmt.Errorf("routes to the pods of spare nodes: %w", err)
+		return fmt.Errorf("add routes to the pods on spare nodes: %w", err)
 	}
 	return nil
 }
@@ -169,23 +182,23 @@ func routesVia(networks []netip.Prefix, four, six string) string {
 func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error)) error {
 	config, err := onPlane(`kubectl -n kube-system get configmap kube-proxy -o jsonpath='{.data.config\.conf}'` + "\n")
 	if err != nil {
-		return fmt.Errorf("read the configuration of kube-proxy: %w", err)
+		return fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	s.config = []byte(config)
 	var parsed map[string]any
 	if err := yaml.Unmarshal(s.config, &parsed); err != nil {
-		return fmt.Errorf("read the configuration of kube-proxy: %w", err)
+		return fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	if s.mode, _ = parsed["mode"].(string); s.mode == "" {
 		s.mode = candidate.DefaultProxyMode
 	}
 	token, err := onPlane("kubectl -n kube-system create token kube-proxy --duration 48h\n")
 	if err != nil {
-		return fmt.Errorf("make a token of kube-proxy: %w", err)
+		return fmt.Errorf("create a token for kube-proxy: %w", err)
 	}
 	authority, err := onPlane("base64 -w0 /etc/kubernetes/pki/ca.crt\n")
 	if err != nil {
-		return fmt.Errorf("read the authority of the cluster: %w", err)
+		return fmt.Errorf("read the cluster's CA certificate: %w", err)
 	}
 	four, six, err := plane.IP()
 	if err != nil {
@@ -211,6 +224,18 @@ const (
 	takeProgram = "mkdir -p " + spareFolder + "\n" +
 		"test -x " + spareFolder + "/kube-proxy || { pid=$(pidof kube-proxy | cut -d' ' -f1); cp /proc/$pid/exe " + spareFolder + "/new; mv " + spareFolder + "/new " + spareFolder + "/kube-proxy; }\n"
 
+	// In ipvs mode kube-proxy runs ipset, which is in its own image but not in the official node image.
+	takeIPSet = `if ! command -v ipset >/dev/null && pid=$(pidof -s kube-proxy) && chroot /proc/$pid/root ipset help >/dev/null 2>&1; then
+	cp -ax /proc/$pid/root/. ` + spareFolder + `/image
+	printf '#!/bin/sh\nexec chroot ` + spareFolder + `/image ipset "$@"\n' >/usr/local/bin/ipset
+	chmod +x /usr/local/bin/ipset
+fi
+`
+	// Neither image has ipvsadm. A reset makes do with kube-proxy's own cleanup; an interference reports that it is missing.
+	cleanupAsIPVSAdm = "command -v ipvsadm >/dev/null || ipvsadm() { " + spareFolder + "/kube-proxy --cleanup >/dev/null 2>&1 || ! " + ownproxy.HasVirtualServers + "; }\n"
+	noIPVSAdm        = "ipvsadm is missing"
+	reportIPVSAdm    = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + noIPVSAdm + " >&3; }\n"
+
 	// OnDelete keeps the DaemonSet from starting all other proxies again when its template changes.
 	leaveSpares = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
 nft delete table inet conformance-api 2>/dev/null || true
@@ -231,14 +256,15 @@ rm -f ` + spareFolder + `/pid
 `
 	// withoutProxy waits until the pod of the DaemonSet has gone, and notes what other programs have in the packet filter.
 	withoutProxy = `tries=0
-while pidof kube-proxy >/dev/null; do tries=$((tries+1)); test $tries -lt 600 || { echo 'the pod of kube-proxy stays' >&2; exit 1; }; sleep 0.1; done
+while pidof kube-proxy >/dev/null; do tries=$((tries+1)); test $tries -lt 600 || { echo 'the kube-proxy pod did not terminate' >&2; exit 1; }; sleep 0.1; done
 if ! test -e ` + spareFolder + `/ip6tables; then
 	` + spareFolder + `/kube-proxy --cleanup >/dev/null 2>&1 || true
 	iptables-save >` + spareFolder + `/iptables
 	ip6tables-save >` + spareFolder + `/ip6tables
 fi
 modprobe ip_vs 2>/dev/null || true
-if test -e /proc/net/ip_vs && command -v ipvsadm >/dev/null; then echo ipvs; fi
+if test -e /proc/net/ip_vs; then echo ipvs; fi
+if command -v ipset >/dev/null; then echo ipset; fi
 ip -o addr show dev eth0 scope global
 `
 	reconnect = "nft delete table inet conformance-cut 2>/dev/null || true\n"
@@ -255,7 +281,7 @@ END
 )
 
 // resetScript leaves the node without a proxy, and without what one has left: rules, addresses, settings, and what the kernel remembers of connections.
-var resetScript = reconnect + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
+var resetScript = cleanupAsIPVSAdm + reconnect + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
 iptables-restore -w <` + spareFolder + `/iptables
 ip6tables-restore -w <` + spareFolder + `/ip6tables
 ipset destroy neighbour 2>/dev/null || true
@@ -288,14 +314,14 @@ func furtherAddresses(printed string) (further []netip.Addr) {
 // Secondary are the second addresses of each node.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondary }
 
-// IPVS reports whether the kernel has IPVS, and the nodes the program that shows it.
-func (s *Spares) IPVS() bool { return s.ipvs }
+// IPVS reports whether the nodes can run kube-proxy in ipvs mode.
+func (s *Spares) IPVS() bool { return s.ipvs && s.ipset }
 
 // on runs a script on a node.
 func (s *Spares) on(ctx context.Context, node, script string) (string, error) {
 	n := s.nodes[node]
 	if n == nil {
-		return "", errors.New("there is no spare node " + node)
+		return "", errors.New("unknown spare node " + node)
 	}
 	said, err := onNodes(ctx, []nodes.Node{n}, func(int) string { return script })
 	return said[0], err
@@ -308,7 +334,7 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 	}
 	config := map[string]any{}
 	if err := yaml.Unmarshal(s.config, &config); err != nil {
-		return fmt.Errorf("read the configuration of kube-proxy: %w", err)
+		return fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	config["hostnameOverride"] = node
 	connection, _ := config["clientConnection"].(map[string]any)
@@ -341,9 +367,9 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 
 // Synchronised returns when the health endpoint of kube-proxy says that its rules are up to date.
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, spareSynced, fmt.Errorf("its health endpoint does not answer 200 after %s", spareSynced))
+	ctx, cancel := context.WithTimeoutCause(ctx, spareSynced, fmt.Errorf("its health endpoint did not return 200 within %s", spareSynced))
 	defer cancel()
-	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf -o /dev/null http://127.0.0.1:%d/healthz; do alive || { tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.05; done\n", candidate.ProxyHealthPort, spareFolder))
+	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.05; done\n", candidate.ProxyHealthPort, spareFolder))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}
@@ -372,7 +398,10 @@ func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Inte
 	if script == "" {
 		return fmt.Errorf("unknown interference %q", what)
 	}
-	if _, err := s.on(ctx, node, script); err != nil {
+	switch said, err := s.on(ctx, node, reportIPVSAdm+script); {
+	case strings.Contains(said, noIPVSAdm):
+		return candidate.UnavailableHere("--tier lab", "changing IPVS rules requires ipvsadm, which the node image does not have")
+	case err != nil:
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil

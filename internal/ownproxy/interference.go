@@ -15,6 +15,9 @@ func Script(what candidate.Interference) string {
 	}[what]
 }
 
+// HasVirtualServers is a shell command that succeeds if the node has IPVS virtual servers.
+const HasVirtualServers = `grep -qsE '^(TCP|UDP|SCTP|FWM) ' /proc/net/ip_vs`
+
 // flushScript deletes the tables of kube-proxy in every mode, whichever of the programs there are. Each goes at once: kube-proxy, whose partial syncs would
 // take chains that are empty for its own, must not come between.
 const flushScript = `
@@ -27,7 +30,7 @@ if command -v nft >/dev/null; then
 		if nft list table $family kube-proxy >/dev/null 2>&1; then nft delete table $family kube-proxy; fi
 	done
 fi
-if test -e /proc/net/ip_vs; then ipvsadm -C; fi
+if ` + HasVirtualServers + `; then ipvsadm -C; fi
 true`
 
 // dropRulesScript deletes the rules of KUBE-SERVICES that lead to the chains of Services, all of a family at once. A rule that has gone meanwhile makes that fail.
@@ -70,7 +73,7 @@ if command -v iptables-restore >/dev/null; then
 	done=yes
 fi
 if command -v ipset >/dev/null; then ipset create neighbour hash:ip,port -exist && ipset add neighbour 192.0.2.7,tcp:80 -exist; fi
-test -n "$done" || { echo "there is neither nft nor iptables"; exit 1; }`, candidate.NeighbourPorts[0], candidate.NeighbourPorts[1])
+test -n "$done" || { echo "neither nft nor iptables is installed"; exit 1; }`, candidate.NeighbourPorts[0], candidate.NeighbourPorts[1])
 
 // The lines of "ipvsadm -Sn" are "-A -t 10.96.0.1:443 -s rr" for a virtual server. They are "-a -t 10.96.0.1:443 -r
 // 10.244.1.2:6443 -m -w 1" for a real one. The proxy goes on meanwhile: what is listed may have gone or be back, or be

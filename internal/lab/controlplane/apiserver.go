@@ -157,7 +157,7 @@ func (s *APIServer) Args() []string {
 	}
 	serves := everything()
 	if !s.Reach.IsValid() && !s.Detached && s.Version.ServesServicesOnly() && !s.Binaries.Servers.Replaced() { // neither nodes nor people use it
-		serves = servicesOnly()
+		serves = apiservers.ServicesOnly()
 	}
 	serves = append(serves,
 		"--etcd-servers="+s.Etcd.endpoint,

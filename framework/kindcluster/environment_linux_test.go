@@ -1,0 +1,154 @@
+package kindcluster
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/kind/pkg/cluster/nodes"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// fakeCommands replaces PATH with shell scripts.
+func fakeCommands(t *testing.T, scripts map[string]string) {
+	t.Helper()
+	dir := t.TempDir()
+	for name, script := range scripts {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", dir)
+}
+
+// fakeNode installs a Docker with one node, named "node", which has only the given commands.
+func fakeNode(t *testing.T, commands map[string]string) {
+	t.Helper()
+	commands["docker"] = `case $1 in ps) echo node;; inspect) echo worker;; exec) for script; do :; done; exec /bin/sh -ec "$script";; esac`
+	fakeCommands(t, commands)
+	t.Setenv("KIND_EXPERIMENTAL_PROVIDER", "docker")
+}
+
+func TestProviderVariableSelectsTheEngine(t *testing.T) {
+	fakeCommands(t, map[string]string{"docker": "case $1 in -v) echo Docker version 29;; *) echo on-docker;; esac", "podman": "echo on-podman", "finch": "echo on-finch"})
+	for variable, want := range map[string]string{"": "on-docker", "podman": "on-podman", "finch": "on-finch", "lxc": "not supported"} {
+		t.Setenv("KIND_EXPERIMENTAL_PROVIDER", variable)
+		if _, err := Existing("x", t.TempDir()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", variable, err, want)
+		}
+	}
+}
+
+func TestAbsentProxyIsUnavailableButBrokenEngineIsNot(t *testing.T) {
+	fakeNode(t, map[string]string{"pidof": "exit 1"})
+	if _, err := OpenProxies(t.Context(), "x"); !candidate.IsUnavailable(err) {
+		t.Errorf("without kube-proxy: got %v", err)
+	}
+	fakeCommands(t, map[string]string{"docker": "case $1 in ps) echo node;; inspect) echo worker;; *) exit 1;; esac"})
+	if _, err := OpenProxies(t.Context(), "x"); err == nil || candidate.IsUnavailable(err) {
+		t.Errorf("exec fails: got %v", err)
+	}
+}
+
+func TestInterferenceWithoutIPVSAdm(t *testing.T) {
+	for _, c := range []struct {
+		what        candidate.Interference
+		grep        string // succeeds if there are virtual servers
+		unavailable bool
+	}{{candidate.FlushRules, "exit 1", false}, {candidate.FlushRules, "exit 0", true}, {candidate.DropRealServers, "exit 1", true}} {
+		fakeNode(t, map[string]string{"grep": c.grep})
+		all, err := NewKind("x", "").nodes()
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := &Spares{nodes: map[string]nodes.Node{"node": all[0]}}
+		if err := s.Interfere(t.Context(), "node", c.what); candidate.IsUnavailable(err) != c.unavailable || !c.unavailable && err != nil {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
+func TestServersOnAnIPv6Cluster(t *testing.T) {
+	s := &Servers{credentials: []byte("apiVersion: v1\nkind: Config\nclusters: [{name: c, cluster: {server: old}}]")}
+	if err := s.read(strings.Replace(manifestOfTests, "--secure-port=6443", `"--etcd-servers=https://[::1]:2379"`, 1)); err != nil || s.etcd != "https://[::1]:2379" {
+		t.Errorf("etcd is at %q: %v", s.etcd, err)
+	}
+	data, _ := s.kubeconfigFor("new")
+	if config, err := clientcmd.Load(data); err != nil || config.Clusters["c"].Server != "new" || config.Clusters["c"].TLSServerName != "kubernetes" {
+		t.Errorf("%v:\n%s", err, data)
+	}
+}
+
+func TestCustomizedServersKeepTheirFlags(t *testing.T) {
+	flags := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
+	for minor, keeps := range map[int]bool{31: true, 37: false} {
+		if got := leanFlags(flags, spec.Version{Minor: minor}); slices.Contains(got, flags[2]) != keeps {
+			t.Errorf("1.%d: got %v", minor, got)
+		}
+	}
+	flags[2] += "api/all=true"
+	if got := leanFlags(flags, spec.Version{Minor: 37}); !slices.Equal(got, flags) {
+		t.Errorf("customized: got %v", got)
+	}
+}
+
+func TestTunnelCarriesDataAndPropagatesClose(t *testing.T) {
+	for _, closer := range []string{"client", "server", "tunnel"} {
+		t.Run(closer, func(t *testing.T) {
+			must := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			deadline := time.Now().Add(time.Minute)
+			listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+			must(err)
+			defer listener.Close()
+			listener.SetDeadline(deadline)
+			tunnel, err := openTunnel(func(ctx context.Context) *exec.Cmd {
+				return exec.CommandContext(ctx, "bash", "-c", relayScript(int64(listener.Addr().(*net.TCPAddr).Port)))
+			})
+			must(err)
+			defer tunnel.close()
+			client, err := net.Dial("tcp", tunnel.listener.Addr().String())
+			must(err)
+			defer client.Close()
+			server, err := listener.Accept()
+			must(err)
+			defer server.Close()
+			ends := map[string]net.Conn{"client": client, "server": server}
+			const payload = "\x00\r\n\xff"
+			for _, conn := range ends {
+				conn.SetDeadline(deadline)
+				io.WriteString(conn, payload)
+			}
+			for name, conn := range ends {
+				got := make([]byte, len(payload))
+				if _, err := io.ReadFull(conn, got); err != nil || string(got) != payload {
+					t.Fatalf("%s read %q, %v", name, got, err)
+				}
+			}
+			if conn := ends[closer]; conn != nil {
+				conn.Close()
+				delete(ends, closer)
+			} else {
+				tunnel.close()
+			}
+			for _, conn := range ends {
+				_, err := io.ReadAll(conn)
+				must(err)
+			}
+		})
+	}
+}

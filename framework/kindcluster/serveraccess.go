@@ -1,0 +1,93 @@
+package kindcluster
+
+import (
+	"context"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/apiservers"
+)
+
+const (
+	// apiServerPort is the port of the cluster's own API server on the node.
+	apiServerPort = 6443
+	// directTimeout is how long to wait for the node's own address before falling back to tunnels.
+	directTimeout = 5 * time.Second
+)
+
+// connection is how this machine reaches an API server on the node.
+type connection struct {
+	client *apiservers.Client
+	access candidate.Access
+	tunnel *tunnel // nil if the node is reached directly
+}
+
+func (c *connection) close() {
+	if c.client != nil {
+		c.client.Close()
+	}
+	if c.tunnel != nil {
+		c.tunnel.close()
+	}
+}
+
+// chooseRoute decides whether to reach servers at the node's address or through tunnels, and verifies the choice against the cluster's API server.
+func (s *Servers) chooseRoute(ctx context.Context) error {
+	probe := func(timeout time.Duration) error {
+		c, err := s.connect(s.prefix+"probe", apiServerPort)
+		defer c.close()
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return c.client.Get(ctx, "/livez/ping", nil)
+	}
+	if onLink(s.address) && probe(directTimeout) == nil {
+		return nil
+	}
+	s.tunneled = true
+	return probe(commandTimeout)
+}
+
+// connect creates a client and a kubeconfig for the server on a port of the node. The caller closes the connection, even after an error.
+func (s *Servers) connect(name string, port int64) (c connection, err error) {
+	host := netip.AddrPortFrom(s.address, uint16(port)).String()
+	if s.tunneled {
+		c.tunnel, err = openTunnel(func(ctx context.Context) *exec.Cmd {
+			return s.engine.Command(ctx, "exec", "-i", s.node.String(), "bash", "-c", relayScript(port))
+		})
+		if err != nil {
+			return c, err
+		}
+		host = c.tunnel.listener.Addr().String()
+	}
+	c.access = candidate.Access{URL: "https://" + host, Kubeconfig: filepath.Join(s.folder, name+".kubeconfig")}
+	kubeconfig, err := s.kubeconfigFor(c.access.URL)
+	if err == nil {
+		err = os.WriteFile(c.access.Kubeconfig, kubeconfig, 0o600)
+	}
+	if err == nil {
+		c.client, err = apiservers.NewClient(c.access)
+	}
+	return c, err
+}
+
+// kubeconfigFor returns an administrator's kubeconfig for a server. It verifies the certificate by name, because kubeadm includes only the
+// node's address of the primary IP family.
+func (s *Servers) kubeconfigFor(url string) ([]byte, error) {
+	config, err := clientcmd.Load(s.credentials)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range config.Clusters {
+		c.Server, c.TLSServerName = url, "kubernetes"
+	}
+	return clientcmd.Write(*config)
+}

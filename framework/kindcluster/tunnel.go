@@ -1,0 +1,78 @@
+package kindcluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os/exec"
+	"slices"
+	"sync"
+	"time"
+)
+
+// tunnel forwards a loopback port of this machine to a port of a node through the engine's exec command. It needs neither a route to the
+// node nor a port that was published in advance, so it works with Docker Desktop, rootless engines and existing clusters.
+type tunnel struct {
+	listener net.Listener
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+}
+
+// relayScript makes bash connect its standard input and output to a local port, until either side closes. Node images have no socat or nc.
+func relayScript(port int64) string {
+	return fmt.Sprintf("exec 3<>/dev/tcp/127.0.0.1/%d || exit; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p)", port)
+}
+
+// openTunnel starts one relay command for each connection.
+func openTunnel(relay func(context.Context) *exec.Cmd) (*tunnel, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	t := &tunnel{listener: listener, cancel: cancel}
+	t.running.Go(func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			t.running.Go(func() { t.forward(conn, relay(ctx)) })
+		}
+	})
+	return t, nil
+}
+
+// forward serves one connection. The client sees any failure as a closed connection.
+func (t *tunnel) forward(conn net.Conn, relay *exec.Cmd) {
+	defer conn.Close()
+	stdin, err := relay.StdinPipe() // with Stdin = conn, Run would wait for the client to write
+	if err != nil {
+		return
+	}
+	// Killing the engine's client would not stop the relay on the node; closing its input does.
+	relay.Stdout, relay.Cancel, relay.WaitDelay = conn, stdin.Close, 5*time.Second
+	t.running.Go(func() {
+		_, _ = io.Copy(stdin, conn)
+		stdin.Close()
+	})
+	_ = relay.Run()
+}
+
+// close closes the port and all connections.
+func (t *tunnel) close() {
+	t.listener.Close()
+	t.cancel()
+	t.running.Wait()
+}
+
+// onLink reports whether an address is in the subnet of one of this machine's interfaces. Probing any other would send packets to the default gateway.
+func onLink(address netip.Addr) bool {
+	own, _ := net.InterfaceAddrs() // on error, use a tunnel
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
+		subnet, ok := a.(*net.IPNet)
+		return ok && subnet.Contains(address.AsSlice())
+	})
+}
