@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/agent/binary"
 	"github.com/service-conformance/conformance/internal/agent/embedded"
 	"github.com/service-conformance/conformance/internal/agent/image"
 	"github.com/service-conformance/conformance/internal/owned"
@@ -51,7 +53,7 @@ kind load image-archive and ctr images import. That of several is an OCI image l
 			if err := owned.Image.Check(output); err != nil {
 				return usage("--output: %w", err)
 			}
-			return f.withImages(func(images []v1.Image, platforms string) error {
+			return f.withImages(cmd, func(images []v1.Image, platforms string) error {
 				size, err := writeImage(output, tag, images)
 				if err != nil {
 					return usage("--output: %w", err)
@@ -84,7 +86,7 @@ func newImagePush() *cobra.Command {
 			if _, err := name.NewTag(args[0]); err != nil {
 				return usage("%w", err)
 			}
-			return f.withImages(func(images []v1.Image, platforms string) error {
+			return f.withImages(cmd, func(images []v1.Image, platforms string) error {
 				pushed, err := image.Push(cmd.Context(), args[0], images)
 				if err != nil {
 					if e := interrupted(cmd.Context(), err); e != nil {
@@ -110,11 +112,11 @@ type imageFlags struct {
 func (f *imageFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.binaries, "binary", nil,
 		"static program for Linux that goes into the image, one for each platform (default this program)")
-	cmd.Flags().BoolVar(&f.agent, "agent", false, "the agent alone, which this program carries if it was built by make")
+	cmd.Flags().BoolVar(&f.agent, "agent", false, "include only the agent; if this binary has none built in, it is compiled with the installed Go toolchain")
 }
 
 // withImages makes the image of each program, and names their platforms. The programs stay while the images are used: a layer is read when it is needed.
-func (f *imageFlags) withImages(use func(images []v1.Image, platforms string) error) error {
+func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, platforms string) error) error {
 	if f.agent && len(f.binaries) > 0 {
 		return usage("--agent takes the agent that this program carries: leave out --binary")
 	}
@@ -134,7 +136,11 @@ func (f *imageFlags) withImages(use func(images []v1.Image, platforms string) er
 			programs = append(programs, path)
 		}
 		if len(programs) == 0 {
-			return usage("--agent: %w, or leave out --agent", embedded.ErrNone)
+			path, err := binary.Compile(cmd.Context(), folder, runtime.GOARCH, cmd.ErrOrStderr())
+			if err != nil {
+				return harness("%w", err)
+			}
+			programs = []string{path}
 		}
 	case len(programs) == 0:
 		self, err := os.Executable()

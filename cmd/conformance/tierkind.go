@@ -81,7 +81,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 		if t.reuse != "" {
 			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(f.ServiceCIDRs, "")) // discovered if none is given
 		}
-		return clusterrun.Kind(o, clusters, t.most)
+		return clusterrun.Kind(ctx, o, clusters, t.most)
 	})
 }
 

@@ -241,7 +241,7 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 	}{
 		{"POST", PathReady, `{"ready":`, 400, "malformed JSON"},
 		{"POST", PathReady, `{"ready":"yes"}`, 400, "malformed JSON"},
-		{"POST", PathReady, `{"ready":false}{}`, 400, "something follows"},
+		{"POST", PathReady, `{"ready":false}{}`, 400, "unexpected data"},
 		{"POST", PathReady, `{"raedy":false}`, 400, `unknown field "raedy"`},
 		{"POST", PathReady, `{}`, 400, `{"ready":true}`},
 		{"POST", PathReady, ``, 400, "malformed JSON"},
@@ -274,10 +274,10 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 func TestClientIsToldWhy(t *testing.T) {
 	r := run(t, Config{})
 	_, err := r.client.Probe(t.Context(), "", []candidate.Probe{})
-	if err == nil || !strings.Contains(err.Error(), "the agent refuses to probe: name the lease") {
+	if err == nil || !strings.Contains(err.Error(), "the agent rejected the probe request: name the lease") {
 		t.Errorf("got %v", err)
 	}
-	for answer, want := range map[string]string{"<html>": "is not its JSON", "[]": "1 probes with 0 lists", "[[]]": "1 shots with 0 outcomes"} {
+	for answer, want := range map[string]string{"<html>": "decode the agent", "[]": "returned 0 lists", "[[]]": "returned 0 outcomes"} {
 		c := Client{Do: func(context.Context, string, string, url.Values, []byte) ([]byte, error) { return []byte(answer), nil }}
 		if _, err := c.Probe(t.Context(), "a", []candidate.Probe{{}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", answer, err, want)

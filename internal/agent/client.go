@@ -35,11 +35,11 @@ func (c *Client) Probe(ctx context.Context, lease string, probes []candidate.Pro
 		return nil, err
 	}
 	if len(outcomes) != len(probes) {
-		return nil, fmt.Errorf("the agent answers %d probes with %d lists of outcomes", len(probes), len(outcomes))
+		return nil, fmt.Errorf("sent %d probes, but the agent returned %d lists of outcomes", len(probes), len(outcomes))
 	}
 	for i, p := range probes {
 		if shots := max(1, p.Count); len(outcomes[i]) != shots {
-			return nil, fmt.Errorf("the agent answers %d shots with %d outcomes", shots, len(outcomes[i]))
+			return nil, fmt.Errorf("requested %d attempts, but the agent returned %d outcomes", shots, len(outcomes[i]))
 		}
 	}
 	return outcomes, nil
@@ -53,7 +53,7 @@ func (c *Client) Resolve(ctx context.Context, domain string, questions []candida
 		return nil, err
 	}
 	if len(said) != len(questions) {
-		return nil, fmt.Errorf("the agent answers %d questions with %d resolutions", len(questions), len(said))
+		return nil, fmt.Errorf("sent %d DNS queries, but the agent returned %d results", len(questions), len(said))
 	}
 	return said, nil
 }
@@ -79,15 +79,15 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 	if err != nil {
 		var why failure
 		if json.Unmarshal(answer, &why) == nil && why.Error != "" {
-			return fmt.Errorf("the agent refuses to %s: %s (%w)", name, why.Error, err)
+			return fmt.Errorf("the agent rejected the %s request: %s (%w)", name, why.Error, err)
 		}
-		return fmt.Errorf("tell the agent to %s: %w", name, err)
+		return fmt.Errorf("send the %s request to the agent: %w", name, err)
 	}
 	if out == nil {
 		return nil
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("what the agent answers to %s is not its JSON: %w", name, err)
+		return fmt.Errorf("decode the agent's response to the %s request: %w", name, err)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ var digests = regexp.MustCompile("^[0-9a-f]{64}$")
 // ParseConfig reads the value of ConfigVariable. An error tells what is wrong with it.
 func ParseConfig(text string) (Config, error) {
 	if text == "" {
-		return Config{}, errors.New("it is not set; this command is for the pods that a run starts, which have it")
+		return Config{}, errors.New("it is not set; this command only runs in pods created by `conformance run`")
 	}
 	var c Config
 	if err := decode([]byte(text), &c); err != nil {
@@ -99,7 +99,7 @@ func decode(data []byte, into any) error {
 		return fmt.Errorf("malformed JSON: %w", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("malformed JSON: something follows the value")
+		return errors.New("malformed JSON: unexpected data after the value")
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestConfigIsRefused(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{configured, "", "not set"},
 		{configured, "{", "malformed JSON"},
-		{configured, configured + "{}", "something follows"},
+		{configured, configured + "{}", "unexpected data"},
 		{`"2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"`, `""`, "tokenDigest: the SHA-256 of a token is needed"},
 		{`"2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"`, `"secret"`, "tokenDigest: the SHA-256 of a token is needed"},
 		{`"2bb8`, `"2BB8`, "tokenDigest: the SHA-256 of a token is needed"},

@@ -101,7 +101,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 		left := MaxShots
 		for _, p := range probes {
 			if left -= max(1, p.Count); left < 0 {
-				return nil, refusal(http.StatusRequestEntityTooLarge, "these are more than %d shots; send fewer at once", MaxShots)
+				return nil, refusal(http.StatusRequestEntityTooLarge, "the request has more than %d attempts; send fewer at once", MaxShots)
 			}
 		}
 		return a.send(ctx, lease, probes)
@@ -188,7 +188,7 @@ func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	if command == nil {
 		if path == PathReadyz && !a.ready.Load() {
-			return nil, refusal(http.StatusServiceUnavailable, "not ready, as the run has said")
+			return nil, refusal(http.StatusServiceUnavailable, "marked not ready by the test run")
 		}
 		return struct{}{}, nil
 	}

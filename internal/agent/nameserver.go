@@ -19,7 +19,7 @@ type dns struct {
 func readDNS(file string) (d dns, err error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return d, fmt.Errorf("find the DNS of this pod: %w", err)
+		return d, fmt.Errorf("find the pod's DNS server: %w", err)
 	}
 	for line := range strings.Lines(string(data)) {
 		f := strings.Fields(line)
@@ -35,7 +35,7 @@ func readDNS(file string) (d dns, err error) {
 		}
 	}
 	if d.server == "" {
-		return d, fmt.Errorf("find the DNS of this pod: %s names no nameserver; look at the dnsPolicy of the pod", file)
+		return d, fmt.Errorf("find the pod's DNS server: %s lists no nameserver; check the pod's dnsPolicy", file)
 	}
 	return d, nil
 }

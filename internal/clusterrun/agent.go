@@ -1,10 +1,10 @@
 package clusterrun
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,8 +16,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/internal/agent/embedded"
+	"github.com/service-conformance/conformance/internal/agent/binary"
 	"github.com/service-conformance/conformance/internal/agent/image"
+	"github.com/service-conformance/conformance/internal/containerengine"
 	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
@@ -27,32 +28,27 @@ type agent struct {
 	archived func() (string, error) // writes the archive of the image, once, and returns its path; nil if none is loaded
 }
 
-// prepare decides on the image of the agent, if checks of traffic are planned and no other image is named. The image holds the agent that this program carries, or else
-// this program. A program that cannot be one leaves those checks out, and says why.
-func (a *agent) prepare(r *Run) error {
+// prepare obtains the agent if traffic checks are planned, and names its image unless the user has. The external client needs the binary either way.
+func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if !r.Traffic {
 		return nil
 	}
-	self, err := embedded.Write(r.folder.Path, runtime.GOARCH) // nodes of kind run on this machine's processors
-	if errors.Is(err, embedded.ErrNone) {
-		self, err = os.Executable()
-	}
+	engine, err := containerengine.Detect()
 	if err != nil {
 		return err
 	}
-	err = image.Fits(self)
-	switch {
-	case err != nil && r.AgentImage != "":
-		fmt.Fprintf(r.Out, "no traffic can be sent from outside of the cluster, checks of it do not apply: %v\n", err)
-		return nil
-	case err != nil:
-		fmt.Fprintf(r.Out, "no traffic can be sent, checks of it do not apply: %v; or name an image with --agent-image\n", err)
+	info, err := engine.Info(ctx) // its architecture differs from ours under emulation
+	if err != nil {
+		return err
+	}
+	program, err := binary.Get(ctx, r.folder.Path, cmp.Or(info.Arch, runtime.GOARCH), r.Out)
+	if err != nil {
+		return err
+	}
+	if a.program = program; r.AgentImage != "" {
 		return nil
 	}
-	if a.program = self; r.AgentImage != "" {
-		return nil
-	}
-	digest, err := digestOf(self)
+	digest, err := digestOf(program)
 	if err != nil {
 		return err
 	}
@@ -60,7 +56,7 @@ func (a *agent) prepare(r *Run) error {
 	r.AgentImage = tag
 	a.archived = sync.OnceValues(func() (string, error) {
 		archive := filepath.Join(r.folder.Path, "agent.tar")
-		agent, err := image.FromExecutable(self)
+		agent, err := image.FromExecutable(program)
 		if err == nil {
 			err = wholefile.Stream(archive, 0o644, func(w io.Writer) error { return image.WriteArchive(w, tag, []v1.Image{agent}) })
 		}
@@ -90,7 +86,7 @@ func (a *agent) load(ctx context.Context, c *kindcluster.Cluster, tag string) er
 	}
 	archive, err := a.archived()
 	if err != nil {
-		return fmt.Errorf("write the image of the agent: %w", err)
+		return fmt.Errorf("write the agent image: %w", err)
 	}
 	return c.LoadImageArchive(ctx, archive)
 }

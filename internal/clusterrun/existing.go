@@ -24,12 +24,12 @@ func Existing(ctx context.Context, o Options, name, serviceCIDR string) (*Run, e
 
 // takeExisting finds the cluster, and waits for its turn.
 func (r *Run) takeExisting(ctx context.Context, name string) error {
-	if err := r.agent.prepare(r); err != nil {
-		return &BrokenError{err}
-	}
 	c, err := kindcluster.Existing(name, r.folder.Path)
 	if err != nil {
 		return err
+	}
+	if err := r.agent.prepare(ctx, r); err != nil {
+		return &BrokenError{err}
 	}
 	end, err := kindcluster.TakeTurn(ctx, name, func() {
 		fmt.Fprintf(r.Out, "waiting for the run that judges cluster %s: one run at a time prepares its nodes\n", name)

@@ -15,7 +15,7 @@ import (
 
 // Kind opens a run on clusters that kind makes, at most some of them at a time. Their names are the run's. An error is wrong
 // configuration or a *BrokenError.
-func Kind(o Options, clusters []kindcluster.Options, most int) (*Run, error) {
+func Kind(ctx context.Context, o Options, clusters []kindcluster.Options, most int) (*Run, error) {
 	if err := kindcluster.Available(); err != nil {
 		return nil, err
 	}
@@ -31,13 +31,13 @@ func Kind(o Options, clusters []kindcluster.Options, most int) (*Run, error) {
 	r.shares = func(i int) []check.Sharing { return Shares(clusters, i) }
 	r.create = func(ctx context.Context, i int) (*made, error) {
 		c := clusters[i]
-		c.Name = r.clusterName(i)
+		c.Name, c.Isolated = r.clusterName(i), true
 		return r.createKind(ctx, i, c)
 	}
 	if !o.Keep {
 		r.Leaves = fmt.Sprintf("clusters conformance-%s-N: `kind get clusters` shows them, `kind delete cluster --name` removes one", r.id)
 	}
-	if err := r.agent.prepare(r); err != nil {
+	if err := r.agent.prepare(ctx, r); err != nil {
 		r.Close()
 		return nil, &BrokenError{err}
 	}

@@ -206,6 +206,9 @@ func (r *Run) remove(ctx context.Context, c *made) {
 	switch {
 	case r.kept:
 	case r.Keep:
+		if err := c.AllowEgress(ctx); err != nil {
+			r.notRemoved(err)
+		}
 		how := ""
 		if line := c.ByHand(); line != "" {
 			how = fmt.Sprintf("; `%s` removes it", line)

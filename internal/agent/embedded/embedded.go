@@ -18,7 +18,7 @@ import (
 var programs embed.FS
 
 // ErrNone says that this program holds no agent for the architecture.
-var ErrNone = errors.New("this program was built without the agent alone: build it with `make build`")
+var ErrNone = errors.New("this binary has no embedded agent")
 
 const (
 	prefix = "agent-linux-"

@@ -69,7 +69,7 @@ func FromExecutable(path string) (v1.Image, error) {
 	// The layer is needed for its digest, and then to be written: what is compressed is kept.
 	layer, err := tarball.LayerFromOpener(e.layer, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 	if err != nil {
-		return nil, fmt.Errorf("make a layer of %s: %w", path, err)
+		return nil, fmt.Errorf("create a layer from %s: %w", path, err)
 	}
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 	config := &v1.ConfigFile{
@@ -107,7 +107,7 @@ func FromExecutables(paths []string) ([]v1.Image, error) {
 			return nil, err
 		}
 		if other := seen[platform]; other != "" {
-			return nil, fmt.Errorf("%s and %s are both for %s; name one of them", other, path, platform)
+			return nil, fmt.Errorf("%s and %s are both for %s; specify only one", other, path, platform)
 		}
 		seen[platform], byPlatform[platform] = path, img
 		platforms = append(platforms, platform)
@@ -199,7 +199,7 @@ type exactly struct {
 	left int64
 }
 
-var errChanged = errors.New("the program was changed while it was read; build the image again")
+var errChanged = errors.New("the binary changed while it was being read; build the image again")
 
 func (e *exactly) Read(p []byte) (int, error) {
 	n, err := e.from.Read(p)

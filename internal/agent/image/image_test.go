@@ -235,14 +235,14 @@ func TestProgramsThatCannotRunAreRefused(t *testing.T) {
 		paths []string
 		want  string
 	}{
-		{[]string{dynamic}, "linked dynamically"},
+		{[]string{dynamic}, "dynamically linked"},
 		{[]string{static, dynamic}, "CGO_ENABLED=0 go build"},
 		{[]string{foreign}, "is for riscv"},
-		{[]string{bsd}, "no program for Linux"},
-		{[]string{script}, "no program for Linux"},
+		{[]string{bsd}, "not a Linux executable"},
+		{[]string{script}, "not a Linux executable"},
 		{[]string{script}, "CGO_ENABLED=0 go build"},
 		{[]string{filepath.Join(t.TempDir(), "nowhere")}, "nowhere"},
-		{[]string{t.TempDir()}, "look at the program"},
+		{[]string{t.TempDir()}, "inspect the binary"},
 		{[]string{static, other}, "are both for linux/amd64"},
 	} {
 		if _, err := FromExecutables(c.paths); err == nil || !strings.Contains(err.Error(), c.want) {

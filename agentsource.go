@@ -1,0 +1,11 @@
+// Package conformance embeds the source of the agent. It is in the module's root because only a package there can embed go.mod.
+// The library is in the packages under framework.
+package conformance
+
+import "embed"
+
+// AgentSource holds everything in this module that cmd/conformance-agent is built from. A binary from `go install` has no prebuilt agent,
+// and compiles one from it when needed.
+//
+//go:embed go.mod go.sum cmd/conformance-agent/*.go internal/agent/*.go internal/traffic/*.go framework/candidate/*.go framework/spec/*.go fixtures
+var AgentSource embed.FS
