@@ -14,7 +14,7 @@ import (
 
 const (
 	oneQuickCheck = " --focus alloc-upper-band-first --service-cidr 10.96.0.0/27"
-	storedBundle  = "../../reports/calico/v3.32.1/ebpf/bundle.tar.gz"
+	storedBundle  = "testdata/released/0ec9154/bundle.tar.gz"
 	usersText     = "the user's own text\n"
 )
 
@@ -34,7 +34,7 @@ var writingCommands = []struct {
 	{"report index", "report index c", "c/README.md c/calico/v3.32.1/ebpf/badge.svg", "c/CONTRIBUTING.md"},
 	{"report coverage --write", "report coverage a=IN/shard --write c.md", "c.md", "other.md"},
 	{"report defect --write", "report defect IN/failed alloc-upper-band-first --write d.md", "d.md", "other.md"},
-	{"selftest --report-dir", "selftest --quick --fault lower-band-first --report-dir out", "out/selftest.json", "out/selftest.json.previous"},
+	{"selftest --report-dir", "selftest --quick --fault lower-band-first --report-dir out", "out/selftest.json", ""},
 	{"selftest --write", "selftest --write card.md", "card.md", ""},
 	{"image build --output", "image build --output image.tar", "image.tar", ""},
 	{"serve --kubeconfig", "serve --kubeconfig config", "config", ""},

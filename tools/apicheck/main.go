@@ -1,0 +1,132 @@
+// Command apicheck fails if the exported Go API of a module is incompatible with a snapshot of a release. The snapshot is a file, so the
+// check works in shallow clones and source archives, and does not compile the release.
+//
+//	apicheck [-write] MODULE_DIR SNAPSHOT
+package main
+
+import (
+	"archive/zip"
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"go/token"
+	"go/types"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/gcexportdata"
+	"golang.org/x/tools/go/packages"
+)
+
+// A snapshot is a zip archive with the export data of each package.
+const exportSuffix = ".export"
+
+func main() {
+	write := flag.Bool("write", false, "write the snapshot instead of comparing with it")
+	flag.Parse()
+	if flag.NArg() != 2 {
+		fmt.Fprintln(os.Stderr, "usage: apicheck [-write] MODULE_DIR SNAPSHOT")
+		os.Exit(64)
+	}
+	run := compare
+	if *write {
+		run = save
+	}
+	if err := run(flag.Arg(0), flag.Arg(1)); err != nil {
+		fmt.Fprintln(os.Stderr, "apicheck:", err)
+		os.Exit(1)
+	}
+}
+
+// load returns the packages of a module that other modules can import.
+func load(dir string) (public []*types.Package, err error) {
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName}, "./...")
+	if err != nil {
+		return nil, err
+	}
+	var paths []string
+	for _, p := range all {
+		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+			paths = append(paths, p.PkgPath)
+		}
+	}
+	if all, err = packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, paths...); err != nil {
+		return nil, err
+	}
+	if packages.PrintErrors(all) > 0 {
+		return nil, errors.New("the module does not compile")
+	}
+	for _, p := range all {
+		public = append(public, p.Types)
+	}
+	return public, nil
+}
+
+func save(dir, snapshot string) error {
+	api, err := load(dir)
+	if err != nil {
+		return err
+	}
+	var data bytes.Buffer
+	archive := zip.NewWriter(&data)
+	for _, p := range api {
+		entry, err := archive.Create(p.Path() + exportSuffix)
+		if err == nil {
+			err = gcexportdata.Write(entry, token.NewFileSet(), p) // an empty file set keeps local paths out
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := archive.Close(); err != nil {
+		return err
+	}
+	return os.WriteFile(snapshot, data.Bytes(), 0o644)
+}
+
+func read(snapshot string) (api []*types.Package, err error) {
+	archive, err := zip.OpenReader(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	defer archive.Close()
+	positions, imports := token.NewFileSet(), map[string]*types.Package{}
+	for _, file := range archive.File {
+		entry, err := file.Open()
+		if err != nil {
+			return nil, err
+		}
+		p, err := gcexportdata.Read(entry, positions, imports, strings.TrimSuffix(file.Name, exportSuffix))
+		if err = errors.Join(err, entry.Close()); err != nil {
+			return nil, err
+		}
+		api = append(api, p)
+	}
+	return api, nil
+}
+
+func compare(dir, snapshot string) error {
+	released, err := read(snapshot)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", snapshot, err)
+	}
+	current, err := load(dir)
+	if err != nil {
+		return err
+	}
+	var breaks []string
+	for _, change := range apidiff.ModuleChanges(&apidiff.Module{Packages: released}, &apidiff.Module{Packages: current}).Changes {
+		if !change.Compatible {
+			breaks = append(breaks, change.Message)
+		}
+	}
+	if len(breaks) > 0 {
+		slices.Sort(breaks)
+		return fmt.Errorf("these changes break programs written for the released API (see docs/compatibility.md):\n  %s", strings.Join(breaks, "\n  "))
+	}
+	fmt.Printf("the API of all %d released packages is compatible\n", len(released))
+	return nil
+}
