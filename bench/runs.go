@@ -208,7 +208,7 @@ func versionOf(bin string) (version, commit string, err error) {
 		return "", "", fmt.Errorf("ask %s for its version: %w", bin, err)
 	}
 	version = "devel"
-	if fields := strings.Fields(string(said)); len(fields) > 1 && strings.HasPrefix(fields[1], "v") {
+	if fields := strings.Fields(string(said)); len(fields) > 1 && strings.HasPrefix(fields[1], "v") && !strings.HasPrefix(fields[1], "v0.0.0+") {
 		version = fields[1]
 	}
 	head, err := exec.Command("git", "rev-parse", "--short=10", "HEAD").Output()

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -520,12 +519,4 @@ func onVirtualClock() bool {
 	}
 	what := setup.Candidate.Describe()
 	return what.Has(spec.VirtualClock)
-}
-
-// BuildVersion is the version of the module that this program was built from.
-func BuildVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return "devel"
 }
