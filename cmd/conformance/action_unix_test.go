@@ -104,3 +104,22 @@ func TestActionUsesEveryInput(t *testing.T) {
 		}
 	}
 }
+
+// GitHub hashes only files in the caller's workspace, which does not contain the action.
+func TestActionDoesNotAskGitHubToHashItsFiles(t *testing.T) {
+	if found := regexp.MustCompile(`(hashFiles|cache-dependency-path).*action_path`).FindString(fileText(t, "../../action.yml")); found != "" {
+		t.Errorf("this hashes nothing: %s", found)
+	}
+}
+
+func TestActionMajorTagStartsNoRelease(t *testing.T) {
+	filter := regexp.MustCompile(`tags: \["(.*)"\]`).FindStringSubmatch(fileText(t, "../../.github/workflows/release.yaml"))
+	if filter == nil {
+		t.Fatal("the release workflow has no tag filter")
+	}
+	for tag, want := range map[string]bool{"v1": false, "v1.2": false, "v1.2.3": true, "v1.2.3-rc.1": true} {
+		if got, _ := filepath.Match(filter[1], tag); got != want {
+			t.Errorf("tag %s starts a release: %v", tag, got)
+		}
+	}
+}

@@ -13,7 +13,7 @@ import (
 func newAgent() *cobra.Command {
 	return &cobra.Command{
 		Use:    "agent",
-		Short:  "answer and send traffic in a pod that a run has started",
+		Short:  "serve and send test traffic inside a test pod",
 		Args:   noArguments,
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -21,10 +21,10 @@ func newAgent() *cobra.Command {
 			if err != nil {
 				return usage("environment variable %s: %w", agent.ConfigVariable, err)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "agent of pod %s: %d ports, commanded on port %d\n", config.Pod, len(config.Ports), config.Control)
+			fmt.Fprintf(cmd.OutOrStdout(), "agent in pod %s: serving %d ports, control port %d\n", config.Pod, len(config.Ports), config.Control)
 			ending.leave() // a pod that is told to terminate goes on answering until it is killed
 			if err := agent.Run(context.WithoutCancel(cmd.Context()), config); err != nil {
-				return harness("agent of pod %s: %w", config.Pod, err)
+				return harness("agent in pod %s: %w", config.Pod, err)
 			}
 			return nil
 		},

@@ -15,7 +15,7 @@ func noArguments(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	if !cmd.HasSubCommands() {
-		return fmt.Errorf("%s takes flags only, and %q is none: see %s --help", cmd.CommandPath(), args[0], cmd.CommandPath())
+		return fmt.Errorf("%s takes flags only, but got the argument %q; see %s --help", cmd.CommandPath(), args[0], cmd.CommandPath())
 	}
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 		return fmt.Errorf("%s has no command %q (did you mean %s?)", cmd.CommandPath(), args[0], strings.Join(near, " or "))
@@ -26,7 +26,7 @@ func noArguments(cmd *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	return fmt.Errorf("%s has no command %q; there are %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
+	return fmt.Errorf("%s has no command %q; available commands: %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
 }
 
 // parsed is what Go's parsers say before the reason.

@@ -22,7 +22,7 @@ import (
 func newDifferential() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "differential",
-		Short: "compare the reference with real components: random requests, Pods and traffic, and requests that were answered differently",
+		Short: "compare the reference implementation with real components, using random or recorded inputs",
 		Args:  noArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -34,9 +34,9 @@ func newDifferentialReplay() *cobra.Command {
 	kubeconfig := ""
 	cmd := &cobra.Command{
 		Use:   "replay [FILE...]",
-		Short: "replay the requests of cases, and show the answers that are not those of the case",
-		Long: `replay sends the requests of cases, and shows the answers that are not those of the case. Without files it takes the cases of the program
-(docs/differential.md). It asks a reference in this process, or the API server of --kubeconfig as a kube-apiserver.`,
+		Short: "replay recorded requests and show unexpected responses",
+		Long: `Replay recorded test cases and show the responses that differ from the recording. With no files, the built-in cases are used
+(docs/differential.md). Requests go to an in-process reference implementation, or to the API server in --kubeconfig.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cases, err := differentialCases(args)
 			if err != nil {
@@ -61,7 +61,7 @@ func newDifferentialReplay() *cobra.Command {
 			return replayCases(cmd.Context(), cmd.OutOrStdout(), differential.Server{Client: client, URL: config.Host}, cases)
 		},
 	}
-	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "file with the access to another API server, which is to answer as kube-apiserver")
+	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig of an API server to compare with kube-apiserver's recorded responses")
 	return cmd
 }
 
@@ -119,7 +119,7 @@ func replayCases(ctx context.Context, out io.Writer, server differential.Server,
 			fmt.Fprintf(out, "  %s\n", d)
 		}
 	}
-	fmt.Fprintf(out, "%d of %d cases are answered as they say\n", len(cases)-bad, len(cases))
+	fmt.Fprintf(out, "%d of %d cases got the expected responses\n", len(cases)-bad, len(cases))
 	if bad > 0 {
 		return &exitError{report.ExitNonConformant, nil}
 	}

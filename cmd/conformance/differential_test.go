@@ -12,7 +12,7 @@ import (
 func TestDifferentialReplaysAgainstTheReference(t *testing.T) {
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "differential", "replay")
-	if code != report.ExitConformant || !strings.Contains(stdout, "cases are answered as they say") {
+	if code != report.ExitConformant || !strings.Contains(stdout, "cases got the expected responses") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	wrong := strings.Join([]string{

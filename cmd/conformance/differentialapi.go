@@ -22,14 +22,14 @@ func newDifferentialAPI() *cobra.Command {
 	f := &differentialAPI{}
 	cmd := &cobra.Command{
 		Use:   "api [FILE...]",
-		Short: "send random requests to the reference and to a lab's kube-apiserver, and show what differs",
-		Long: `api tells random stories to the reference and to a kube-apiserver: requests about Services, EndpointSlices, Endpoints, ServiceCIDRs and IPAddresses that follow each other.
-It compares codes, reasons, the fields that causes name, warnings and objects. Texts of messages and what a server chooses by itself are not compared.
+		Short: "compare the reference implementation with kube-apiserver on random requests",
+		Long: `Send random request sequences to the reference implementation and to kube-apiserver. They cover Services, EndpointSlices, Endpoints, ServiceCIDRs and IPAddresses.
+Status codes, reasons, field paths, warnings and objects are compared. Message text and server-assigned values are ignored.
 
-What differs twice is shrunk: the shortest story that shows it is written to a file, and printed with both answers. Files name stories that are told
-instead of random ones. A run can go on where it ended: the last line says how.
+A reproducible difference is reduced to a minimal sequence, saved to a file, and printed with both responses.
+Pass saved files as arguments to replay them. The last line of output shows how to resume a run.
 
-Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or a component ended, 64 wrong usage.`,
+Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component exited, 64 usage error.`,
 		Example: `  conformance differential api --for 10m
   conformance differential api --kubernetes-version v1.33.13 --seed 42
   conformance differential api conformance-report/differential/api-42-17-1.json`,

@@ -25,14 +25,14 @@ func newDifferentialDNS() *cobra.Command {
 	f := &differentialDNS{}
 	cmd := &cobra.Command{
 		Use:   "dns [FILE...]",
-		Short: "ask the DNS of the reference and of a lab for names of random Services, and show what differs",
-		Long: `dns makes random Services with EndpointSlices, changes them, and has them on the reference and on a lab with CoreDNS. It asks for the names of Services,
-of ports and of endpoints, and for the names of their addresses, and compares the records.
+		Short: "compare the reference implementation with CoreDNS on random Services",
+		Long: `Create and update random Services and EndpointSlices in the reference implementation and in a lab with CoreDNS.
+The DNS records of Services, ports and endpoints are compared, including reverse lookups.
 
-What differs twice is shrunk: the smallest zone that shows it is written to a file, and printed as kubectl commands. Files name zones that are compared
-instead of random ones. A run can go on where it ended: the last line says how.
+A reproducible difference is reduced to a minimal zone, saved to a file, and printed as kubectl commands.
+Pass saved files as arguments to replay them. The last line of output shows how to resume a run.
 
-Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or a component ended, 64 wrong usage.`,
+Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component exited, 64 usage error.`,
 		Example: `  conformance differential dns --for 10m
   conformance differential dns conformance-report/differential/dns-42-17-1.json`,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), cmd.OutOrStdout(), args) },
@@ -40,7 +40,7 @@ Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or
 	flags := cmd.Flags()
 	f.register(flags, 12)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
-	flags.DurationVar(&f.patience, "patience", dns.Patience, "how long the lab may take to follow a change")
+	flags.DurationVar(&f.patience, "patience", dns.Patience, "how long to wait for a change to take effect in the lab")
 	return cmd
 }
 
@@ -53,7 +53,7 @@ func (f *differentialDNS) run(ctx context.Context, out io.Writer, files []string
 		return err
 	}
 	if f.patience <= 0 {
-		return usage("--patience is positive")
+		return usage("--patience must be positive")
 	}
 	return f.besideLab(ctx, out, lab.Options{Version: f.version, DataPlane: true}, func(sound, other candidate.Candidate) error {
 		pair := &dns.Pair{Patience: f.patience}
@@ -65,7 +65,7 @@ func (f *differentialDNS) run(ctx context.Context, out io.Writer, files []string
 		}
 		s := suite[dns.Zone, dns.Difference]{
 			Test: random.Test[dns.Zone, dns.Difference]{Make: dns.Random, Compare: pair.Compare, Slots: dns.Slots},
-			name: "dns", shrink: pair.Shrink, sent: func() string { return fmt.Sprintf("%d questions", pair.Questions.Load()) },
+			name: "dns", shrink: pair.Shrink, sent: func() string { return fmt.Sprintf("%d queries", pair.Questions.Load()) },
 			commands: func(z dns.Zone, d dns.Difference) (string, error) { return pair.Real.Commands(z, d.Question) },
 		}
 		for _, t := range dns.Tolerances {

@@ -22,14 +22,14 @@ func newDifferentialEndpoints() *cobra.Command {
 	f := &differentialEndpoints{}
 	cmd := &cobra.Command{
 		Use:   "endpoints [FILE...]",
-		Short: "change random Pods on the reference and on a lab's API server with its controllers, and show what differs",
-		Long: `endpoints tells random stories of Pods and Services to the reference and to a kube-apiserver with the endpoint controllers of Kubernetes. Pods come, change
-their status and go. Services select them, or have Endpoints that somebody wrote. The EndpointSlices and Endpoints that come out are compared.
+		Short: "compare the reference implementation with the endpoint controllers on random Pod changes",
+		Long: `Apply random Pod and Service changes to the reference implementation and to a lab that runs the Kubernetes endpoint controllers.
+Services have either a selector or manually managed Endpoints. The resulting EndpointSlices and Endpoints are compared.
 
-What differs twice is shrunk: the shortest story that shows it is written to a file, and printed with both results. Files name stories that are told
-instead of random ones. A run can go on where it ended: the last line says how.
+A reproducible difference is reduced to a minimal sequence, saved to a file, and printed with both results.
+Pass saved files as arguments to replay them. The last line of output shows how to resume a run.
 
-Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or a component ended, 64 wrong usage.`,
+Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component exited, 64 usage error.`,
 		Example: `  conformance differential endpoints --for 10m
   conformance differential endpoints conformance-report/differential/endpoints-42-17-1.json`,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), cmd.OutOrStdout(), args) },

@@ -38,22 +38,22 @@ type randomFlags struct {
 }
 
 func (f *randomFlags) register(flags *pflag.FlagSet, parallel int) {
-	flags.DurationVar(&f.lasts, "for", time.Minute, "how long inputs are begun")
-	flags.IntVar(&f.most, "most", 0, "end after so many inputs (default: --for alone says)")
-	flags.Uint64Var(&f.seed, "seed", 0, "seed of the inputs (default: a new one, printed)")
-	flags.IntVar(&f.from, "from", 0, "number of the first input of the seed")
-	flags.IntVar(&f.parallel, "parallel", parallel, "number of inputs that are compared at a time")
-	flags.StringVar(&f.dir, "report-dir", filepath.Join("conformance-report", "differential"), "folder for the inputs that differ")
-	flags.DurationVar(&f.shrinks, "shrink", time.Minute, "how long a smaller input is looked for, for each class of differences")
+	flags.DurationVar(&f.lasts, "for", time.Minute, "how long to keep generating inputs")
+	flags.IntVar(&f.most, "most", 0, "maximum number of inputs (default: limited only by --for)")
+	flags.Uint64Var(&f.seed, "seed", 0, "random seed (default: generated and printed)")
+	flags.IntVar(&f.from, "from", 0, "index of the first input, to resume a run with the same --seed")
+	flags.IntVar(&f.parallel, "parallel", parallel, "number of inputs to compare concurrently")
+	flags.StringVar(&f.dir, "report-dir", filepath.Join("conformance-report", "differential"), "directory for inputs that reveal a difference")
+	flags.DurationVar(&f.shrinks, "shrink", time.Minute, "time limit for minimizing the input of each class of difference")
 }
 
 // validate returns wrong usage. files name inputs that are compared instead of random ones.
 func (f *randomFlags) validate(files []string) error {
 	switch {
 	case f.lasts <= 0 || f.most < 0 || f.from < 0 || f.parallel < 1 || f.shrinks < 0:
-		return usage("--for and --parallel are positive, and --most, --from and --shrink are not negative")
+		return usage("--for and --parallel must be positive; --most, --from and --shrink must not be negative")
 	case len(files) > 0 && (f.seed != 0 || f.from != 0 || f.most != 0):
-		return usage("files name the inputs: --seed, --from and --most are for random ones")
+		return usage("--seed, --from and --most cannot be used with input files")
 	}
 	if f.seed == 0 {
 		f.seed = rand.Uint64() >> 32
@@ -164,7 +164,7 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 		},
 		Progress: func(t random.Tally) {
 			if terminal {
-				fmt.Fprintf(out, "\r\x1b[K%d compared, %d classes of differences, %.1f a second", t.Inputs, len(t.Classes), rate(t))
+				fmt.Fprintf(out, "\r\x1b[K%d compared, %d classes of differences, %.1f per second", t.Inputs, len(t.Classes), rate(t))
 			}
 		},
 	})
@@ -189,8 +189,8 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 			fmt.Fprintf(out, "%6d  tolerated, %s: %s\n", n, t[0], t[1])
 		}
 	}
-	fmt.Fprintf(out, "%d compared (%s) in %.0f s, %.1f a second; %d classes of differences; %d differed once only\n", tally.Inputs, s.sent(), took.Seconds(), each, len(classes), tally.Unsteady)
-	fmt.Fprintf(out, "to go on: --seed %d --from %d\n", f.seed, tally.Next)
+	fmt.Fprintf(out, "%d compared (%s) in %.0f s, %.1f per second; %d classes of differences; %d not reproducible\n", tally.Inputs, s.sent(), took.Seconds(), each, len(classes), tally.Unsteady)
+	fmt.Fprintf(out, "to resume: --seed %d --from %d\n", f.seed, tally.Next)
 	switch {
 	case broken != nil:
 		return harness("%w", broken)

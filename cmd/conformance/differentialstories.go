@@ -91,7 +91,7 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 // beside says what is compared.
 func beside(out io.Writer, other candidate.Candidate, f *randomFlags) {
 	what := other.Describe()
-	fmt.Fprintf(out, "the reference beside %s, seed %d, from input %d on\n", pipeline.Title(&what, nil), f.seed, f.from)
+	fmt.Fprintf(out, "comparing the reference with %s, seed %d, starting at input %d\n", pipeline.Title(&what, nil), f.seed, f.from)
 }
 
 // requests are a story as commands that send it.

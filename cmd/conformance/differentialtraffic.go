@@ -27,14 +27,14 @@ func newDifferentialTraffic() *cobra.Command {
 	f := &differentialTraffic{}
 	cmd := &cobra.Command{
 		Use:   "traffic [FILE...]",
-		Short: "send traffic through random Services on the reference and on a lab, and show what differs",
-		Long: `traffic makes random Services with EndpointSlices, changes them, and has them on the reference and on a lab. It sends traffic from pods, nodes and clients
-outside, and compares who answers, with which client address, and how connections are refused. A share is no difference: an endpoint must be met, or must not.
+		Short: "compare the reference implementation with a real proxy on random Services",
+		Long: `Create and update random Services and EndpointSlices in the reference implementation and in a lab. Then send traffic from pods, nodes and external clients.
+The endpoints reached, the source IPs they see, and how connections fail are compared. The share of traffic that each endpoint receives is ignored.
 
-What differs twice is shrunk: the smallest topology that shows it is written to a file, and printed as kubectl commands. Files name topologies that
-are compared instead of random ones. A run can go on where it ended: the last line says how.
+A reproducible difference is reduced to a minimal topology, saved to a file, and printed as kubectl commands.
+Pass saved files as arguments to replay them. The last line of output shows how to resume a run.
 
-Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or a component ended, 64 wrong usage.`,
+Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component exited, 64 usage error.`,
 		Example: `  conformance differential traffic --for 10m
   conformance differential traffic --proxy-mode nftables --seed 42 --from 1200
   conformance differential traffic conformance-report/differential/traffic-42-17-1.json`,
@@ -43,7 +43,7 @@ Exit codes: 0 nothing differs, 1 something differs, 2 the run was interrupted or
 	flags := cmd.Flags()
 	f.register(flags, 24)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
-	flags.DurationVar(&f.patience, "patience", traffic.Patience, "how long the lab may take to follow a change")
+	flags.DurationVar(&f.patience, "patience", traffic.Patience, "how long to wait for a change to take effect in the lab")
 	proxyModeOption(&f.proxy.Mode).Register(flags)
 	proxyOptions(&f.proxy).Register(flags)
 	return cmd
@@ -58,7 +58,7 @@ func (f *differentialTraffic) run(ctx context.Context, out io.Writer, files []st
 		return err
 	}
 	if f.patience <= 0 {
-		return usage("--patience is positive")
+		return usage("--patience must be positive")
 	}
 	if err := validateProxy(&f.proxy); err != nil {
 		return err

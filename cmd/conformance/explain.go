@@ -19,10 +19,10 @@ func newExplain() *cobra.Command {
 	language, requests := "", false
 	cmd := &cobra.Command{
 		Use:   "explain ID",
-		Short: "explain a requirement: what it demands, from where, how it is checked, which rules of the reference follow it, which faults it catches",
+		Short: "show a requirement with its sources, checks, reference rules and faults",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one requirement, such as alloc-upper-band-first; `conformance list` shows them")
+				return usage("specify exactly one requirement, such as alloc-upper-band-first; see `conformance list`")
 			}
 			return nil
 		},
@@ -34,7 +34,7 @@ func newExplain() *cobra.Command {
 			if language == "" {
 				language = languageOf(os.Getenv)
 			} else if !slices.Contains(spec.Languages, language) {
-				return usage("--lang %s: there are %s", language, strings.Join(spec.Languages, ", "))
+				return usage("--lang %s: must be one of %s", language, strings.Join(spec.Languages, ", "))
 			}
 			explain(cmd.OutOrStdout(), r, language)
 			if requests && r.Unchecked == "" {
@@ -43,8 +43,8 @@ func newExplain() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&requests, "requests", false, "also show how to repeat its checks by hand: the requests that they send to the reference, as kubectl commands")
-	cmd.Flags().StringVar(&language, "lang", "", "language of the statement and of the labels: "+strings.Join(spec.Languages, ", ")+" (default that of LC_ALL, LC_MESSAGES or LANG)")
+	cmd.Flags().BoolVar(&requests, "requests", false, "also print the checks' API requests as kubectl commands, to reproduce them manually")
+	cmd.Flags().StringVar(&language, "lang", "", "output language: "+strings.Join(spec.Languages, ", ")+" (default: from LC_ALL, LC_MESSAGES or LANG)")
 	return cmd
 }
 

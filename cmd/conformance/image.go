@@ -21,7 +21,7 @@ import (
 func newImage() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "image",
-		Short: "container images of this program, and of the agent alone, which runs in the pods of a cluster: build, push",
+		Short: "build or push a container image of conformance or its test agent",
 		Args:  noArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -35,14 +35,13 @@ func newImageBuild() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "build",
 		Short: "write an image to an archive; no container engine is needed",
-		Long: `Write an image that holds nothing but this program to an archive. It runs as an ordinary user. The program must be a static one for Linux.
---binary names another one, or one for each platform.
+		Long: `Write an image archive that contains only this binary and runs as a non-root user. The binary must be statically linked for Linux.
+Use --binary to package a different one, and repeat it for a multi-platform image.
 
---agent takes the agent that this program carries, for each platform that it has one for. The pods of checks of traffic need no more.
-Such an image has a tenth of the size.
+--agent packages only the test agent. That is all that test pods need, and the image is about a tenth of the size.
 
-The image of one platform can be read by docker load,
-kind load image-archive and ctr images import. That of several is an OCI image layout, for ctr images import and kind load image-archive.`,
+Load the archive with kind load image-archive or ctr images import. A single-platform archive also works with docker load.
+A multi-platform archive is an OCI image layout.`,
 		Example: `  conformance image build --agent --output agent.tar
   kind load image-archive agent.tar`,
 		Args: noArguments,
@@ -64,7 +63,7 @@ kind load image-archive and ctr images import. That of several is an OCI image l
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&output, "output", output, "file that the archive is written to")
+	flags.StringVar(&output, "output", output, "path of the archive")
 	flags.StringVar(&tag, "tag", tag, "name and tag of the image")
 	f.add(cmd)
 	return cmd
@@ -74,11 +73,11 @@ func newImagePush() *cobra.Command {
 	f := &imageFlags{}
 	cmd := &cobra.Command{
 		Use:     "push REFERENCE",
-		Short:   "upload an image to a registry, with the credentials that docker login has left",
+		Short:   "push an image to a registry, using the credentials from docker login",
 		Example: "  conformance image push --agent registry.example.com/team/conformance-agent:v1",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one image: conformance image push registry.example.com/team/conformance-agent:v1")
+				return usage("specify exactly one image, for example: conformance image push registry.example.com/team/conformance-agent:v1")
 			}
 			return nil
 		},
@@ -111,14 +110,14 @@ type imageFlags struct {
 
 func (f *imageFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.binaries, "binary", nil,
-		"static program for Linux that goes into the image, one for each platform (default this program)")
+		"static Linux binary to package; repeat for each platform (default: this binary)")
 	cmd.Flags().BoolVar(&f.agent, "agent", false, "include only the agent; if this binary has none built in, it is compiled with the installed Go toolchain")
 }
 
 // withImages makes the image of each program, and names their platforms. The programs stay while the images are used: a layer is read when it is needed.
 func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, platforms string) error) error {
 	if f.agent && len(f.binaries) > 0 {
-		return usage("--agent takes the agent that this program carries: leave out --binary")
+		return usage("--agent and --binary cannot be used together")
 	}
 	programs := f.binaries
 	switch {
@@ -145,7 +144,7 @@ func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, 
 	case len(programs) == 0:
 		self, err := os.Executable()
 		if err != nil {
-			return harness("find this program: %w", err)
+			return harness("locate the conformance binary: %w", err)
 		}
 		programs = []string{self}
 	}

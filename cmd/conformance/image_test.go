@@ -20,8 +20,8 @@ func TestImageWithWrongUsage(t *testing.T) {
 		{"image build --tag a:b:c", "--tag"},
 		{"image build --binary script", "CGO_ENABLED=0 go build"},
 		{"image build --binary nowhere", "nowhere"},
-		{"image push", "name one image"},
-		{"image push a b", "name one image"},
+		{"image push", "exactly one image"},
+		{"image push a b", "exactly one image"},
 		{"image push localhost:1/agent:v1 --binary script", "CGO_ENABLED=0 go build"},
 		{"image push Agent:v1", "Agent"},
 	} {

@@ -93,7 +93,7 @@ func (i *interruption) withReader() {
 
 // causes name what heed heeds.
 var causes = map[os.Signal]string{
-	os.Interrupt: "SIGINT", syscall.SIGTERM: "SIGTERM", syscall.SIGHUP: "the end of the process that started it", syscall.SIGPIPE: "the end of what read its output",
+	os.Interrupt: "SIGINT", syscall.SIGTERM: "SIGTERM", syscall.SIGHUP: "the exit of the parent process", syscall.SIGPIPE: "a closed output pipe",
 }
 
 // heed does what a signal asks for.
@@ -118,7 +118,7 @@ func (i *interruption) heed(s os.Signal, now time.Time) {
 			if isTerminal(os.Stderr) {
 				over = "\r\x1b[K" // the progress, and what the terminal shows of the key
 			}
-			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: it ends within %s; another signal ends it at once\n", over, causes[s], endsWithin)
+			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: stopping within %s; interrupt again to exit immediately\n", over, causes[s], endsWithin)
 		} else {
 			within += passedOnWithin
 		}
@@ -126,7 +126,7 @@ func (i *interruption) heed(s os.Signal, now time.Time) {
 		time.AfterFunc(within, i.timeIsOver)
 	case now.Sub(i.first) < sameSignal:
 	case i.passed == nil:
-		fmt.Fprintln(os.Stderr, "conformance: interrupted again: it ends at once")
+		fmt.Fprintln(os.Stderr, "conformance: interrupted again: exiting immediately")
 		i.atOnce()
 	default:
 		time.AfterFunc(passedOnWithin, i.timeIsOver)

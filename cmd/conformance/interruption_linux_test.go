@@ -204,6 +204,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 
 // TestASignalToTheOuterProcessOfALabEndsIt sends one to the process that waits for the one in namespaces of its own, while the latter waits for etcd.
 func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
+	requireNamespaces(t)
 	for _, told := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		t.Run(told.String(), func(t *testing.T) {
 			began := makeFIFO(t)
@@ -233,6 +234,9 @@ func TestASelftestThatIsInterruptedSaysSo(t *testing.T) {
 func TestASignalBeforeTheRunBeginsIsReported(t *testing.T) {
 	for _, focus := range []string{"alloc-dynamic-assigned", "proxy-clusterip-reachable"} {
 		t.Run(focus, func(t *testing.T) {
+			if strings.HasPrefix(focus, "proxy-") {
+				requireNamespaces(t)
+			}
 			began := makeFIFO(t)
 			programs := labPrograms(t, "exit 1")
 			if err := os.WriteFile(filepath.Join(programs, "kube-apiserver"), []byte("#!/bin/sh\necho > "+began+"; exec sleep 1000\n"), 0o700); err != nil {

@@ -27,7 +27,7 @@ import (
 func newLab() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
-		Short: "the real components by themselves: build, fetch, up, list, shell, restart-proxy, down",
+		Short: "manage a local lab of real Kubernetes components",
 		Args:  noArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -39,7 +39,7 @@ func newLabBuild() *cobra.Command {
 	version := programs.DefaultVersion
 	cmd := &cobra.Command{
 		Use:   "build",
-		Short: "build all programs of the lab from Go modules into the cache",
+		Short: "build the lab's binaries from Go modules and cache them",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			shown := newBuildProgress(cmd.OutOrStdout())
@@ -60,7 +60,7 @@ func newLabDown() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "down",
-		Short: "stop a lab that is up and remove every trace of it",
+		Short: "stop a lab and remove its files",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			running, err := standing.Down(cmd.Context(), "", name)
@@ -71,7 +71,7 @@ func newLabDown() *cobra.Command {
 				fmt.Fprintf(cmd.OutOrStdout(), "%v\n", standing.NotUp("", name))
 				return nil
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "the lab %q (Kubernetes %s at %s) is down\n", running.Name, running.Version, running.URL)
+			fmt.Fprintf(cmd.OutOrStdout(), "stopped lab %q (Kubernetes %s at %s)\n", running.Name, running.Version, running.URL)
 			return nil
 		},
 	}
@@ -82,7 +82,7 @@ func newLabDown() *cobra.Command {
 func newLabList() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "list the labs that are up, and which of their programs have ended",
+		Short: "list running labs and any components that have exited",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			up, err := standing.List("")
@@ -91,7 +91,7 @@ func newLabList() *cobra.Command {
 			}
 			out := cmd.OutOrStdout()
 			if len(up) == 0 {
-				fmt.Fprintln(out, "no lab is up")
+				fmt.Fprintln(out, "no lab is running")
 				return nil
 			}
 			table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -118,12 +118,12 @@ func newLabList() *cobra.Command {
 
 // registerLabName adds the flag that names a lab.
 func registerLabName(cmd *cobra.Command, name *string) {
-	cmd.Flags().StringVar(name, "name", standing.DefaultName, "name of the lab; labs of several names can be up at the same time")
+	cmd.Flags().StringVar(name, "name", standing.DefaultName, "lab name; labs with different names can run at the same time")
 }
 
 // noTraffic refuses a run: checks of traffic that were asked for and cannot be made are no pass of the rest.
 func noTraffic(reason error) error {
-	return usage("no traffic can be sent here: %w; without it, judge the API server alone: --suite allocation,apischema", reason)
+	return usage("cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema", reason)
 }
 
 // openLab makes a lab. One with nodes is made in namespaces of its own, see isolate.
@@ -181,6 +181,7 @@ func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err 
 	if err := dataplane.NodesWork(o.Proxy); err != nil { // what a build of minutes would not help
 		return false, noTraffic(err)
 	}
+	warnOfSendBuffer(o.Proxy)
 	shown := newBuildProgress(out)
 	o.Progress, o.Compiling = shown.show, fetchHint(out)
 	_, _, err = lab.ProgramsOf(ctx, o)
@@ -189,7 +190,7 @@ func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err 
 		return false, labError(ctx, err)
 	}
 	if o.Proxy.NeedsGuest() {
-		fmt.Fprintln(out, "this machine's kernel has no IPVS: the lab boots itself in user-mode-linux, where everything takes many times as long")
+		fmt.Fprintln(out, "this kernel has no IPVS, so the lab will run in user-mode-linux, which is much slower")
 		code, err := passingSignals(ctx, isolation.RunInGuest)
 		if err != nil {
 			return false, labError(ctx, err)

@@ -45,14 +45,14 @@ func newLabRestartProxy() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "restart-proxy NODE…",
-		Short: "restart the proxy on nodes of a lab that is up",
-		Long: `Restart the proxy on each node that you name, with the command that the lab has, and wait until it serves. What the proxy has done to the node
-stays meanwhile, as after a crash. Pods, Services and the API server go on. Use it while you write a proxy: build, restart, judge.`,
+		Short: "restart the proxy on nodes of a running lab",
+		Long: `Restart the proxy on the given nodes with its original command, and wait until it is ready. The rules that it programmed stay in place,
+as they would after a crash. Pods, Services and the API server are not affected. Use this to test a new build of your proxy.`,
 		Example: `  conformance lab up --proxy-command './my-proxy --kubeconfig {kubeconfig} --node {node}'
   go build ./cmd/my-proxy && conformance lab restart-proxy node-1 node-2 node-3 && conformance run --tier lab --attach --focus proxy-tcp-forwarded`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("name one or more nodes: conformance lab restart-proxy node-1")
+				return usage("specify at least one node, for example: conformance lab restart-proxy node-1")
 			}
 			return nil
 		},
@@ -80,7 +80,7 @@ func restartProxies(ctx context.Context, out io.Writer, name string, nodes []str
 		return labError(ctx, first)
 	}
 	for _, node := range nodes {
-		fmt.Fprintf(out, "the proxy of %s serves\n", node)
+		fmt.Fprintf(out, "the proxy on %s is ready\n", node)
 	}
 	return nil
 }

@@ -22,12 +22,13 @@ func newLabFetch() *cobra.Command {
 	var sums string
 	cmd := &cobra.Command{
 		Use:   "fetch",
-		Short: "download the released programs of Kubernetes, etcd and CoreDNS into the cache, instead of a build",
-		Long: `Download the released programs of Kubernetes (from dl.k8s.io), etcd and CoreDNS (from GitHub) into the cache, where "run --tier lab" and "lab up" find them.
+		Short: "download Kubernetes, etcd and CoreDNS release binaries instead of building them",
+		Long: `Download release binaries of Kubernetes (from dl.k8s.io), etcd and CoreDNS (from GitHub) into the cache used by "run --tier lab" and "lab up".
 
-Every file is verified by its SHA-256 checksum before anything is put into the cache. An interrupted download continues with the next call. The command
-honours the variables HTTPS_PROXY and NO_PROXY. There is no release of the service controller, which makes load balancers. "lab build" builds it with Go.
-Without it, checks of what makes load balancers are not judged.`,
+All SHA-256 checksums are verified before anything is installed. Run the command again to resume an interrupted download.
+HTTPS_PROXY and NO_PROXY are respected.
+
+The service controller, which provisions load balancers, has no release binary. Checks that need it do not run until you build it with "lab build".`,
 		Example: `  conformance lab fetch && conformance run --tier lab
   conformance lab fetch --kubernetes-version v1.36.3
   conformance lab fetch --from https://mirror.example/k8s
@@ -54,7 +55,7 @@ Without it, checks of what makes load balancers are not judged.`,
 			shown.end()
 			if err != nil {
 				if e := interrupted(cmd.Context(), err); e != nil {
-					return &exitError{code: 2, err: errors.New("interrupted: what has come until then is kept, and the next call continues")}
+					return &exitError{code: 2, err: errors.New("interrupted; run the command again to resume the download")}
 				}
 				return usage("%w", err)
 			}
@@ -64,20 +65,20 @@ Without it, checks of what makes load balancers are not judged.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version")
-	flags.StringVar(&o.EtcdVersion, "etcd-version", "", "etcd version (default: the one that fits the Kubernetes version)")
-	flags.StringArrayVar(&mirrors, "from", nil, "address of a mirror of dl.k8s.io and github.com, with the same paths; HOST=URL is a mirror of one of them")
-	flags.StringVar(&sums, "sha256-file", "", "file with the checksums of all files, as sha256sum writes it (default: those that the projects publish)")
+	flags.StringVar(&o.EtcdVersion, "etcd-version", "", "etcd version (default: chosen to match the Kubernetes version)")
+	flags.StringArrayVar(&mirrors, "from", nil, "URL of a mirror that serves the paths of dl.k8s.io and github.com, or HOST=URL to mirror one of them")
+	flags.StringVar(&sums, "sha256-file", "", "checksums of all downloads, in sha256sum format (default: the published checksums)")
 	return cmd
 }
 
 // describeFetched says what is there now, and what is not.
 func describeFetched(out io.Writer, got *programs.Fetched) {
 	if len(got.New) == 0 {
-		fmt.Fprintln(out, "nothing to fetch: all is there already")
+		fmt.Fprintln(out, "nothing to fetch: all binaries are cached")
 	}
 	fmt.Fprintf(out, "Kubernetes %s, etcd %s: %s\n", got.Version, got.EtcdVersion, got.Dir)
 	for _, c := range slices.Sorted(maps.Keys(got.Lacking)) {
-		fmt.Fprintf(out, "without %s: %s; checks that need it are not judged, unless `conformance lab build` builds it with Go\n", c, got.Lacking[c])
+		fmt.Fprintf(out, "%s is unavailable: %s; run `conformance lab build` to enable the checks that need it\n", c, got.Lacking[c])
 	}
 }
 
@@ -85,7 +86,7 @@ func describeFetched(out io.Writer, got *programs.Fetched) {
 func fetchHint(out io.Writer) func() {
 	return func() {
 		if runtime.GOOS == "linux" {
-			fmt.Fprintln(out, "building the programs of the lab takes minutes, once; where the internet is reached, `conformance lab fetch` downloads released ones instead")
+			fmt.Fprintln(out, "the first build of the lab's binaries takes several minutes; with internet access, `conformance lab fetch` downloads them instead")
 		}
 	}
 }

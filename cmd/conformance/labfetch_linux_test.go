@@ -136,7 +136,7 @@ func TestLabFetchSaysWhatIsThereAndWhatIsNot(t *testing.T) {
 	if strings.ContainsAny(stdout, "\r\x1b") {
 		t.Errorf("a pipe gets what is for a terminal: %q", stdout)
 	}
-	if stdout, _, code = conformanceWith(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", "http://127.0.0.1:1"); code != 0 || !strings.Contains(stdout, "there already") {
+	if stdout, _, code = conformanceWith(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", "http://127.0.0.1:1"); code != 0 || !strings.Contains(stdout, "nothing to fetch") {
 		t.Errorf("the second time: exit code %d\n%s", code, stdout)
 	}
 }
@@ -150,8 +150,8 @@ func TestLabFetchTellsAMistakeInOneLine(t *testing.T) {
 		args, want string
 		file       string // that is tampered with
 	}{
-		"no such version": {args: "--etcd-version 3.7.99", want: "etcd v3.7.99 is not published there"},
-		"tampered":        {file: "kube-proxy", want: "kube-proxy is not what its checksum is of"},
+		"no such version": {args: "--etcd-version 3.7.99", want: "etcd v3.7.99 was not found on the server"},
+		"tampered":        {file: "kube-proxy", want: "kube-proxy: its SHA-256 is"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"lab", "fetch", "--from", server.URL}, strings.Fields(c.args)...)
@@ -234,11 +234,11 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			_ = cmd.Wait()
-			if code := cmd.ProcessState.ExitCode(); s == os.Interrupt && (code != report.ExitUnknown || !strings.Contains(said.String(), "the next call continues")) {
+			if code := cmd.ProcessState.ExitCode(); s == os.Interrupt && (code != report.ExitUnknown || !strings.Contains(said.String(), "to resume the download")) {
 				t.Errorf("exit code %d\n%s", code, &said)
 			}
 			if _, err := os.Stat(filepath.Join(folder, "kube-apiserver")); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("a program is there already: %v", err)
+				t.Errorf("a program is nothing to fetch: %v", err)
 			}
 			if stdout, stderr, code := conformanceWith(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
 				t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)

@@ -10,11 +10,12 @@ func newLabShell() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "shell NODE|POD|NAMESPACE/POD|outside [-- COMMAND ARG…]",
-		Short: "open a shell on a node or in a pod of the lab that is up",
-		Long: `Open $SHELL, or run a command, in the network namespace of a node or a pod of the lab that is up.
-"outside" is a client outside of the cluster whose gateway is the first node. Programs and files are those of this machine.
-An ordinary user is root there, so that iptables, nft and ip work.
-KUBECONFIG works on the nodes. The exit code is that of the command.`,
+		Short: "open a shell on a node or in a pod of a running lab",
+		Long: `Open $SHELL, or run a command, in the network namespace of a node or pod in a running lab.
+"outside" is an external client that uses the first node as its gateway.
+
+The shell sees this machine's files. You are root inside the namespace, so iptables, nft and ip work.
+KUBECONFIG is set for use on the nodes. The command's exit code is passed through.`,
 		Example: `  conformance lab shell node-1
   conformance lab shell node-2 -- nft list ruleset
   conformance lab shell web-5d9c7f7d8-x2x4l -- curl -s http://10.96.0.17`,
@@ -24,7 +25,7 @@ KUBECONFIG works on the nodes. The exit code is that of the command.`,
 				dash = len(args)
 			}
 			if dash != 1 {
-				return usage("name one node or pod, and a command, if any, after --")
+				return usage("specify exactly one node or pod, optionally followed by -- and a command")
 			}
 			return nil
 		},

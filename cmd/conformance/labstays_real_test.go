@@ -24,8 +24,8 @@ type stayingLab struct{ name, dir string }
 
 func startLab(t *testing.T, name string, flags ...string) *stayingLab {
 	l := &stayingLab{name, t.TempDir()}
-	t.Cleanup(func() { l.expect(t, 0, "is down", "lab", "down", "--name", name) })
-	l.expect(t, 0, "is up at", append([]string{"lab", "up", "--name", name, "--kubeconfig", "kc"}, flags...)...)
+	t.Cleanup(func() { l.expect(t, 0, "stopped lab", "lab", "down", "--name", name) })
+	l.expect(t, 0, "is running at", append([]string{"lab", "up", "--name", name, "--kubeconfig", "kc"}, flags...)...)
 	return l
 }
 
@@ -77,12 +77,12 @@ func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 	holds(t, "the end of the proxy is noticed", func() bool { return strings.Contains(up.Died(), "proxy-node-2") })
 	l.expect(t, 0, "proxy-node-2.log: kube-proxy ended", "lab", "list")
 	l.expect(t, report.ExitUsage, "restart-proxy", judge...)
-	l.expect(t, 0, "the proxy of node-2 serves", "lab", "restart-proxy", "--name", l.name, "node-2")
+	l.expect(t, 0, "the proxy on node-2 is ready", "lab", "restart-proxy", "--name", l.name, "node-2")
 	if died := up.Died(); died != "" {
 		t.Errorf("after the new start: %s", died)
 	}
 	l.expect(t, report.ExitConformant, "conformant", judge...)
-	l.expect(t, report.ExitUsage, `has no node "node-9"; there are node-1`, "lab", "restart-proxy", "--name", l.name, "node-9")
+	l.expect(t, report.ExitUsage, `has no node "node-9"; its nodes are node-1`, "lab", "restart-proxy", "--name", l.name, "node-9")
 }
 
 // TestStayingLabsOfTwoNamesAreJudgedApart shows that what is judged is the lab that is up, and that two can be.

@@ -19,19 +19,19 @@ func newLabUp() *cobra.Command {
 	var cidrs string
 	cmd := &cobra.Command{
 		Use:   "up",
-		Short: "start a lab that stays, and write a kubeconfig",
-		Long: `Start etcd, kube-apiserver, kube-controller-manager and nodes with a service proxy each, leave them running, and write a kubeconfig.
+		Short: "start a lab in the background and write a kubeconfig",
+		Long: `Start etcd, kube-apiserver, kube-controller-manager and nodes in the background, and write a kubeconfig. Each node runs a service proxy.
 
-Nodes and pods are network namespaces; ` + "`conformance lab shell`" + ` opens a shell in one. Each Pod that is created gets a node, an address and a backend.
-The node is spec.nodeName, or one that its node selector allows, each in turn. The backend answers over TCP and UDP with its name and the client's address.
-It listens on the ports that the containers name, or on 80 and 8080 if they name none. Images and commands mean nothing. Pods are ready from the start.
-Readiness follows what is written into their status (kubectl patch pod NAME --subresource=status …). A deleted pod answers until its grace
-period is over. Deployments, ReplicaSets and StatefulSets work. Nodes and pods ask the cluster DNS. Pods have no logs, and kubectl exec and port-forward do not
-work: ` + "`conformance lab shell POD`" + ` runs a command in a pod.
+Nodes and pods are network namespaces; ` + "`conformance lab shell`" + ` opens a shell in one.
+Pods are scheduled round-robin, subject to spec.nodeName and spec.nodeSelector. Images and commands are ignored.
+Each pod replies over TCP and UDP with its name and the client IP, on its container ports (80 and 8080 if it declares none).
+Pods start ready; change that with kubectl patch pod NAME --subresource=status. A deleted pod keeps serving during its grace period.
+Deployments, ReplicaSets, StatefulSets and cluster DNS work. kubectl logs, exec and port-forward do not;
+` + "`conformance lab shell POD`" + ` runs a command in a pod.
 
-` + "`conformance run --tier lab --attach`" + ` judges the lab as often as wanted; ` + "`conformance lab restart-proxy NODE`" + ` starts the proxy of a node anew.
+` + "`conformance run --tier lab --attach`" + ` tests the running lab, and ` + "`conformance lab restart-proxy NODE`" + ` restarts a node's proxy.
 
-Where this user may have no network namespaces, the control plane runs alone, as with --nodes 0. If you asked for nodes or a proxy, the command fails.`,
+If you cannot create network namespaces, only the control plane starts, as with --nodes 0. Explicitly requesting nodes or a proxy is then an error.`,
 		Example: `  conformance lab up --kubeconfig kc
   kubectl --kubeconfig kc create deployment web --image=any --replicas=3
   kubectl --kubeconfig kc expose deployment web --port 80 --target-port 8080
@@ -55,16 +55,17 @@ Where this user may have no network namespaces, the control plane runs alone, as
 				return err
 			}
 			if o.Nodes < 0 || o.Nodes > standing.MaxNodes {
-				return usage("--nodes %d: there can be 0 to %d", o.Nodes, standing.MaxNodes)
+				return usage("--nodes %d: must be between 0 and %d", o.Nodes, standing.MaxNodes)
 			}
 			if o.Nodes == 0 && o.Proxy != (dataplane.ProxyOptions{}) {
-				return usage("the flags --proxy-…, --node-… and --pod-… are for nodes, and there are none")
+				return usage("the --proxy-*, --node-* and --pod-* flags cannot be used with --nodes 0")
 			}
 			if o.Nodes > 0 && (cmd.Flags().Changed("nodes") || o.Proxy != (dataplane.ProxyOptions{})) { // what was asked for is not left out
 				if err := dataplane.NodesWork(o.Proxy); err != nil {
-					return usage("there can be no nodes here: %w", err)
+					return usage("cannot create nodes on this machine: %w", err)
 				}
 			}
+			warnOfSendBuffer(o.Proxy)
 			shown := newBuildProgress(out)
 			o.Progress, o.Compiling, o.Request = shown.show, fetchHint(out), candidate.Request{ServiceCIDRs: ranges}
 			running, err := standing.Up(cmd.Context(), o)
@@ -78,10 +79,10 @@ Where this user may have no network namespaces, the control plane runs alone, as
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Version, "kubernetes-version", "", "Kubernetes version (default "+programs.DefaultVersion+")")
-	flags.StringVar(&o.BinDir, "kubernetes-bin-dir", "", "folder with the programs of Kubernetes and etcd (default: fetched, or built from Go modules, once)")
-	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "file to write; it must not exist")
-	flags.StringVar(&cidrs, "service-cidr", spec.DefaultServiceCIDRs.String(), "Service range; two joined by a comma are dual stack")
-	flags.IntVar(&o.Nodes, "nodes", 3, "number of nodes; 0 is the control plane alone")
+	flags.StringVar(&o.BinDir, "kubernetes-bin-dir", "", "directory containing the Kubernetes and etcd binaries (default: use the cache, building them if necessary)")
+	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path of the kubeconfig to create; must not exist")
+	flags.StringVar(&cidrs, "service-cidr", spec.DefaultServiceCIDRs.String(), "Service CIDR, or a comma-separated pair for dual-stack")
+	flags.IntVar(&o.Nodes, "nodes", 3, "number of nodes; 0 starts only the control plane")
 	registerLabName(cmd, &o.Name)
 	proxyModeOption(&o.Proxy.Mode).Register(flags)
 	proxyOptions(&o.Proxy).Register(flags)
@@ -95,7 +96,7 @@ func describeRunning(out io.Writer, r *standing.Running) {
 	if r.Name != standing.DefaultName {
 		named = " --name " + r.Name
 	}
-	fmt.Fprintf(out, "Kubernetes %s with Service range %s is up at %s\n", r.Version, strings.Join(r.ServiceCIDRs, ","), r.URL)
+	fmt.Fprintf(out, "Kubernetes %s with Service CIDR %s is running at %s\n", r.Version, strings.Join(r.ServiceCIDRs, ","), r.URL)
 	if len(r.Nodes) == 0 {
 		fmt.Fprintf(out, "  without nodes: %s\n", r.WithoutNodes)
 	}

@@ -35,7 +35,7 @@ func newList() *cobra.Command {
 				if err := w.Flush(); err != nil {
 					return err
 				}
-				fmt.Fprintf(out, "%d requirements, %d of them decided by %d checks\n", len(catalogue.Requirements), decided, len(check.Declarations()))
+				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), decided, len(check.Declarations()))
 			case "json":
 				type row struct {
 					spec.Requirement
@@ -51,7 +51,7 @@ func newList() *cobra.Command {
 			case "markdown":
 				fmt.Fprint(out, specification())
 			default:
-				return usage("unknown format %q; there are table, json and markdown", format)
+				return usage("unknown format %q; use table, json or markdown", format)
 			}
 			return nil
 		},

@@ -70,8 +70,8 @@ func endWithTerminal() {
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "conformance",
-		Short:         "prove that a Kubernetes Service is implemented as documented",
-		Long:          "conformance holds the compiled specification of Kubernetes Services and judges any implementation against it.",
+		Short:         "verify that Kubernetes Services are implemented as documented",
+		Long:          "conformance tests an implementation of Kubernetes Services against requirements drawn from the Kubernetes documentation.",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          noArguments,

@@ -35,16 +35,18 @@ func newSelftest() *cobra.Command {
 	f := &selftestFlags{}
 	cmd := &cobra.Command{
 		Use:   "selftest",
-		Short: "run the checks against every fault and print the score card",
-		Long: `Start the reference once with every deliberate bug, and show which requirements turn red. What goes back to a red requirement is blocked,
-not red. Then start the reference without each optional feature: nothing may turn red.
+		Short: "verify that the checks detect injected faults, and print a scorecard",
+		Long: `Inject each fault (a deliberate bug) into the reference implementation and show which requirements fail. A requirement that depends on a
+failed one counts as blocked. Then disable each optional feature in turn, which must not cause unrelated failures.
 
-A fault edits rules of the reference. A run without faults records which checks use which rule. A fault is tried against the checks that it
-can change; the others find what they find without it. --complete tries every fault against every check, and tells where a use was not seen.
-Faults that --fault names are tried against every check.
+A fault modifies rules of the reference implementation. By default, only the checks that used those rules in a fault-free run are repeated.
+--complete runs every check for every fault and reports any that the default would have missed. --fault also runs every check.
 
-It fails if no check of a requirement that a fault names catches the fault. It fails if the reference without faults is not conformant, or if
-a check never fails. It fails if faults name too few of the requirements that they turn red.`,
+The self-test fails if:
+  - a fault is not detected by a check of a requirement that it targets;
+  - the reference implementation is not conformant without faults;
+  - a check never fails; or
+  - faults cause too many failures in requirements that they do not target.`,
 		Example: `  conformance selftest
   conformance selftest --complete
   conformance selftest --fault lower-band-first,no-affinity
@@ -52,17 +54,17 @@ a check never fails. It fails if faults name too few of the requirements that th
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
-	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to try (default all)")
-	cmd.Flags().StringSliceVar(&f.without, "without", nil, "features to start the reference without (default all, unless --fault names faults)")
-	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that a fault breaks: whether it is caught, not what else turns red")
-	cmd.Flags().BoolVar(&f.complete, "complete", false, "try every fault against every check, and compare what it changes with what it seemed to reach")
-	cmd.Flags().StringVar(&f.write, "write", "", "also write the score card, as Markdown, to this file")
-	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "folder for selftest.json")
+	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to inject (default all)")
+	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable (default all, or none with --fault)")
+	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets")
+	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
+	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
+	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults and exit")
-	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults that are tried at a time; some checks wait for what a fault keeps from happening")
+	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
 	cmd.AddCommand(&cobra.Command{
 		Use:    "worker",
-		Short:  "judge the references that standard input names (the self-test starts it)",
+		Short:  "run self-test jobs from standard input (internal)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -90,7 +92,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	}
 	o.Out = out
 	if err := os.MkdirAll(f.reportDir, 0o755); err != nil {
-		return usage("report folder: %w; name another with --report-dir", err)
+		return usage("cannot create the report directory: %w; choose another with --report-dir", err)
 	}
 	path := filepath.Join(f.reportDir, "selftest.json")
 	if err := owned.Selftest.SetAside(path); err != nil {
@@ -119,11 +121,11 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return harness("%w", err)
 	}
 	if err := owned.Selftest.Write(path, data); err != nil {
-		return usage("report folder: %w", err)
+		return usage("--report-dir: %w", err)
 	}
 	if f.write != "" && len(card.NotTried) == 0 {
 		if err := owned.Scorecard.Write(f.write, []byte(card.Markdown())); err != nil {
-			return usage("score card: %w; name another file with --write", err)
+			return usage("--write: %w", err)
 		}
 	}
 	card.WriteSummary(out, path)
@@ -155,17 +157,17 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	}
 	switch {
 	case f.complete && f.quick:
-		return nil, usage("--complete runs every check and --quick few of them: leave out one")
+		return nil, usage("--complete and --quick cannot be used together")
 	case f.complete && len(f.faults) > 0:
-		return nil, usage("--complete tries all faults: leave out --fault, or leave out --complete, as named faults are tried against every check anyway")
+		return nil, usage("--complete and --fault cannot be used together; --fault already runs every check")
 	case f.complete && len(f.without) > 0:
-		return nil, usage("--complete tries all faults and features: leave out --without")
+		return nil, usage("--complete and --without cannot be used together")
 	}
 	if f.write != "" && (f.quick || !o.All) {
-		return nil, usage("--write wants every fault and every suite: leave out --quick, --fault and --without")
+		return nil, usage("--write requires a full self-test; remove --quick, --fault and --without")
 	}
 	if f.parallel < 1 {
-		return nil, usage("--parallel %d: the number must be positive", f.parallel)
+		return nil, usage("--parallel %d: must be positive", f.parallel)
 	}
 	return o, nil
 }

@@ -25,10 +25,10 @@ func newServe() *cobra.Command {
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if kubeconfig == "" {
-				return usage("name a file for the kubeconfig with --kubeconfig")
+				return usage("--kubeconfig must not be empty")
 			}
 			if len(cidrs) > 1 {
-				return usage("--service-cidr is given %d times, and one server has one range: join two of different families by a comma", len(cidrs))
+				return usage("--service-cidr was given %d times but is accepted once; for dual-stack, separate the IPv4 and IPv6 CIDRs with a comma", len(cidrs))
 			}
 			ranges, err := spec.ParseUsableServiceCIDRs(cidrs[0])
 			if err != nil {
@@ -58,9 +58,9 @@ func newServe() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&cidrs, "service-cidr", []string{spec.DefaultServiceCIDRs[:1].String()}, "Service range; two joined by a comma are dual stack")
+	flags.StringArrayVar(&cidrs, "service-cidr", []string{spec.DefaultServiceCIDRs[:1].String()}, "Service CIDR, or a comma-separated pair for dual-stack")
 	flags.StringVar(&address, "address", "127.0.0.1:0", "address to listen on")
-	flags.StringVar(&kubeconfig, "kubeconfig", "conformance.kubeconfig", "file that the kubeconfig is written to when the server is ready")
-	flags.StringSliceVar(&faults, "fault", nil, "deliberate bugs to start the reference with")
+	flags.StringVar(&kubeconfig, "kubeconfig", "conformance.kubeconfig", "path of the kubeconfig to write once the server is ready")
+	flags.StringSliceVar(&faults, "fault", nil, "faults (deliberate bugs) to inject")
 	return cmd
 }

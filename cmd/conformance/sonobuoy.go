@@ -53,7 +53,7 @@ func (f *runFlags) forSonobuoy(out io.Writer, flags *pflag.FlagSet, run func() e
 		}
 	}()
 	if named {
-		return usage("--report-dir: with --sonobuoy the reports are in Sonobuoy's folder of results")
+		return usage("--report-dir cannot be used with --sonobuoy, which writes to Sonobuoy's results directory")
 	}
 	return run()
 }

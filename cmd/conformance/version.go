@@ -13,7 +13,7 @@ import (
 func newVersion() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "print the version of the suite, and the digest of its catalogue of requirements",
+		Short: "print the suite version and identify its requirement catalogue",
 		Args:  noArguments,
 		Run: func(cmd *cobra.Command, _ []string) {
 			fmt.Fprintf(cmd.OutOrStdout(), "conformance %s %s %s/%s\n", check.BuildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)

@@ -11,12 +11,17 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/lab/isolation"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 )
 
 // withoutNamespaces makes this program one that is root, and may make no network namespaces, for as long as it runs conformance.
 const withoutNamespaces = "CONFORMANCE_TEST_WITHOUT_NAMESPACES"
 
 func init() {
+	if isolation.Isolated() { // started by isolation.Works
+		os.Setenv(asProgram, "1")
+	}
 	if os.Getenv(withoutNamespaces) == "" {
 		return
 	}
@@ -27,9 +32,16 @@ func init() {
 	os.Unsetenv(withoutNamespaces)
 }
 
+// requireNamespaces skips a test unless this user can create and configure namespaces.
+func requireNamespaces(t *testing.T) {
+	t.Helper()
+	prerequisite.Require(t, isolation.Works())
+}
+
 // TestTrafficThatCannotBeSentIsNoPass lets a run ask for traffic where this user may make no namespaces. The run is
 // refused, whatever else it asks for, before anything is built or written.
 func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
+	requireNamespaces(t)
 	dir := t.TempDir()
 	for _, args := range []string{
 		"run --tier lab --proxy-command /does/not/exist --focus alloc-any-port,proxy-clusterip-reachable",
@@ -51,7 +63,7 @@ func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 			if exit := (*exec.ExitError)(nil); !errors.As(cmd.Run(), &exit) || exit.ExitCode() != report.ExitUsage {
 				t.Errorf("exit code %d, not %d", cmd.ProcessState.ExitCode(), report.ExitUsage)
 			}
-			if said := out.String(); !strings.Contains(said, "does not let this user make network namespaces") || strings.Contains(said, "run as root") {
+			if said := out.String(); !strings.Contains(said, "this user cannot create network namespaces") || strings.Contains(said, "run as root") {
 				t.Errorf("it said %q", said)
 			}
 		})

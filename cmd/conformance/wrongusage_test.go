@@ -25,6 +25,7 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("SONOBUOY_RESULTS_DIR", "/nonexistent")
 	for name, text := range map[string]string{
+		"taken/selftest.json": "mine", "taken/b.tar.gz": "mine",
 		"empty": "", "file": "", "junk.yaml": "{", "expired.yaml": "deviations: [{requirement: alloc-unique}]", "wrong.yaml": "name: x\nfeatures: [Teleport]\n",
 		"vendor.yaml": claimOfTests, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
 	} {
@@ -99,15 +100,14 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 
 // unseen are messages that no command of the list can cause here, and why.
 var unseen = map[string]string{
-	"%s is a signed bundle, whose files stay as they are: name another folder with --to":                    "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
-	"no traffic can be sent here: %w; without it, judge the API server alone: --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
-	"there can be no nodes here: %w": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
-	"--output: %w":                   "it needs a program for an image, see TestImageWithWrongUsage",
-	"--report-dir: with --sonobuoy the reports are in Sonobuoy's folder of results": "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
-	"--sonobuoy tests the cluster that it runs in; omit --cluster-command":          "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
-	"--cluster-command needs /bin/sh, so it is not available on Windows":            "it needs Windows",
-	"--kind-setup needs /bin/sh, so it is not available on Windows":                 "it needs Windows",
-	"score card: %w; name another file with --write":                                "the self-test runs for minutes before",
+	"%s is a signed bundle, whose files stay as they are: name another folder with --to":                     "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
+	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
+	"cannot create nodes on this machine: %w":                                                                "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
+	"--output: %w": "it needs a program for an image, see TestImageWithWrongUsage",
+	"--report-dir cannot be used with --sonobuoy, which writes to Sonobuoy's results directory": "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
+	"--sonobuoy tests the cluster that it runs in; omit --cluster-command":                      "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
+	"--cluster-command needs /bin/sh, so it is not available on Windows":                        "it needs Windows",
+	"--kind-setup needs /bin/sh, so it is not available on Windows":                             "it needs Windows",
 }
 
 // TestEveryMessageOfWrongUsageIsListed finds messages in the source that no command of the golden file prints.
@@ -175,7 +175,7 @@ func printedBy(format, lines string) bool {
 func TestSonobuoyIsRefusedWhatItCannotHave(t *testing.T) {
 	t.Setenv("SONOBUOY_RESULTS_DIR", t.TempDir())
 	for args, want := range map[string]string{
-		"run --sonobuoy --report-dir x":                            "--report-dir: with --sonobuoy the reports are in Sonobuoy's folder of results",
+		"run --sonobuoy --report-dir x":                            "--report-dir cannot be used with --sonobuoy, which writes to Sonobuoy's results directory",
 		"run --sonobuoy --tier lab":                                "--sonobuoy is for --tier cluster",
 		"run --sonobuoy --tier cluster --cluster-command x --keep": "--sonobuoy tests the cluster that it runs in; omit --cluster-command",
 	} {

@@ -31,7 +31,7 @@ type Folder struct {
 	dir     string
 	partial *os.File
 	lock    *scratch.Lock
-	oldLogs []string // cluster log directories that existed before the run
+	oldLogs *[]string // cluster log directories that existed before the run; a pointer keeps Folder comparable
 }
 
 // resultFiles are the files that Finish writes.
@@ -41,14 +41,14 @@ var resultFiles = []string{JUnitFile, YAMLFile, MarkdownFile, HTMLFile, JSONFile
 // program did not write has the name of a report. All other files are left alone.
 func OpenFolder(dir string) (*Folder, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("report folder: %w; name another with --report-dir", err)
+		return nil, fmt.Errorf("report directory: %w; choose another with --report-dir", err)
 	}
 	lock, err := scratch.AttemptLock(filepath.Join(dir, lockFile))
 	if err != nil {
-		return nil, fmt.Errorf("report folder cannot be written: %w; name another with --report-dir", err)
+		return nil, fmt.Errorf("report directory is not writable: %w; choose another with --report-dir", err)
 	}
 	if lock == nil {
-		return nil, fmt.Errorf("report folder: another run writes to %s; name another folder with --report-dir", dir)
+		return nil, fmt.Errorf("report directory: another run is writing to %s; choose another with --report-dir", dir)
 	}
 	err = owned.Reports.Update(dir, setAside)
 	var partial *os.File
@@ -57,9 +57,9 @@ func OpenFolder(dir string) (*Folder, error) {
 	}
 	if err != nil {
 		lock.Remove()
-		return nil, fmt.Errorf("report folder: %w", err)
+		return nil, fmt.Errorf("report directory: %w", err)
 	}
-	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: clusterLogs(dir)}, nil
+	return &Folder{dir: dir, partial: partial, lock: lock, oldLogs: new(clusterLogs(dir))}, nil
 }
 
 // setAside moves the reports and logs of the run before away, so that nobody takes them for those of this run, or of one that is killed.
@@ -99,7 +99,7 @@ func (f *Folder) release(reported bool) error {
 		err = os.Remove(f.partial.Name())
 	}
 	for _, logs := range clusterLogs(f.dir) {
-		if !slices.Contains(f.oldLogs, logs) {
+		if !slices.Contains(*f.oldLogs, logs) {
 			err = errors.Join(err, owned.Reports.Update(f.dir, func(d *owned.Dir) error { return d.Adopt(logs) }))
 		}
 	}
@@ -115,7 +115,7 @@ func CheckFolder(dir string) error {
 		info, err := os.Stat(existing)
 		if err == nil {
 			if !info.IsDir() {
-				return fmt.Errorf("report folder: %s is not a folder; name another with --report-dir", existing)
+				return fmt.Errorf("report directory: %s is not a directory; choose another with --report-dir", existing)
 			}
 			break
 		}
@@ -123,11 +123,11 @@ func CheckFolder(dir string) error {
 			existing = parent
 			continue
 		}
-		return fmt.Errorf("report folder: %w; name another with --report-dir", err)
+		return fmt.Errorf("report directory: %w; choose another with --report-dir", err)
 	}
 	f, err := os.CreateTemp(existing, ".conformance-*")
 	if err != nil {
-		return fmt.Errorf("report folder cannot be written: %w; name another with --report-dir", err)
+		return fmt.Errorf("report directory is not writable: %w; choose another with --report-dir", err)
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }

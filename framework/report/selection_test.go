@@ -88,7 +88,7 @@ func TestTheReportsOfTheRunBeforeAreMovedAway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenFolder(dir); err == nil || !strings.Contains(err.Error(), "another run writes to "+dir) {
+	if _, err := OpenFolder(dir); err == nil || !strings.Contains(err.Error(), "another run is writing to "+dir) {
 		t.Errorf("a second run at the same time: %v", err)
 	}
 	const cluster = "conformance-abc234-1"

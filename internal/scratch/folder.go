@@ -62,7 +62,7 @@ func New(kind string) (*Folder, error) { return newFolder(os.TempDir(), kind) }
 
 func newFolder(parent, kind string) (*Folder, error) {
 	if _, err := sweep(parent, kind); err != nil {
-		fmt.Fprintf(os.Stderr, "what a killed run has left could not be removed, the next start tries again: %v\n", err)
+		fmt.Fprintf(os.Stderr, "could not clean up after a killed run; the next run will retry: %v\n", err)
 	}
 	path, err := os.MkdirTemp(parent, prefix+kind+"-")
 	if err != nil {

@@ -56,7 +56,7 @@ func (s *session) ablationJobs(card *Card, without string) []*weighed {
 	}}
 	if absent.Claimable(feature) {
 		left++
-		jobs = append(jobs, &weighed{job: job{Label: "without " + without + ", which is claimed", Without: []string{without}}, ended: ended(func(r *report.Report) { a.claimed(r, feature) })})
+		jobs = append(jobs, &weighed{job: job{Label: "without " + without + ", declared as supported", Without: []string{without}}, ended: ended(func(r *report.Report) { a.claimed(r, feature) })})
 	}
 	for _, j := range jobs {
 		s.weigh(j)
@@ -99,11 +99,11 @@ func (a *Ablation) judge(claimed bool) {
 	switch {
 	case a.Problem != "":
 	case len(a.Unclaimed) > 0:
-		a.Problem = "not claimed, and red or unknown: " + strings.Join(a.Unclaimed, "; ")
+		a.Problem = "declared unsupported, but these failed or were inconclusive: " + strings.Join(a.Unclaimed, "; ")
 	case claimed && a.Own == 0:
-		a.Problem = "claimed, and no check of it is red, unknown or blocked"
+		a.Problem = "declared supported, but none of its checks noticed that it is missing"
 	case len(a.Others) > 0:
-		a.Problem = "claimed, and other features are red or unknown: " + strings.Join(a.Others, "; ")
+		a.Problem = "declared supported, and other features failed or were inconclusive: " + strings.Join(a.Others, "; ")
 	}
 }
 
@@ -112,5 +112,5 @@ func (a *Ablation) line() string {
 	if a.Problem != "" {
 		return fmt.Sprintf("NOT ISOLATED  %-42s %s", a.Without, a.Problem)
 	}
-	return fmt.Sprintf("isolated      %-42s %d checks do not apply, %d are not judged", a.Without, a.NotApplicable, a.NotJudged)
+	return fmt.Sprintf("isolated      %-42s %d checks not applicable, %d not tested", a.Without, a.NotApplicable, a.NotJudged)
 }

@@ -162,23 +162,23 @@ func (c *Card) WriteSummary(out io.Writer, path string) {
 	}
 	fmt.Fprintf(out, "report: %s\n", path)
 	if c.selected {
-		fmt.Fprintf(out, "faults were tried against the checks that they can change: %d of %d runs; %d faults count as reaching every check\n", c.Runs, c.AllRuns, c.Everywhere)
+		fmt.Fprintf(out, "ran only the checks that each fault can affect: %d of %d runs; %d faults can affect every check\n", c.Runs, c.AllRuns, c.Everywhere)
 	}
 	if n := c.unseen(); n > 0 {
-		fmt.Fprintf(out, "%d checks were changed by faults that seemed not to reach them: without --complete, they would not have run\n", n)
+		fmt.Fprintf(out, "%d checks were affected by a fault but would not have run without --complete\n", n)
 	}
 	if c.Total > 0 && !c.quick {
-		fmt.Fprintf(out, "precision %s; red requirements per fault: median %d, worst %d\n", percent(c.Precision), c.MedianRed, c.WorstRed)
+		fmt.Fprintf(out, "precision %s; failed requirements per fault: median %d, worst %d\n", percent(c.Precision), c.MedianRed, c.WorstRed)
 	}
 	if c.imprecise() {
-		fmt.Fprintf(out, "the precision is below %s: a check is red for what its requirement does not say, or fixtures/spec/builds-on.yaml lacks what it builds on\n", percent(minPrecision))
+		fmt.Fprintf(out, "precision is below %s: a check asserts more than its requirement, or a dependency is missing from fixtures/spec/builds-on.yaml\n", percent(minPrecision))
 	}
 	if c.Total > 0 {
 		fmt.Fprintf(out, "%d of %d faults caught, %d of %d checks seen to fail\n", c.Caught, c.Total, c.seen, c.checks)
 	}
 	for _, b := range c.Bugs {
 		if len(b.Red) == 0 {
-			fmt.Fprintf(out, "NOT CAUGHT  %s: the fault %s turns none of its requirements red\n", b.Issue, b.Fault)
+			fmt.Fprintf(out, "NOT CAUGHT  %s: no requirement targeted by fault %s failed\n", b.Issue, b.Fault)
 		}
 	}
 	if len(c.Bugs) > 0 {
@@ -188,7 +188,7 @@ func (c *Card) WriteSummary(out io.Writer, path string) {
 		fmt.Fprintf(out, "%d of %d features isolated\n", c.isolated(), len(c.Ablations))
 	}
 	if n := len(c.NotTried); n > 0 {
-		fmt.Fprintf(out, "interrupted: not tried are %d faults and features, %s%s\n", n, strings.Join(c.NotTried[:min(n, shownNotTried)], ", "), more(n-shownNotTried))
+		fmt.Fprintf(out, "interrupted: %d faults and features were not tested: %s%s\n", n, strings.Join(c.NotTried[:min(n, shownNotTried)], ", "), more(n-shownNotTried))
 	}
 }
 
@@ -199,7 +199,7 @@ func more(n int) string {
 	if n <= 0 {
 		return ""
 	}
-	return fmt.Sprintf(" and %d more, which the report names", n)
+	return fmt.Sprintf(" and %d more, listed in the report", n)
 }
 
 func percent(x float64) string { return fmt.Sprintf("%.1f%%", 100*x) }

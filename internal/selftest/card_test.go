@@ -42,7 +42,7 @@ func TestTheScoreCardTellsWhatFaultsNameFromWhatElseIsRed(t *testing.T) {
 	if len(card.NeverFailed) != 1 || !strings.HasPrefix(card.NeverFailed[0], string(spec.APIVersionReturned)) {
 		t.Errorf("never seen to fail: %q", card.NeverFailed)
 	}
-	for i, want := range []string{"", "", "only checks of requirements that it does not name fail", "no check fails"} {
+	for i, want := range []string{"", "", "only requirements that it does not target fail", "no check fails"} {
 		if got := card.Faults[i].Problem; !strings.HasPrefix(got, want) || (want == "") != (got == "") {
 			t.Errorf("%s: %q, want %q", card.Faults[i].Name, got, want)
 		}
@@ -64,7 +64,7 @@ func TestAFaultIsNotCaughtByWhatIsBlocked(t *testing.T) {
 		r := &c.Requirements[i]
 		if f := c.Foundations(r.ID); r.Level == spec.Must && len(f) > 0 && c.Get(f[0]).Level == spec.Must {
 			s := scored("x", []spec.ID{r.ID}, r.ID, f[0])
-			if !strings.HasPrefix(s.Problem, "only checks of requirements that it does not name fail") || len(s.Blocked) != 1 {
+			if !strings.HasPrefix(s.Problem, "only requirements that it does not target fail") || len(s.Blocked) != 1 {
 				t.Errorf("%s builds on %s: %+v", r.ID, f[0], s)
 			}
 			return

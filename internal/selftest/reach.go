@@ -68,5 +68,5 @@ func (s *session) triedSlowly(x *fault.Fault, name string) bool {
 }
 
 func (u *Unseen) line(faultName string) string {
-	return fmt.Sprintf("NOT SEEN    %-44s changes %s, where the use of %s was not seen", faultName, u.Check, strings.Join(u.Rules, " or "))
+	return fmt.Sprintf("NOT SEEN    %-44s affects %s, which was not recorded as using %s", faultName, u.Check, strings.Join(u.Rules, " or "))
 }

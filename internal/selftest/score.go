@@ -56,7 +56,7 @@ func (s *Score) judge(r *report.Report) {
 	case len(caught) == 0 && len(also) == 0:
 		s.Problem = "no check fails"
 	case len(caught) == 0:
-		s.Problem = "only checks of requirements that it does not name fail: " + strings.Join(s.AlsoFailed, "; ")
+		s.Problem = "only requirements that it does not target fail: " + strings.Join(s.AlsoFailed, "; ")
 	}
 }
 
@@ -80,7 +80,7 @@ func (s *Score) verdict() string {
 	}
 	besides := ""
 	if others := s.others(); len(others) > 0 {
-		besides = "; red besides: " + joined(others)
+		besides = "; also failed: " + joined(others)
 	}
 	return fmt.Sprintf("caught      %-44s by %d checks, first %s%s", s.Name, len(s.CaughtBy), s.CaughtBy[0], besides)
 }

@@ -44,7 +44,7 @@ type UnsoundError struct {
 
 func (e *UnsoundError) Error() string {
 	if len(e.Failed) == 0 {
-		return "of the reference without a fault is not known whether it is conformant: " + strings.Join(e.Unknown, "; ")
+		return "the reference run without faults was inconclusive: " + strings.Join(e.Unknown, "; ")
 	}
 	return "the reference without a fault is not conformant: " + strings.Join(e.Failed, "; ")
 }
@@ -97,7 +97,7 @@ func (s *session) judgeSound(ctx context.Context) error {
 	var jobs []*weighed
 	if s.recordsReach() {
 		for i, names := range dealt(s.runsOf(func(d *check.Declaration) bool { return true }), 2*s.Parallel) {
-			jobs = append(jobs, &weighed{job: job{Label: fmt.Sprintf("sound, part %d", i+1), Only: names, Record: true}, weight: 1})
+			jobs = append(jobs, &weighed{job: job{Label: fmt.Sprintf("baseline, part %d", i+1), Only: names, Record: true}, weight: 1})
 		}
 	} else {
 		jobs = []*weighed{{job: job{Label: "sound"}}}

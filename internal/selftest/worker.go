@@ -22,7 +22,7 @@ const seed = 1
 func Work(ctx context.Context, in io.Reader, out io.Writer) error {
 	var jobs []job
 	if err := json.NewDecoder(in).Decode(&jobs); err != nil {
-		return fmt.Errorf("read the jobs of a self-test: %w", err)
+		return fmt.Errorf("read self-test jobs: %w", err)
 	}
 	if len(jobs) == 0 {
 		return nil
@@ -123,6 +123,6 @@ func (w *worker) write(a answer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.encoder.Encode(a); err != nil && w.err == nil {
-		w.err = fmt.Errorf("tell what was found: %w", err)
+		w.err = fmt.Errorf("send self-test results: %w", err)
 	}
 }

@@ -77,7 +77,7 @@ func (w *workers) process(ctx context.Context, batch []*weighed, ending *sync.Mu
 	defer ending.Unlock()
 	for i := range found {
 		if f := &found[i]; !f.ended {
-			f.problem = fmt.Sprintf("%s: the process that judges ended: %v", batch[i].Label, err)
+			f.problem = fmt.Sprintf("%s: the worker exited: %v", batch[i].Label, err)
 			batch[i].ended(f)
 		}
 	}

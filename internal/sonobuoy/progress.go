@@ -135,7 +135,7 @@ func (p *Progress) send() {
 	update.Failures = slices.Clone(update.Failures)
 	p.mu.Unlock()
 	if p.lost = p.post(update); p.lost != nil {
-		p.lost = fmt.Errorf("tell Sonobuoy of the progress: %w", p.lost)
+		p.lost = fmt.Errorf("send progress to Sonobuoy: %w", p.lost)
 	}
 }
 
@@ -158,7 +158,7 @@ func (p *Progress) post(update Update) error {
 	defer response.Body.Close()
 	_, _ = io.Copy(io.Discard, response.Body) // so that the connection can be used again
 	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("%s answers %s", p.url, response.Status)
+		return fmt.Errorf("%s returned %s", p.url, response.Status)
 	}
 	return nil
 }

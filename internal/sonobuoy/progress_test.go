@@ -94,7 +94,7 @@ func TestStopGivesUp(t *testing.T) {
 	p.last = time.Millisecond
 	p.Expect(1)
 	<-w.came
-	if err := p.Stop("conformant"); err == nil || !strings.Contains(err.Error(), "tell Sonobuoy of the progress") {
+	if err := p.Stop("conformant"); err == nil || !strings.Contains(err.Error(), "send progress to Sonobuoy") {
 		t.Errorf("got %v", err)
 	}
 }

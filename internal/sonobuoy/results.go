@@ -47,9 +47,9 @@ func OpenResults() (*Results, error) {
 		return nil, err
 	}
 	if info, err := os.Stat(dir); err != nil {
-		return nil, fmt.Errorf("folder of results: %w; Sonobuoy makes it for its plugins, and names it in %s", err, ResultsVariable)
+		return nil, fmt.Errorf("results directory: %w; Sonobuoy normally creates it and sets %s", err, ResultsVariable)
 	} else if !info.IsDir() {
-		return nil, fmt.Errorf("folder of results: %s is not a folder; name another one in %s", dir, ResultsVariable)
+		return nil, fmt.Errorf("%s is not a directory; set %s to the results directory", dir, ResultsVariable)
 	}
 	r := &Results{dir}
 	shared := owned.Layout{doneFile: owned.Done, archiveFile: owned.Results}
@@ -57,7 +57,7 @@ func OpenResults() (*Results, error) {
 		return nil, fmt.Errorf("results directory: %w", err)
 	}
 	if err := os.MkdirAll(r.ReportDir(), 0o755); err != nil {
-		return nil, fmt.Errorf("folder of results cannot be written: %w", err)
+		return nil, fmt.Errorf("results directory is not writable: %w", err)
 	}
 	return r, nil
 }
@@ -76,10 +76,10 @@ func (r *Results) ReportDir() string { return filepath.Join(r.dir, reportDir) }
 func (r *Results) Submit(files ...string) (archive string, err error) {
 	archive = filepath.Join(r.dir, archiveFile)
 	if err := owned.Results.Stream(archive, func(w io.Writer) error { return pack(w, files) }); err != nil {
-		return "", fmt.Errorf("pack the results: %w", err)
+		return "", fmt.Errorf("archive the results: %w", err)
 	}
 	if err := owned.Done.Write(filepath.Join(r.dir, doneFile), []byte(archive)); err != nil {
-		return "", fmt.Errorf("tell Sonobuoy where the results are: %w", err)
+		return "", fmt.Errorf("write Sonobuoy's done file: %w", err)
 	}
 	return archive, nil
 }

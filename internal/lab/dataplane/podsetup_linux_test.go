@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/lab/network"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 )
 
 func init() {
@@ -42,9 +43,7 @@ func init() {
 // plug runs plugger in namespaces of its own and returns what it says, and what its commands have written.
 func plug(t *testing.T, setup, teardown string) (said, written string) {
 	t.Helper()
-	if err := isolation.Works(); err != nil {
-		t.Fatalf("the test needs a machine that lets this user make network namespaces: %v", err)
-	}
+	prerequisite.Require(t, isolation.Works())
 	dir := t.TempDir()
 	to := filepath.Join(dir, "written")
 	fakes.Must(t, os.WriteFile(to, nil, 0o600))

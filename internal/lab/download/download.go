@@ -56,9 +56,9 @@ func New(say func(line string)) *Client {
 func followed(next *http.Request, before []*http.Request) error {
 	switch {
 	case len(before) >= 10:
-		return &localError{errors.New("more than 10 redirections")}
+		return &localError{errors.New("more than 10 redirects")}
 	case before[0].URL.Scheme == "https" && next.URL.Scheme != "https":
-		return &localError{fmt.Errorf("it leads from https to %s://%s", next.URL.Scheme, next.URL.Host)}
+		return &localError{fmt.Errorf("refusing a redirect from https to %s://%s", next.URL.Scheme, next.URL.Host)}
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ type StatusError struct {
 }
 
 func (e *StatusError) Error() string {
-	return fmt.Sprintf("%s: the server answers %s", e.URL, e.Status)
+	return fmt.Sprintf("%s: the server returned %s", e.URL, e.Status)
 }
 
 // IsMissing reports whether a server has said that there is no such file.
@@ -86,7 +86,7 @@ func IsMissing(err error) bool {
 type MismatchError struct{ URL, Want, Got string }
 
 func (e *MismatchError) Error() string {
-	return fmt.Sprintf("%s is not what its checksum is of: its SHA-256 is %s, not %s", e.URL, e.Got, e.Want)
+	return fmt.Sprintf("checksum mismatch for %s: its SHA-256 is %s, expected %s", e.URL, e.Got, e.Want)
 }
 
 // localError is what this program or this machine refuses, however often it is tried.
@@ -120,7 +120,7 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 	}
 	continued, again := p.size > 0, false
 	if continued {
-		c.say("%s: continuing after %s", name(from), Size(p.size))
+		c.say("%s: resuming after %s", name(from), Size(p.size))
 	}
 	for failed, reached := 0, p.size; ; {
 		resumed, err := c.attempt(ctx, from, p)
@@ -133,7 +133,7 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 		case err == nil && got == want:
 			return nil
 		case err == nil && continued && !again: // what was there before may have been the beginning of something else
-			c.say("%s: the parts do not fit together, from the beginning", name(from))
+			c.say("%s: the resumed download is corrupt; restarting", name(from))
 			if err := p.restart(); err != nil {
 				return err
 			}
@@ -148,7 +148,7 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 			return err
 		}
 		pause := c.pauseAfter(failed, err)
-		c.say("%s: trying again in %s: %v", name(from), pause, err)
+		c.say("%s: retrying in %s: %v", name(from), pause, err)
 		if err := wait(ctx, pause); err != nil {
 			return err
 		}
@@ -215,7 +215,7 @@ func transient(err error) bool {
 }
 
 // errStalled ends an attempt in which nothing comes any more.
-var errStalled = errors.New("nothing comes any more")
+var errStalled = errors.New("the download stalled")
 
 // request asks for a file from the byte first on, and hands the answer to use. Each call of touch says that something has come.
 func (c *Client) request(ctx context.Context, from *url.URL, first int64, use func(r *http.Response, touch func()) error) error {
@@ -262,7 +262,7 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *part) (resumed b
 			resumed = p.size > 0
 		case r.StatusCode == http.StatusOK:
 			if p.size > 0 {
-				c.say("%s: the server cannot continue, from the beginning", name(from))
+				c.say("%s: the server cannot resume downloads; restarting", name(from))
 				if err := p.restart(); err != nil {
 					return err
 				}
@@ -271,7 +271,7 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *part) (resumed b
 			if err := p.restart(); err != nil {
 				return err
 			}
-			return fmt.Errorf("%s: the server has no such part of the file", redacted(from))
+			return fmt.Errorf("%s: the server rejected the requested byte range", redacted(from))
 		default:
 			return refusal(from, r)
 		}
@@ -280,7 +280,7 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *part) (resumed b
 		}
 		_, err := io.Copy(p, &touching{r.Body, touch})
 		if err != nil && ctx.Err() == nil {
-			return fmt.Errorf("%s: broken off after %s: %w", redacted(from), Size(p.size), err)
+			return fmt.Errorf("%s: connection lost after %s: %w", redacted(from), Size(p.size), err)
 		}
 		return err
 	})
@@ -297,7 +297,7 @@ func (c *Client) attemptText(ctx context.Context, from *url.URL) (text string, e
 			return fmt.Errorf("%s: %w", redacted(from), err)
 		}
 		if len(all) > maxText {
-			return &localError{fmt.Errorf("%s holds more than %s", redacted(from), Size(maxText))}
+			return &localError{fmt.Errorf("%s is larger than %s", redacted(from), Size(maxText))}
 		}
 		text = string(all)
 		return nil

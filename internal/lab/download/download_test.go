@@ -347,7 +347,7 @@ func TestGetGivesUpTLSForNobody(t *testing.T) {
 	c := client(nil)
 	c.http.Transport = secure.Client().Transport
 	err := c.Get(t.Context(), address(t, secure.URL+"/file"), sumOf(content), filepath.Join(t.TempDir(), "file"), nil)
-	if err == nil || !strings.Contains(err.Error(), "it leads from https to http") || strings.Contains(err.Error(), "secret") || len(plain.ranges) > 0 {
+	if err == nil || !strings.Contains(err.Error(), "a redirect from https to http") || strings.Contains(err.Error(), "secret") || len(plain.ranges) > 0 {
 		t.Errorf("error %v, %d requests to the other server", err, len(plain.ranges))
 	}
 }

@@ -28,15 +28,15 @@ func ParseSums(text, alone string) (Sums, error) {
 			named = path.Clean(strings.TrimPrefix(fields[1], "*")) // which marks binary files
 		}
 		if !sumPattern.MatchString(sum) || len(fields) > 2 || named == "" {
-			return nil, fmt.Errorf("line %d is no SHA-256 checksum with the name of a file", number)
+			return nil, fmt.Errorf("line %d: expected a SHA-256 checksum and a file name", number)
 		}
 		if other := sums[named]; other != "" && other != sum {
-			return nil, fmt.Errorf("line %d: a second checksum of %s", number, named)
+			return nil, fmt.Errorf("line %d: duplicate checksum for %s", number, named)
 		}
 		sums[named] = sum
 	}
 	if len(sums) == 0 {
-		return nil, fmt.Errorf("no checksum is in it")
+		return nil, fmt.Errorf("no checksums found")
 	}
 	return sums, nil
 }

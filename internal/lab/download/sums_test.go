@@ -21,7 +21,7 @@ func TestParseSums(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "no checksum", "\n\n": "no checksum", "<html>": "line 1", a[1:] + "  x": "line 1", a + "  x y": "line 1", a + "  x\n\n" + b + "  x": "line 3: a second checksum of x",
+		"": "no checksum", "\n\n": "no checksum", "<html>": "line 1", a[1:] + "  x": "line 1", a + "  x y": "line 1", a + "  x\n\n" + b + "  x": "line 3: duplicate checksum for x",
 	} {
 		if _, err := ParseSums(text, "alone"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", text, err, want)

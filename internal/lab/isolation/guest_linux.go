@@ -64,7 +64,7 @@ func NeedsGuest(usesIPVS bool) bool { return usesIPVS && !KernelHasIPVS() }
 func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	kernel, err := exec.LookPath(guestKernel)
 	if err != nil {
-		return 0, fmt.Errorf("this machine's kernel has no IPVS, and there is no user-mode-linux to run one that has: install it (Debian: apt-get install user-mode-linux kmod ipvsadm ipset)")
+		return 0, fmt.Errorf("this kernel has no IPVS: load the ip_vs module or install user-mode-linux (Debian: apt-get install user-mode-linux kmod ipvsadm ipset)")
 	}
 	if _, err := os.Stat(guestModules); err == nil && exec.Command(modprobe, "--version").Run() != nil { // a kernel of one's own may need no modules
 		return 0, fmt.Errorf("user-mode-linux needs %s to load IPVS: install it (Debian: apt-get install kmod)", modprobe)
@@ -114,10 +114,10 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	ended := cmd.Wait()
 	b, err := os.ReadFile(filepath.Join(home, "exit"))
 	if err != nil {
-		return 0, fmt.Errorf("user-mode-linux ended before the run did (%w)%s: %s", ended, guestHint(), strings.TrimSpace(said.String()))
+		return 0, fmt.Errorf("user-mode-linux exited before the run finished (%w)%s: %s", ended, guestHint(), strings.TrimSpace(said.String()))
 	}
 	if _, err := fmt.Sscan(string(b), &code); err != nil {
-		return 0, fmt.Errorf("the guest left no exit code but %q", b)
+		return 0, fmt.Errorf("the guest reported the invalid exit code %q", b)
 	}
 	return code, nil
 }
@@ -245,7 +245,7 @@ func runGuest(path string) (int, error) {
 		_ = exec.Command(modprobe, "-q", "-d", job.Home, m).Run() // some are built in, and others this kernel has not
 	}
 	if !KernelHasIPVS() {
-		return 0, fmt.Errorf("this kernel has no IPVS, nor modules of it in %s: take the Debian package user-mode-linux, or build one as fixtures/user-mode-linux.config says", guestModules)
+		return 0, fmt.Errorf("this kernel has no IPVS, and %s has no IPVS modules: use Debian's user-mode-linux package, or build a kernel with fixtures/user-mode-linux.config", guestModules)
 	}
 	cmd := exec.Command("/proc/self/exe", job.Args...)
 	cmd.Env, cmd.Dir = job.Env, job.Dir
@@ -282,7 +282,7 @@ func rawConsole() {
 // guestHint says what may be wrong with user-mode-linux on this processor: older kernels have no room for the registers of AMX.
 func guestHint() string {
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil && strings.Contains(string(b), " amx_tile") {
-		return "; this processor has AMX, on which user-mode-linux 6.1 of Debian 12 does not start: take a machine without it"
+		return "; Debian 12's user-mode-linux 6.1 does not start on CPUs with AMX, such as this one: use another machine"
 	}
 	return ""
 }

@@ -51,7 +51,7 @@ func Isolate(signals <-chan os.Signal) (code int, err error) {
 		return exit.ExitCode(), nil
 	}
 	if err != nil {
-		err = errors.Join(fmt.Errorf("the process in namespaces of its own ended: %w", err), process.SweepIn(os.TempDir()))
+		err = errors.Join(fmt.Errorf("the lab process was terminated: %w", err), process.SweepIn(os.TempDir()))
 		_, _ = scratch.Sweep()
 	}
 	return 0, err
@@ -111,12 +111,12 @@ func Works() error {
 	var said strings.Builder
 	cmd.Stderr = &said
 	if err := process.OnSpawner(cmd.Start); err != nil {
-		return fmt.Errorf("this machine does not let this user make network namespaces (%w): %s", err, allowNamespaces(os.Geteuid()))
+		return fmt.Errorf("this user cannot create network namespaces (%w): %s", err, allowNamespaces(os.Geteuid()))
 	}
 	stop := context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })
 	defer stop()
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("the namespaces that this machine allows are of no use (%s): %s", strings.TrimSpace(said.String()), allowNamespaces(os.Geteuid()))
+		return fmt.Errorf("this user can create namespaces but cannot configure them (%s): %s", strings.TrimSpace(said.String()), allowNamespaces(os.Geteuid()))
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func Works() error {
 // allowNamespaces says what a user can do about it.
 func allowNamespaces(euid int) string {
 	if euid == 0 {
-		return "in a container, give it the capabilities SYS_ADMIN and NET_ADMIN (docker run --privileged); elsewhere look at the sysctls user.max_net_namespaces and user.max_mnt_namespaces"
+		return "in a container, add the SYS_ADMIN and NET_ADMIN capabilities (docker run --privileged); otherwise check the sysctls user.max_net_namespaces and user.max_mnt_namespaces"
 	}
 	return "run as root, or allow user namespaces " +
 		"(sysctls kernel.unprivileged_userns_clone, user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/lab/fakes"
 	"github.com/service-conformance/conformance/internal/lab/process"
 
+	"github.com/service-conformance/conformance/internal/prerequisite"
 	"github.com/service-conformance/conformance/internal/scratch"
 )
 
@@ -39,11 +40,9 @@ func init() {
 // TestIsolateReturnsHowTheProcessEnded demands that each exit code is passed on, 0 among them. A process that was
 // killed is no end of its own, and what it had on disk goes with it.
 func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
-	if err := Works(); err != nil {
-		t.Fatalf("the test needs a machine that lets this user make network namespaces: %v", err)
-	}
+	prerequisite.Require(t, Works())
 	program := filepath.Join(fakes.Install(t, "isolating"), "isolating")
-	for ends, want := range map[string]string{"0": "0 <nil>", "2": "2 <nil>", "killed": "0 the process in namespaces of its own ended: signal: killed"} {
+	for ends, want := range map[string]string{"0": "0 <nil>", "2": "2 <nil>", "killed": "0 the lab process was terminated: signal: killed"} {
 		cmd, tmp := exec.Command(program, ends), t.TempDir()
 		cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 		out, err := cmd.CombinedOutput()

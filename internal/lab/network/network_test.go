@@ -4,9 +4,12 @@ package network
 
 import (
 	"context"
+	"flag"
+	"fmt"
 	"net/netip"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -15,6 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/leaktest"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 	"github.com/service-conformance/conformance/internal/traffic"
 )
 
@@ -29,20 +33,34 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(leaktest.Run(m))
 	}
-	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-	cmd.Env = append(os.Environ(), insideVariable+"=1")
+	flag.Parse()
+	if out, err := inNamespaces("-test.run=^$").CombinedOutput(); err != nil {
+		cause, _, _ := strings.Cut(string(out), "\n")
+		errNoNamespaces = fmt.Errorf("internal/lab/network requires user namespaces: %w %s", err, cause)
+		flag.Set("test.run", "^TestAllOfPackageNetwork$")
+		flag.Set("test.bench", "")
+		os.Exit(m.Run())
+	}
+	cmd := inNamespaces(os.Args[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	if cmd.Run() != nil {
+		os.Exit(1)
+	}
+}
+
+var errNoNamespaces error
+
+// TestAllOfPackageNetwork is skipped, or fails in CI, on behalf of the other tests if they cannot run.
+func TestAllOfPackageNetwork(t *testing.T) { prerequisite.Require(t, errNoNamespaces) }
+
+func inNamespaces(args ...string) *exec.Cmd {
+	cmd := exec.Command("/proc/self/exe", args...)
+	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWUSER,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}, GidMappings: []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}},
 	}
-	if err := cmd.Start(); err != nil {
-		println("the tests need a machine that lets this user make network namespaces:", err.Error())
-		os.Exit(1)
-	}
-	if cmd.Wait() != nil {
-		os.Exit(1)
-	}
+	return cmd
 }
 
 func must[T any](v T, err error) func(*testing.T) T {

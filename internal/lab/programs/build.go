@@ -84,7 +84,7 @@ func Build(ctx context.Context, o BuildOptions) (_ *Binaries, err error) {
 
 	dir := cacheFolder(o.CacheDir, v)
 	l, err := scratch.LockFile(ctx, lockOf(o.CacheDir, v), func() {
-		o.Progress("waiting for another process that fetches or builds Kubernetes "+v.String(), 0, 0)
+		o.Progress("waiting for another process to fetch or build Kubernetes "+v.String(), 0, 0)
 	})
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func Build(ctx context.Context, o BuildOptions) (_ *Binaries, err error) {
 	case err == nil:
 		return b, nil
 	case errors.As(err, &corrupt):
-		o.Progress("building again: "+corrupt.reason, 0, 0)
+		o.Progress("rebuilding: "+corrupt.reason, 0, 0)
 	case !errors.Is(err, errNotCached):
 		return nil, fmt.Errorf("read the cache of Kubernetes binaries: %w", err)
 	}
@@ -226,7 +226,7 @@ func compile(ctx context.Context, work string, v Version, components []Component
 			return "", "", err
 		}
 		if got != v.String() {
-			return "", "", fmt.Errorf("the built %s says that it is %s", APIServer, got)
+			return "", "", fmt.Errorf("the newly built %s reports version %s", APIServer, got)
 		}
 	}
 	return etcd, goVersion, nil
@@ -271,7 +271,7 @@ type goTool struct {
 func newGoTool(dir string) (*goTool, error) {
 	path, err := exec.LookPath("go")
 	if err != nil {
-		return nil, fmt.Errorf("the go tool is not in PATH: install Go, have `conformance lab fetch` download released programs, or name a folder that holds kube-apiserver and etcd: %w", err)
+		return nil, fmt.Errorf("go is not in PATH: install Go, run `conformance lab fetch`, or point --kubernetes-bin-dir at kube-apiserver and etcd: %w", err)
 	}
 	var flags []string
 	for f := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {

@@ -50,14 +50,14 @@ var errNotCached = errors.New("not in the cache")
 type corruptError struct{ dir, reason string }
 
 func (e *corruptError) Error() string {
-	return fmt.Sprintf("cached binaries in %s are damaged (%s): remove that folder and build again", e.dir, e.reason)
+	return fmt.Sprintf("cached binaries in %s are damaged (%s): remove that directory and build again", e.dir, e.reason)
 }
 
 // DefaultCacheDir is where binaries are kept for the user: <user cache>/conformance/kubernetes.
 func DefaultCacheDir() (string, error) {
 	d, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("find the user's cache folder (set HOME or XDG_CACHE_HOME, or name a folder with binaries): %w", err)
+		return "", fmt.Errorf("find the cache directory (set HOME or XDG_CACHE_HOME, or use --kubernetes-bin-dir): %w", err)
 	}
 	return filepath.Join(d, "conformance", "kubernetes"), nil
 }
@@ -162,7 +162,7 @@ func verifyBinaries(dir string, m *manifest, components []Component, checksums b
 		verified.Go(func() {
 			got, err := stampFile(filepath.Join(dir, binaryName(c)))
 			if err == nil && got.SHA256 != m.Binaries[c].SHA256 {
-				err = &corruptError{dir, string(c) + " has another checksum than when it was built"}
+				err = &corruptError{dir, string(c) + " no longer matches its checksum"}
 			}
 			errs[i] = err
 		})

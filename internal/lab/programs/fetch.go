@@ -68,7 +68,7 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 		}
 	}
 	if runtime.GOOS != "linux" {
-		return nil, errors.New("there are released programs for Linux only: `conformance lab build` builds them for this system")
+		return nil, errors.New("release binaries exist only for Linux; run `conformance lab build` instead")
 	}
 	if o.CacheDir == "" {
 		if o.CacheDir, err = DefaultCacheDir(); err != nil {
@@ -80,7 +80,7 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 	}
 	f := newFetch(o, v, etcd)
 	l, err := scratch.LockFile(ctx, lockOf(o.CacheDir, v), func() {
-		f.say("waiting for another process that fetches or builds Kubernetes " + v.String())
+		f.say("waiting for another process to fetch or build Kubernetes " + v.String())
 	})
 	if err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func (f *fetch) run(ctx context.Context) (*Fetched, error) {
 		keep = append(keep, got.New...)
 	}
 	if !slices.Contains(keep, ServiceController) {
-		got.Lacking[ServiceController] = "it is a library of Kubernetes, which nobody publishes as a program"
+		got.Lacking[ServiceController] = "Kubernetes publishes it only as a library"
 	}
 	var err error
 	got.Binaries, err = lookUpCache(f.o.CacheDir, f.v, keep)
@@ -196,7 +196,7 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 			if p.component != Etcd {
 				known = "; the lab is known to work with " + strings.Join(SupportedVersions, ", ")
 			}
-			return nil, nil, fmt.Errorf("%s is not published there: %w%s", f.title(p.component), errs[i], known)
+			return nil, nil, fmt.Errorf("%s was not found on the server: %w%s", f.title(p.component), errs[i], known)
 		case errs[i] != nil:
 			return nil, nil, fmt.Errorf("fetch the checksum of %s: %w", p.component, errs[i])
 		case f.o.Sums != nil:
@@ -210,10 +210,10 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 		}
 		switch {
 		case sum == "" && p.optional:
-			lacking[p.component] = "there is no checksum of " + path.Base(p.file)
+			lacking[p.component] = "no checksum is listed for " + path.Base(p.file)
 			continue
 		case sum == "":
-			return nil, nil, fmt.Errorf("there is no checksum of %s", p.file)
+			return nil, nil, fmt.Errorf("no checksum is listed for %s", p.file)
 		}
 		sums[p.component] = sum
 		there = append(there, p)
@@ -365,7 +365,7 @@ func (f *fetch) checkProgram(ctx context.Context, c Component, program string) e
 		got, err = reportedVersion(ctx, program)
 	}
 	if err == nil && got != want {
-		err = fmt.Errorf("the program says that it is %s, not %s", got, want)
+		err = fmt.Errorf("the binary reports version %s, expected %s", got, want)
 	}
 	return err
 }

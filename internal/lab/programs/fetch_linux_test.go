@@ -273,14 +273,14 @@ func TestFetchRefuses(t *testing.T) {
 	}{
 		"a tampered program": {func(t *testing.T, m *mirror, _ *FetchOptions) {
 			m.files[proxy] = append(bytes.Clone(m.files[proxy]), '#')
-		}, []string{"kube-proxy v1.37.1", proxy, "not what its checksum is of"}},
+		}, []string{"kube-proxy v1.37.1", proxy, "checksum mismatch"}},
 		"a truncated archive": {func(t *testing.T, m *mirror, _ *FetchOptions) {
 			m.files[etcd] = m.files[etcd][:1000]
-		}, []string{"etcd v3.7.0", "not what its checksum is of"}},
+		}, []string{"etcd v3.7.0", "checksum mismatch"}},
 		"a program of another version": {func(t *testing.T, m *mirror, _ *FetchOptions) {
 			m.files[proxy] = program("Kubernetes v1.36.3")
 			m.files[proxy+".sha256"] = []byte(sha(m.files[proxy]))
-		}, []string{proxy, "it is v1.36.3, not v1.37.1"}},
+		}, []string{proxy, "version v1.36.3, expected v1.37.1"}},
 		"no program": {func(t *testing.T, m *mirror, _ *FetchOptions) {
 			m.files[proxy] = []byte("<html>")
 			m.files[proxy+".sha256"] = []byte(sha(m.files[proxy]))
@@ -301,23 +301,23 @@ func TestFetchRefuses(t *testing.T) {
 			o.Sums = allSums(m)
 			m.files[proxy] = append(bytes.Clone(m.files[proxy]), '#')
 			m.files[proxy+".sha256"] = []byte(sha(m.files[proxy])) // whoever has the server can change both
-		}, []string{"kube-proxy v1.37.1", "not what its checksum is of"}},
+		}, []string{"kube-proxy v1.37.1", "checksum mismatch"}},
 		"no pinned checksum": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			o.Sums = allSums(m)
 			delete(o.Sums, "kube-proxy")
-		}, []string{"there is no checksum of " + proxy[1:]}},
+		}, []string{"no checksum is listed for " + proxy[1:]}},
 		"no list of checksums": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			m.files[proxy+".sha256"] = []byte("<html>")
 		}, []string{proxy + ".sha256", "line 1"}},
 		"a list of others": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			m.files[path.Dir(etcd)+"/SHA256SUMS"] = []byte(sha(nil) + "  other\n")
-		}, []string{"there is no checksum of " + etcd[1:]}},
+		}, []string{"no checksum is listed for " + etcd[1:]}},
 		"a version that is not there": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			o.Version = "v1.37.99"
-		}, []string{"kube-apiserver v1.37.99 is not published there", "404 Not Found", "known to work with", DefaultVersion}},
+		}, []string{"kube-apiserver v1.37.99 was not found on the server", "404 Not Found", "known to work with", DefaultVersion}},
 		"an etcd that is not there": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			o.EtcdVersion = "v3.9.9"
-		}, []string{"etcd v3.9.9 is not published there", "404 Not Found"}},
+		}, []string{"etcd v3.9.9 was not found on the server", "404 Not Found"}},
 		"a malformed version": {func(_ *testing.T, _ *mirror, o *FetchOptions) { o.Version = "latest" }, []string{`"latest"`, DefaultVersion}},
 		"a malformed etcd":    {func(_ *testing.T, _ *mirror, o *FetchOptions) { o.EtcdVersion = "latest" }, []string{`"latest"`, "v3.7.0"}},
 		"a server that forbids": {func(_ *testing.T, m *mirror, _ *FetchOptions) {
@@ -428,7 +428,7 @@ func TestFetchTriesAgain(t *testing.T) {
 	if _, err := Fetch(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(said, func(s string) bool { return strings.Contains(s, "trying again in") && strings.Contains(s, "503") }) {
+	if !slices.ContainsFunc(said, func(s string) bool { return strings.Contains(s, "retrying in") && strings.Contains(s, "503") }) {
 		t.Errorf("it said %q", said)
 	}
 }

@@ -93,7 +93,7 @@ func generateModule(kubernetesGoMod []byte, v Version, missing []string) ([]byte
 	}
 	staging := stagingModules(upstream)
 	if len(staging) == 0 {
-		return nil, fmt.Errorf("the go.mod of %s %s replaces no staging module: the build recipe does not fit this version", kubernetesModule, v)
+		return nil, fmt.Errorf("the go.mod of %s %s replaces no staging module: building this version is not supported", kubernetesModule, v)
 	}
 	etcd, err := etcdVersion(upstream)
 	if err != nil {

@@ -41,7 +41,7 @@ func InFolder(ctx context.Context, dir, want string, components []Component, ser
 		}
 	}
 	if len(missing) > 0 {
-		return Version{}, nil, fmt.Errorf("the folder %s has no program %s: put it there, or name no folder to have everything built", dir, strings.Join(missing, ", nor "))
+		return Version{}, nil, fmt.Errorf("directory %s does not contain %s: add it, or omit --kubernetes-bin-dir to build all binaries", dir, strings.Join(missing, ", nor "))
 	}
 	v, err := b.ServedVersion(ctx, want)
 	if err != nil {

@@ -11,9 +11,9 @@ func TestBinariesOfTheUser(t *testing.T) {
 	folder := fakes.Install(t, "etcd", "kube-apiserver")
 	for name, c := range map[string]struct{ dir, reported, want, message string }{
 		"any version":       {folder, "v1.36.3", "", ""},
-		"as asked for":      {folder, "v1.36.3", "1.36.3", ""},
+		"was requested":     {folder, "v1.36.3", "1.36.3", ""},
 		"of a vendor":       {folder, "v1.34.2+vendor1", "v1.34.2", ""},
-		"another version":   {folder, "v1.36.3", "v1.37.1", "not v1.37.1"},
+		"another version":   {folder, "v1.36.3", "v1.37.1", "v1.37.1 was requested"},
 		"without stamps":    {folder, "v0.0.0-master+$Format:%H$", "", "version stamps"},
 		"malformed version": {folder, "v1.36.3", "newest", `"newest"`},
 		"empty folder":      {t.TempDir(), "", "", "kube-apiserver"},

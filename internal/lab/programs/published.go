@@ -35,7 +35,7 @@ func ParseSources(mirrors []string) (Sources, error) {
 		}
 		u, err := url.Parse(address)
 		if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.RawQuery != "" || u.Fragment != "" {
-			return Sources{}, fmt.Errorf("%q is no address of a mirror: name one such as https://mirror.example/k8s", address)
+			return Sources{}, fmt.Errorf("%q is not a valid mirror URL; expected one like https://mirror.example/k8s", address)
 		}
 		switch host {
 		case "":
@@ -45,7 +45,7 @@ func ParseSources(mirrors []string) (Sources, error) {
 		case gitHubHost:
 			s.GitHub = u
 		default:
-			return Sources{}, fmt.Errorf("nothing is downloaded from %q: there are %s and %s", host, kubernetesHost, gitHubHost)
+			return Sources{}, fmt.Errorf("unknown download host %q; use %s or %s", host, kubernetesHost, gitHubHost)
 		}
 	}
 	return s, nil
@@ -93,7 +93,7 @@ var etcdPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0
 func parseEtcd(s string) (string, error) {
 	m := etcdPattern.FindStringSubmatch(s)
 	if m == nil {
-		return "", fmt.Errorf("etcd version %q: want a release such as %s", s, etcdOfMinor[len(etcdOfMinor)-1])
+		return "", fmt.Errorf("etcd version %q: expected a release such as %s", s, etcdOfMinor[len(etcdOfMinor)-1])
 	}
 	return "v" + m[1], nil
 }

@@ -39,7 +39,7 @@ const versionTimeout = time.Minute
 
 // firstLine runs a program for at most versionTimeout and returns the first line that it prints.
 func firstLine(ctx context.Context, path string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, versionTimeout, fmt.Errorf("no answer in %s", versionTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, versionTimeout, fmt.Errorf("timed out after %s", versionTimeout))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.WaitDelay = time.Second

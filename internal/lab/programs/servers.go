@@ -53,7 +53,7 @@ func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, e
 func releaseOf(program, reported, want string) (Version, error) {
 	parsed, err := spec.ParseVersion(reported)
 	if err != nil {
-		return Version{}, fmt.Errorf("%s says that its version is %q, which is none: it was built without version stamps", program, reported)
+		return Version{}, fmt.Errorf("%s reports the invalid version %q: it was built without version stamps", program, reported)
 	}
 	v := Version(parsed)
 	if want != "" {
@@ -62,7 +62,7 @@ func releaseOf(program, reported, want string) (Version, error) {
 			return Version{}, err
 		}
 		if w != v {
-			return Version{}, fmt.Errorf("%s is Kubernetes %s, not %s as asked for", program, reported, w)
+			return Version{}, fmt.Errorf("%s is Kubernetes %s, but %s was requested", program, reported, w)
 		}
 	}
 	return v, nil

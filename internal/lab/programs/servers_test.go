@@ -16,7 +16,7 @@ func TestAServerCommandIsGivenTheFlagsAndAsked(t *testing.T) {
 	if v, err := b.ServedVersion(t.Context(), ""); err != nil || v != (Version{36, 9}) || b.Version != "v1.36.9+vendor" {
 		t.Errorf("%v, %v, %q", v, err, b.Version)
 	}
-	if _, err := b.ServedVersion(t.Context(), "v1.37.1"); err == nil || !strings.Contains(err.Error(), "not v1.37.1 as asked for") {
+	if _, err := b.ServedVersion(t.Context(), "v1.37.1"); err == nil || !strings.Contains(err.Error(), "v1.37.1 was requested") {
 		t.Errorf("another version than the one asked for: %v", err)
 	}
 }

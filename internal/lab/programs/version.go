@@ -29,10 +29,10 @@ func ParseVersion(s string) (Version, error) {
 	parsed, err := spec.ParseVersion(s)
 	v := Version(parsed)
 	if err != nil || "v"+strings.TrimPrefix(s, "v") != v.String() {
-		return Version{}, fmt.Errorf("kubernetes version %q: want a release such as %s", s, DefaultVersion)
+		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s", s, DefaultVersion)
 	}
 	if v.Minor < oldestMinor {
-		return Version{}, fmt.Errorf("kubernetes version %q: the oldest that the lab can run is v1.%d; it is known to work with %s",
+		return Version{}, fmt.Errorf("kubernetes version %q: the lab requires v1.%d or later; it is known to work with %s",
 			s, oldestMinor, strings.Join(SupportedVersions, ", "))
 	}
 	return v, nil

@@ -94,9 +94,9 @@ func attachable(dir, name string) (*Running, error) {
 	case r == nil:
 		return nil, NotUp(dir, name)
 	case len(r.Nodes) == 0:
-		return nil, fmt.Errorf("the lab %q has no nodes (%s): judge its API server by its kubeconfig (--tier cluster --kubeconfig %s)", r.Name, r.WithoutNodes, r.Kubeconfig)
+		return nil, fmt.Errorf("the lab %q has no nodes (%s): test its API server with --tier cluster --kubeconfig %s", r.Name, r.WithoutNodes, r.Kubeconfig)
 	case len(r.Nodes) < minAttachNodes:
-		return nil, fmt.Errorf("the lab %q has %d nodes, and checks of traffic need %d: start it with more (conformance lab up --nodes %d)", r.Name, len(r.Nodes), minAttachNodes, minAttachNodes)
+		return nil, fmt.Errorf("the lab %q has %d nodes, but traffic checks need %d: recreate it with conformance lab up --nodes %d", r.Name, len(r.Nodes), minAttachNodes, minAttachNodes)
 	}
 	return r, nil
 }

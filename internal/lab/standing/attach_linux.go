@@ -55,9 +55,9 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	}
 	if status := state.Sys().(syscall.WaitStatus); status.Signaled() {
 		if !r.alive() {
-			return 0, fmt.Errorf("the lab %q has ended while it was judged", r.Name)
+			return 0, fmt.Errorf("the lab %q stopped during the run", r.Name)
 		}
-		return 0, fmt.Errorf("the process in the lab %q ended: signal: %s", r.Name, status.Signal())
+		return 0, fmt.Errorf("the process in the lab %q was terminated by signal: %s", r.Name, status.Signal())
 	}
 	return state.ExitCode(), nil
 }
@@ -109,7 +109,7 @@ func RestartProxy(ctx context.Context, dir, name, node string) error {
 		}
 		names = append(names, n.Name)
 	}
-	return fmt.Errorf("the lab %q has no node %q; there are %s", r.Name, node, strings.Join(names, ", "))
+	return fmt.Errorf("the lab %q has no node %q; its nodes are %s", r.Name, node, strings.Join(names, ", "))
 }
 
 // tellControl tells a lab what to do and waits until it is done.
@@ -141,11 +141,11 @@ func callControl(ctx context.Context, dir, path string, parameters url.Values) (
 		if cause := context.Cause(ctx); cause != nil {
 			return nil, cause
 		}
-		return nil, fmt.Errorf("the lab does not answer: %w", errors.Unwrap(err))
+		return nil, fmt.Errorf("the lab is not responding: %w", errors.Unwrap(err))
 	}
 	if response.StatusCode != http.StatusOK {
 		response.Body.Close()
-		return nil, fmt.Errorf("the lab answers %s: it was started by another version of this program, take it down and start it again", response.Status)
+		return nil, fmt.Errorf("the lab returned %s: it was started by another version of conformance; run `conformance lab down`, then start it again", response.Status)
 	}
 	return response.Body, nil
 }

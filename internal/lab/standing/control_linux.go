@@ -42,7 +42,7 @@ func startControl(l *lab.Lab) error {
 	c := &control{lab: l, world: l.World, died: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
 	listener, err := net.Listen("unix", l.Dir.File(controlSocket))
 	if err != nil {
-		return fmt.Errorf("make the control socket of the lab: %w", err)
+		return fmt.Errorf("create the lab's control socket: %w", err)
 	}
 	l.OnEnd(c.programEnded)
 	mux := http.NewServeMux()
@@ -79,7 +79,7 @@ func (c *control) writeDied() {
 	}
 	lines := slices.Sorted(maps.Values(c.died))
 	if err := wholefile.Write(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
-		fmt.Fprintln(os.Stderr, "write down what has ended:", err)
+		fmt.Fprintln(os.Stderr, "record exited components:", err)
 	}
 }
 
@@ -90,9 +90,9 @@ const sessionEvents = 100
 func (c *control) session(w http.ResponseWriter, r *http.Request) {
 	say := json.NewEncoder(w)
 	if err := c.world.Alive(); err != nil {
-		hint := "take the lab down and start it again"
+		hint := "run `conformance lab down`, then start the lab again"
 		if c.world.Server.Alive() == nil && c.world.Controllers.Alive() == nil {
-			hint = "start it again: conformance lab restart-proxy NODE"
+			hint = "restart it with: conformance lab restart-proxy NODE"
 		}
 		_ = say.Encode(sessionEvent{Error: fmt.Sprintf("%v; %s", err, hint)})
 		return
@@ -134,7 +134,7 @@ func (c *control) end(server *remote.Server, events chan sessionEvent) {
 		return // some of the namespaces are theirs
 	}
 	if err := c.removeNamespaces(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, "remove what a run has left:", err)
+		fmt.Fprintln(os.Stderr, "clean up after a run:", err)
 	}
 }
 
@@ -176,7 +176,7 @@ func (c *control) restartProxy(w http.ResponseWriter, r *http.Request) {
 func (c *control) restart(ctx context.Context, name string) error {
 	i := slices.IndexFunc(c.world.Shared, func(n *dataplane.Node) bool { return n.Name == name })
 	if i < 0 {
-		return fmt.Errorf("there is no node %q", name)
+		return fmt.Errorf("node %q not found", name)
 	}
 	n := c.world.Shared[i]
 	n.StopProxy()

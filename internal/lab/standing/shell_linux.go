@@ -29,7 +29,7 @@ func Shell(o ShellOptions) (code int, err error) {
 	case r == nil:
 		return 0, NotUp(o.StateDir, o.Name)
 	case len(r.Nodes) == 0:
-		return 0, fmt.Errorf("the lab that is up has no nodes: %s", r.WithoutNodes)
+		return 0, fmt.Errorf("the lab has no nodes: %s", r.WithoutNodes)
 	}
 	places, err := dataplane.ReadPlaces(r.Dir)
 	if err != nil {
@@ -93,7 +93,7 @@ func lookPath(name, path string) (string, error) {
 			return found, nil
 		}
 	}
-	return "", fmt.Errorf("there is no program %s on the PATH of the lab, %s", name, path)
+	return "", fmt.Errorf("%s not found in the lab's PATH (%s)", name, path)
 }
 
 // startInside starts a program in namespaces. A process with several threads, as those of Go are, may not enter a user

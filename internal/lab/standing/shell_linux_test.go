@@ -20,6 +20,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/lab/network"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 )
 
 func init() {
@@ -67,9 +68,7 @@ func holder(args []string) {
 // hold starts a holder, and the state of a lab that has it as its process.
 func hold(t *testing.T) (dir string, r *Running) {
 	t.Helper()
-	if err := isolation.Works(); err != nil {
-		t.Fatalf("the test needs a machine that lets this user make network namespaces: %v", err)
-	}
+	prerequisite.Require(t, isolation.Works())
 	dir = t.TempDir()
 	d, err := process.NewRunDir(t.TempDir())
 	fakes.Must(t, err)
@@ -153,19 +152,19 @@ func TestAShellThatCannotBeOpenedSaysWhy(t *testing.T) {
 	for want, args := range map[string][]string{
 		`there is no node or pod "nope"; there are`: {"nope"},
 		"has just gone":           {"gone"},
-		"no program no-such":      {"p", "no-such"},
+		"no-such not found":      {"p", "no-such"},
 		"run the program: exec f": {"p", filepath.Join(r.Dir, "no-program")},
 	} {
 		if out, errs, code := shell(t, dir, args...); code != 64 || out != "" || !strings.Contains(errs, want) || strings.Count(errs, "\n") != 1 {
 			t.Errorf("%v: %q, exit code %d; want a line with %q", args, errs, code, want)
 		}
 	}
-	r.Nodes, r.WithoutNodes = nil, "none were asked for"
+	r.Nodes, r.WithoutNodes = nil, "none were requested"
 	fakes.Must(t, state{dir, DefaultName}.write(r))
-	if _, errs, code := shell(t, dir, "node-1"); code != 64 || !strings.Contains(errs, "none were asked for") {
+	if _, errs, code := shell(t, dir, "node-1"); code != 64 || !strings.Contains(errs, "none were requested") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
-	if _, errs, code := shell(t, t.TempDir(), "node-1"); code != 64 || !strings.Contains(errs, "no lab is up") {
+	if _, errs, code := shell(t, t.TempDir(), "node-1"); code != 64 || !strings.Contains(errs, "no lab is running") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

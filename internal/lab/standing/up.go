@@ -52,7 +52,7 @@ var namePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$`)
 // CheckName returns nil for a name that a lab can have; empty means DefaultName.
 func CheckName(name string) error {
 	if name != "" && !namePattern.MatchString(name) {
-		return fmt.Errorf("a lab has a name of at most 40 lower-case letters, digits and hyphens, not %q", name)
+		return fmt.Errorf("a lab name must be at most 40 lowercase letters, digits and hyphens; got %q", name)
 	}
 	return nil
 }
@@ -110,9 +110,9 @@ type AlreadyUpError struct{ Running *Running }
 
 func (e *AlreadyUpError) Error() string {
 	if died := e.Running.Died(); died != "" {
-		return fmt.Sprintf("the lab %q is up already, but not whole: take it down first (%s)", e.Running.Name, died)
+		return fmt.Sprintf("the lab %q is only partly running: stop it with `conformance lab down` first (%s)", e.Running.Name, died)
 	}
-	return fmt.Sprintf("the lab %q is up already (Kubernetes %s, %s, kubeconfig %s): use it, take it down first, or give this one another name (--name)",
+	return fmt.Sprintf("the lab %q is already running (Kubernetes %s, %s, kubeconfig %s): use it, stop it with `conformance lab down`, or choose another --name",
 		e.Running.Name, e.Running.Version, strings.Join(e.Running.ServiceCIDRs, ","), e.Running.Kubeconfig)
 }
 
@@ -134,7 +134,7 @@ func stateOf(dir, name string) (state, error) {
 	}
 	d, err := os.UserCacheDir()
 	if err != nil {
-		return state{}, fmt.Errorf("find the user's cache folder (set HOME or XDG_CACHE_HOME): %w", err)
+		return state{}, fmt.Errorf("find the cache directory (set HOME or XDG_CACHE_HOME): %w", err)
 	}
 	return state{filepath.Join(d, "conformance", "labs"), name}, nil
 }
@@ -175,7 +175,7 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 			return nil, err
 		}
 		if _, err := os.Lstat(o.Kubeconfig); !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("kubeconfig %s: there is such a file already and it is left alone: name another", o.Kubeconfig)
+			return nil, fmt.Errorf("kubeconfig %s already exists; choose another path", o.Kubeconfig)
 		}
 	}
 
@@ -183,11 +183,11 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 	o.Proxy.Mode = cmp.Or(o.Proxy.Mode, candidate.DefaultProxyMode)
 	switch {
 	case o.Nodes < 0 || o.Nodes > MaxNodes:
-		return nil, fmt.Errorf("a lab has 0 to %d nodes, not %d", MaxNodes, o.Nodes)
+		return nil, fmt.Errorf("the number of nodes must be between 0 and %d; got %d", MaxNodes, o.Nodes)
 	case o.Nodes == 0:
-		withoutNodes = errors.New("none were asked for")
+		withoutNodes = errors.New("none were requested")
 	case o.Proxy.NeedsGuest():
-		return nil, errors.New("this machine's kernel has no IPVS, and a lab in user-mode-linux cannot be left running: choose another mode, or another proxy")
+		return nil, errors.New("this kernel has no IPVS, and a background lab cannot use user-mode-linux: choose another proxy or proxy mode")
 	default:
 		withoutNodes = dataplane.NodesWork(o.Proxy)
 	}
@@ -201,7 +201,7 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 		return nil, err
 	}
 	if err := process.SweepIn(os.TempDir()); err != nil {
-		return nil, fmt.Errorf("remove what an earlier run left: %w", err)
+		return nil, fmt.Errorf("clean up after an earlier run: %w", err)
 	}
 	if withoutNodes == nil {
 		return startStaying(ctx, at, o)
@@ -348,9 +348,9 @@ func NotUp(dir, name string) error {
 		others = append(others, r.Name)
 	}
 	if len(others) == 0 {
-		return errors.New("no lab is up (conformance lab up starts one)")
+		return errors.New("no lab is running; start one with `conformance lab up`")
 	}
-	return fmt.Errorf("the lab %q is not up; these are: %s (--name)", name, strings.Join(others, ", "))
+	return fmt.Errorf("the lab %q is not running; use --name with one of: %s", name, strings.Join(others, ", "))
 }
 
 // takeDown ends the servers and removes their files, the state last so that a failure can be repeated.
@@ -418,7 +418,7 @@ func (s state) read() (*Running, error) {
 	}
 	var r Running
 	if err := json.Unmarshal(b, &r); err != nil {
-		return nil, fmt.Errorf("the state of the lab %q, %s, is damaged: end its kube-apiserver and etcd by hand and remove that file: %w", s.name, s.file(), err)
+		return nil, fmt.Errorf("the state file of the lab %q (%s) is damaged: stop its kube-apiserver and etcd manually and remove the file: %w", s.name, s.file(), err)
 	}
 	return &r, nil
 }

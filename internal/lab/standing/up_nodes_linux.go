@@ -60,7 +60,7 @@ const stayListener = 3
 func startStaying(ctx context.Context, at state, o UpOptions) (*Running, error) {
 	for _, p := range o.Request.ServiceCIDRs {
 		if r := network.Overlapping(p); r.IsValid() {
-			return nil, fmt.Errorf("the Service range %s overlaps with %s, which the nodes or pods of the lab have: choose another", p, r)
+			return nil, fmt.Errorf("the Service CIDR %s overlaps with %s, which the lab uses for nodes or pods: choose another", p, r)
 		}
 	}
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -147,7 +147,7 @@ func hear(ctx context.Context, from io.Reader) (*stayAnswer, error) {
 	case h := <-result:
 		switch {
 		case h.err != nil:
-			return nil, fmt.Errorf("the lab ended before it was up: %w", h.err)
+			return nil, fmt.Errorf("the lab exited during startup: %w", h.err)
 		case h.answer.Error != "":
 			return nil, errors.New(h.answer.Error)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/lab/fakes"
 	"github.com/service-conformance/conformance/internal/lab/isolation"
 	"github.com/service-conformance/conformance/internal/lab/process"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 )
 
 func init() {
@@ -28,9 +29,7 @@ func init() {
 // upNodesOptions are those of a lab of fakes with nodes, which begin to start and cannot come up.
 func upNodesOptions(t *testing.T) UpOptions {
 	t.Helper()
-	if err := isolation.Works(); err != nil {
-		t.Fatalf("the test needs a machine that lets this user make network namespaces: %v", err)
-	}
+	prerequisite.Require(t, isolation.Works())
 	programs := fakes.Install(t, "etcd", "kube-apiserver", "kube-controller-manager")
 	o := upOptions(t)
 	o.BinDir, o.Nodes, o.Proxy = programs, 2, dataplane.ProxyOptions{Command: "sleep 1000"}
@@ -105,7 +104,7 @@ func TestUpRefusesNumbersOfNodes(t *testing.T) {
 	o := upOptions(t)
 	for _, n := range []int{-1, MaxNodes + 1} {
 		o.Nodes = n
-		if r, err := Up(t.Context(), o); err == nil || !strings.Contains(err.Error(), "nodes, not") {
+		if r, err := Up(t.Context(), o); err == nil || !strings.Contains(err.Error(), "nodes must be between") {
 			t.Errorf("%d: %+v, %v", n, r, err)
 		}
 	}

@@ -1,0 +1,36 @@
+// Package prerequisite skips tests that this machine cannot run, without hiding them: make test lists them, and CI fails on them.
+package prerequisite
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+)
+
+const (
+	requireVariable = "CONFORMANCE_REQUIRE_ALL_TESTS" // if set, a missing prerequisite is a failure
+	listVariable    = "CONFORMANCE_SKIPPED_TESTS"     // a file that collects the skipped tests
+)
+
+// Require ends the test if missing is not nil.
+func Require(t testing.TB, missing error) {
+	t.Helper()
+	if missing == nil {
+		return
+	}
+	if os.Getenv(requireVariable) != "" {
+		t.Fatalf("%s is set, but this test cannot run: %v", requireVariable, missing)
+	}
+	if path := os.Getenv(listVariable); path != "" {
+		list, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+		if err == nil {
+			_, err = fmt.Fprintf(list, "%q\t%s\n", missing, t.Name())
+			err = errors.Join(err, list.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Skip(missing)
+}
