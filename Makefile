@@ -4,69 +4,69 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: api ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
 
-## conformance: build, judge the reference, and say where the reports are
+## conformance: build, then test the reference implementation
 conformance: build
 	$(BIN) run --report-dir $(REPORT_DIR)
 
-## build: build the program, bin/conformance
+## build: build bin/conformance
 # Without cgo the program is static, as pods need it. It carries the agent alone for this machine's processors.
 build:
 	@CGO_ENABLED=0 hack/agent.sh $$(go env GOARCH) -- go build -o $(BIN) ./cmd/conformance
 
-## test: run unit tests, and all suites on the reference
+## test: run the unit tests, then all suites against the reference implementation
 test: build
-	go test -timeout 30m ./... # the limit is for tests that hang: a busy machine takes long
+	hack/test.sh go test -timeout 30m ./... # the limit is for tests that hang: a busy machine takes long
 	cd docs/examples/allocator && go test ./...
 	$(BIN) run --report-dir $(REPORT_DIR)/reference
 
-## lab: judge the real API server of each of VERSIONS
+## lab: test kube-apiserver at each of VERSIONS
 # It builds the servers from Go modules the first time, unless they were fetched.
 lab: build
 	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema --kubernetes-version $$v --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
 
-## lab-proxy: judge the real kube-proxy in each of PROXY_MODES
+## lab-proxy: test kube-proxy in each of PROXY_MODES
 # It needs iptables and nftables on the machine.
 PROXY_MODES ?= iptables nftables
 lab-proxy: build
 	for m in $(PROXY_MODES); do $(BIN) run --tier lab --suite proxy --proxy-mode $$m --report-dir $(REPORT_DIR)/lab-$$m || exit $$?; done
 
-## lab-stays: test a lab that stays up (needs iptables)
+## lab-stays: test background labs, as started by "lab up" (needs iptables)
 # It judges the lab again and again, kills runs, and ends proxies.
 lab-stays: build
-	go test -timeout 60m -count=1 -tags lab ./internal/lab ./internal/lab/standing ./cmd/conformance -run 'Real|Stay|ServerRefuses'
+	CONFORMANCE_REQUIRE_ALL_TESTS=1 go test -timeout 60m -count=1 -tags lab ./internal/lab ./internal/lab/standing ./cmd/conformance -run 'Real|Stay|ServerRefuses'
 
-## lab-surroundings: compare proxy verdicts in each of SURROUNDINGS
+## lab-surroundings: check that proxy verdicts are the same in each upstream network of SURROUNDINGS
 # It runs the proxy suite in PROXY_MODE, and fails if a verdict differs.
 SURROUNDINGS ?= silent,resetting,accepting
 lab-surroundings: build
 	go run ./hack/labrepeat -each surroundings=$(SURROUNDINGS) $(BIN) run --tier lab --suite proxy --proxy-mode $(PROXY_MODE)
 
-## reports: verify the bundles in reports/, and write their index
+## reports: verify the bundles in reports/ and regenerate their index
 reports: build
 	$(BIN) report index reports
 
-## site: make the website of reports/ in SITE
+## site: generate the website for reports/ in SITE
 SITE ?= site
 site: build
 	$(BIN) report site reports --out $(SITE)
 
-## page: test pages and website in a browser (needs Chromium and npm)
+## page: test the HTML report and the website in a browser (needs Chromium and npm)
 page: build
 	hack/page.sh $(REPORT_DIR)/pages
 
-## readers: read reports with other programs (needs Python's junitparser)
+## readers: check that third-party parsers accept the reports (needs Python's junitparser)
 readers: build
 	hack/readers.sh $(REPORT_DIR)/readers
 
-## candidates-kine: judge the API server on kine and SQLite (needs a C compiler)
+## candidates-kine: test kube-apiserver on kine and SQLite (needs a C compiler)
 # It runs allocation and apischema with KINE_FLAGS, and fails on any other deviation than on etcd.
 KINE_FLAGS ?=
 candidates-kine:
 	REPORT_DIR=$(REPORT_DIR)/candidates hack/candidates/kine/run.sh $(KINE_FLAGS)
 
-## kind: judge kind clusters of SERVICE_CIDRS, or of the ranges that the specification names (needs Docker)
+## kind: test kind clusters with SERVICE_CIDRS, or with the default matrix (needs Docker)
 # It runs all suites on nodes of NODE_IMAGE, or of kind's own image.
 SERVICE_CIDRS ?=
 NODE_IMAGE    ?=
@@ -81,13 +81,13 @@ PROXY_MODE ?= iptables
 lab-repeat: build
 	go run ./hack/labrepeat -n $(RUNS) $(BIN) run --tier lab --suite $(SUITES) --proxy-mode $(PROXY_MODE)
 
-## soak: repeat all suites on the lab RUNS times under STRESSES in turn, and compare the verdicts
+## soak: run all suites in the lab RUNS times, cycling through STRESSES, and compare the verdicts
 # Needs root for a small disk. It shows both evidences of a verdict that changes, and what each run left.
 STRESSES ?= none,processors,memory,worker,disk
 soak: build
 	go run ./hack/labrepeat -n $(RUNS) -stress $(STRESSES) $(BIN) run --tier lab --proxy-mode $(PROXY_MODE)
 
-## selftest: run the checks that a fault can change, for every fault
+## selftest: inject every fault and run the checks that it can affect
 selftest: build
 	$(BIN) selftest --report-dir $(REPORT_DIR)/selftest
 
@@ -96,7 +96,7 @@ selftest: build
 selftest-complete: build
 	$(BIN) selftest --complete --report-dir $(REPORT_DIR)/selftest-complete
 
-## verify: verify that catalogue, checks, faults and generated files agree
+## verify: check that the catalogue, checks, faults and generated files are consistent
 verify: build
 	go vet -tags lab ./... # the tests of real programs, too
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -110,9 +110,16 @@ generate:
 	$(BIN) verify --write docs/specification.md docs/differential.md
 	$(BIN) report index reports
 
-## api: write what the library exports to docs/api.txt
-api:
-	go run ./hack/apilist >docs/api.txt.new && mv docs/api.txt.new docs/api.txt
+## compat: check the Go API, commands, flags and stored data against the last release
+RELEASED := $(CURDIR)/cmd/conformance/testdata/released
+compat:
+	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"
+	go test ./cmd/conformance -run '^TestReleased'
+
+## compat-baseline: record the current API, commands and flags as released
+compat-baseline: compat
+	cd tools && go run ./apicheck -write .. "$(RELEASED)/api.zip"
+	WRITE_COMMANDS="$(RELEASED)/commands.txt" go test -count=1 ./cmd/conformance -run '^TestReleasedCommands'
 
 ## fuzz: run every fuzz target with FUZZ_RUNS inputs
 fuzz:
@@ -122,19 +129,19 @@ fuzz:
 bench: build
 	cd bench && go run . allocators
 
-## measure: measure RUNS (default: those that need no Docker) and write docs/performance.md
+## measure: time RUNS (default: all that do not need Docker) and update docs/performance.md
 measure: build
 	cd bench && go run . runs -count $(or $(COUNT),3) $(RUNS) && go run . servers && go run . page
 
-## prose: run the prose linter on documents, texts of requirements and the help of commands
+## prose: lint the documentation, requirement statements and command help
 prose: build
 	hack/prose.sh
 
-## ci: run what CI runs on a change (.ci/run --list tells the steps)
+## ci: run the CI steps for a change (see .ci/run --list)
 ci:
 	.ci/run
 
-## differential: compare the reference with real components, each suite for FOR
+## differential: compare the reference implementation with real components, for the duration FOR per suite
 # It replays the known cases, and makes random inputs of SEED, or new ones. With TELL=yes what random inputs find is told, and is no failure.
 FOR  ?= 1m
 SEED ?=
@@ -142,7 +149,7 @@ TELL ?=
 differential: build
 	TELL=$(TELL) hack/differential.sh $(FOR) $(SEED)
 
-## nightly: run every step of CI, those that rotate and older versions included
+## nightly: run all CI steps, including rotating steps and older Kubernetes versions
 # It takes hours.
 nightly:
 	.ci/run --nightly
@@ -152,18 +159,19 @@ lint: prose
 	go tool -modfile=tools/go.mod golangci-lint run ./...
 	go tool -modfile=tools/go.mod actionlint
 
-## cross: build the program for every supported platform
+## cross: compile for every supported platform
 cross:
 	for os in linux darwin windows; do for arch in amd64 arm64; do echo $$os/$$arch; GOOS=$$os GOARCH=$$arch CGO_ENABLED=0 go build -o /dev/null ./cmd/conformance || exit 1; done; done
 
-## release: make the archives of a release and their checksums in DIST
+## release: build the release archives and checksums in DIST
 DIST ?= dist
 release:
 	hack/release.sh $(DIST)
 
-## clean: remove what builds and runs have written
+## clean: remove the default build and report directories
 clean:
-	rm -rf bin conformance-report $(DIST) $(SITE)
+	rm -rf bin conformance-report dist
+	test -e site/.git || rm -rf site
 
 ## help: list the targets
 help:

@@ -1,5 +1,5 @@
 name: Kubernetes Service conformance
-description: Judges an implementation of Kubernetes Services against its specification, and keeps the reports.
+description: Tests that an implementation of Kubernetes Services behaves as documented, and uploads the reports.
 author: The conformance authors
 branding:
   icon: check-square
@@ -7,30 +7,30 @@ branding:
 
 inputs:
   tier:
-    description: "What is judged: reference, lab, kind or cluster."
+    description: "Where to run the tests: reference, lab, kind or cluster."
     default: lab
   suites:
-    description: "Suites, separated by spaces: allocation, apischema, proxy. Empty takes those that the tier runs by default."
+    description: "Space-separated suites: allocation, apischema, proxy. Defaults to all."
     default: ""
   kubernetes-version:
-    description: "Kubernetes version of the lab, for example v1.37.1. Empty takes the default of the program."
+    description: "Kubernetes version of the lab, for example v1.37.1. Defaults to the version that this release targets."
     default: ""
   service-cidrs:
-    description: Service ranges, separated by spaces. On tier kind each has a cluster of its own.
+    description: Space-separated Service CIDRs. The kind tier creates one cluster for each.
     default: ""
   args:
-    description: Further arguments of `conformance run`, split at white space.
+    description: Additional arguments for `conformance run`, split on whitespace.
     default: ""
   report-dir:
-    description: Folder that the reports are written to.
+    description: Directory for the reports.
     default: conformance-report
   artifact:
-    description: Name of the artifact that holds the reports. Empty uploads none.
+    description: Name of the artifact for the reports. Set it to an empty string to skip the upload.
     default: conformance-report
 
 outputs:
   exit-code:
-    description: "0 conformant, 1 a MUST is not met, 2 something is unknown, 64 wrong usage, 70 the harness broke."
+    description: "0 conformant, 1 a MUST is not met, 2 inconclusive, 64 usage error, 70 internal error."
     value: ${{ steps.run.outputs.exit-code }}
 
 runs:
@@ -39,25 +39,46 @@ runs:
     - uses: actions/setup-go@v6
       with:
         go-version-file: ${{ github.action_path }}/go.mod
-        cache-dependency-path: ${{ github.action_path }}/go.sum
+        cache: false
+    # GitHub hashes only files in the caller's workspace, and the action is outside it.
+    - name: compute cache keys
+      id: cache
+      shell: bash
+      env: # these decide which binaries the lab builds
+        SUITES: ${{ inputs.suites }}
+        ARGUMENTS: ${{ inputs.args }}
+      run: |
+        cd "$GITHUB_ACTION_PATH"
+        {
+          echo "go=$(go env GOVERSION)-$(git hash-object --stdin <go.sum)"
+          echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum internal/lab/programs/*.go | git hash-object --stdin)"
+          echo "modules=$(go env GOMODCACHE)"
+          echo "builds=$(go env GOCACHE)"
+        } >>"$GITHUB_OUTPUT"
+    - name: cache Go modules and builds
+      uses: actions/cache@v4
+      with:
+        path: |
+          ${{ steps.cache.outputs.modules }}
+          ${{ steps.cache.outputs.builds }}
+        key: conformance-go-${{ runner.os }}-${{ runner.arch }}-${{ steps.cache.outputs.go }}
     - name: build conformance
       shell: bash
       run: make -C "$GITHUB_ACTION_PATH" build
-    - name: prepare for nodes without containers
-      if: ${{ inputs.tier == 'lab' }}
+    - name: prepare the runner
+      if: ${{ runner.os == 'Linux' }}
       shell: bash
-      run: |
-        command -v iptables nft >/dev/null || { sudo apt-get update -q && sudo apt-get install -qy iptables nftables; }
-        # Ubuntu lets no ordinary user do anything in a user namespace unless it is told to.
-        sudo sysctl -qw kernel.apparmor_restrict_unprivileged_userns=0 || true
-    - name: keep the programs of the lab
+      env:
+        TIER: ${{ inputs.tier }}
+      run: '"$GITHUB_ACTION_PATH/hack/prepare-runner.sh" "$TIER"'
+    - name: cache the lab binaries
       if: ${{ inputs.tier == 'lab' }}
       uses: actions/cache@v4
       with:
         path: ~/.cache/conformance
-        key: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-${{ hashFiles(format('{0}/go.sum', github.action_path)) }}
+        key: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-${{ steps.cache.outputs.lab }}
         restore-keys: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-
-    - name: judge
+    - name: run the tests
       id: run
       shell: bash
       env:

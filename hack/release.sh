@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=${1:?usage: hack/release.sh FOLDER}
-version=$(git describe --tags --always --dirty)
+version=$(git describe --tags --match 'v[0-9]*.[0-9]*.[0-9]*' --always --dirty)
 epoch=$(git log -1 --format=%ct)
 mkdir -p "$out"
 out=$(cd "$out" && pwd)

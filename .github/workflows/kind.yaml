@@ -60,6 +60,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
+      - run: hack/prepare-runner.sh kind
       - run: make build
       - if: ${{ matrix.mode == 'ipvs' }}
         run: sudo modprobe -a ip_vs ip_vs_rr ip_vs_wrr ip_vs_sh nf_conntrack

@@ -22,16 +22,17 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      # Ubuntu lets no ordinary user do anything in a user namespace unless it is told to.
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: hack/prepare-runner.sh lab kind
       - uses: actions/cache@v4
         with:
           path: ~/.cache/conformance
           key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/lab/programs/*.go') }}
           restore-keys: nightly-${{ runner.os }}-${{ runner.arch }}-
-      - run: sudo apt-get update -q && sudo apt-get install -qy iptables nftables python3-junitparser
+      - run: sudo apt-get update -q && sudo apt-get install -qy python3-junitparser
       - run: make nightly 2>&1 | tee nightly.log
         shell: bash
+        env:
+          NODE_IMAGE: kindest/node:v1.37.0
       - uses: actions/upload-artifact@v5
         if: ${{ !cancelled() }}
         with:

@@ -25,7 +25,11 @@ jobs:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
       - run: make verify
+      - run: hack/prepare-runner.sh lab
       - run: make test
+        env:
+          CONFORMANCE_REQUIRE_ALL_TESTS: "1"
+      - run: make compat
       - run: make selftest
       - uses: actions/upload-artifact@v5
         if: ${{ !cancelled() }}
@@ -48,9 +52,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      - run: sudo apt-get update -q && sudo apt-get install -qy iptables nftables
-      # Ubuntu lets no ordinary user do anything in a user namespace unless it is told to.
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: hack/prepare-runner.sh lab
       - uses: actions/cache@v4
         with:
           path: ~/.cache/conformance

@@ -3,7 +3,7 @@ name: release
 # A tag makes the archives and their checksums.
 on:
   push:
-    tags: ["v*"]
+    tags: ["v[0-9]*.[0-9]*.[0-9]*"] # not the moving tag of the action, such as v1
 
 permissions:
   contents: write
