@@ -24,13 +24,13 @@ test: build
 ## lab: test kube-apiserver at each of VERSIONS
 # It builds the servers from Go modules the first time, unless they were fetched.
 lab: build
-	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema --kubernetes-version $$v --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
+	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
 
 ## lab-proxy: test kube-proxy in each of PROXY_MODES
 # It needs iptables and nftables on the machine.
 PROXY_MODES ?= iptables nftables
 lab-proxy: build
-	for m in $(PROXY_MODES); do $(BIN) run --tier lab --suite proxy --proxy-mode $$m --report-dir $(REPORT_DIR)/lab-$$m || exit $$?; done
+	for m in $(PROXY_MODES); do $(BIN) run --tier lab --suite proxy --proxy-mode $$m --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$m || exit $$?; done
 
 ## lab-stays: test background labs, as started by "lab up" (needs iptables)
 # It judges the lab again and again, kills runs, and ends proxies.
@@ -71,7 +71,7 @@ candidates-kine:
 SERVICE_CIDRS ?=
 NODE_IMAGE    ?=
 kind: build
-	$(BIN) run --tier kind $(addprefix --service-cidr=,$(SERVICE_CIDRS)) --node-image=$(NODE_IMAGE) --report-dir $(REPORT_DIR)/kind
+	$(BIN) run --tier kind $(addprefix --service-cidr=,$(SERVICE_CIDRS)) --node-image=$(NODE_IMAGE) --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/kind
 
 ## lab-repeat: repeat a lab run RUNS times, and compare the verdicts
 # It runs SUITES in PROXY_MODE.
