@@ -15,6 +15,7 @@ import (
 // KubeProxyConfiguration is what is read of a KubeProxyConfiguration (kubeproxy.config.k8s.io/v1alpha1).
 type KubeProxyConfiguration struct {
 	Mode               string   `json:"mode"`
+	BindAddress        string   `json:"bindAddress"`
 	MetricsBindAddress string   `json:"metricsBindAddress"`
 	HealthzBindAddress string   `json:"healthzBindAddress"`
 	NodePortAddresses  []string `json:"nodePortAddresses"`

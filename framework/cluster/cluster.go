@@ -81,6 +81,7 @@ type Cluster struct {
 	cidrs       []netip.Prefix
 	nodePorts   spec.PortRange
 	nodes       []candidate.Node // that are ready and schedulable
+	ipv6Metrics bool             // kube-proxy serves its metrics on ::1
 	otherProxy  string           // why kube-proxy, which is configured, is not taken for the service proxy
 	description candidate.Description
 
@@ -241,6 +242,7 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 	visible := []spec.Capability{spec.KubeProxy, mode}
 	if a := configuration.MetricsBindAddress; a == "" || strings.HasSuffix(a, fmt.Sprintf(":%d", candidate.ProxyMetricsPort)) {
 		visible = append(visible, spec.ProxyMetrics)
+		c.ipv6Metrics = metricsOnIPv6(configuration)
 	}
 	if c.spares != nil {
 		visible = append(visible, spec.OwnNodes, spec.ProxyConfiguration)

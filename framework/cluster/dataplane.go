@@ -120,7 +120,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 		sent.Go(func() {
 			batch := make([]candidate.Probe, len(indices))
 			for k, i := range indices {
-				batch[k] = probes[i]
+				batch[k] = d.cluster.redirectMetrics(probes[i])
 			}
 			answers, err := d.sendFrom(ctx, from, batch)
 			mu.Lock()

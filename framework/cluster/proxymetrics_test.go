@@ -1,0 +1,26 @@
+package cluster
+
+import (
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+func TestMetricsProbesFollowTheBindAddress(t *testing.T) {
+	for text, want := range map[string]string{
+		`{}`:                                "127.0.0.1:10249",
+		`bindAddress: 0.0.0.0`:              "127.0.0.1:10249",
+		`bindAddress: "::"`:                 "[::1]:10249",
+		`metricsBindAddress: "[::1]:10249"`: "[::1]:10249",
+		`{bindAddress: "::", metricsBindAddress: "127.0.0.1:10249"}`: "127.0.0.1:10249",
+	} {
+		configuration, err := candidate.ParseKubeProxyConfiguration(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := &Cluster{ipv6Metrics: metricsOnIPv6(configuration)}
+		if got := c.redirectMetrics(candidate.Probe{To: defaultMetrics}).To.String(); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
