@@ -127,7 +127,7 @@ func TestLabFetchSaysWhatIsThereAndWhatIsNot(t *testing.T) {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	for _, want := range []string{
-		"(100 %)\n", "Kubernetes " + programs.DefaultVersion + ", etcd v3.7.0: " + filepath.Join(dir, "cache", "conformance", "kubernetes"), "without service-controller: ", "`conformance lab build`",
+		"(100 %)\n", "Kubernetes " + programs.DefaultVersion + ", etcd v3.7.0: " + filepath.Join(dir, "cache", "conformance", "kubernetes"), "service-controller is unavailable: ", "`conformance lab build`",
 	} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("%q is not said:\n%s", want, stdout)
