@@ -12,10 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 // Outside is where the clients outside of the cluster are: an agent (agent.Config with Outside) on another machine. The
@@ -40,8 +39,8 @@ func ReadOutside(file string) (*Outside, error) {
 		return nil, fmt.Errorf("read the file of the agent outside of the cluster: %w", err)
 	}
 	var o Outside
-	if err := yaml.UnmarshalStrict(data, &o); err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+	if err := yamlfile.Unmarshal(file, data, &o); err != nil {
+		return nil, err
 	}
 	if o.Failed != "" {
 		return &o, nil

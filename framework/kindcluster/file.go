@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 // File describes a cluster of kind; fixtures/kind has some.
@@ -54,8 +55,8 @@ func ReadFile(path string) (c File, err error) {
 	if err != nil {
 		return c, fmt.Errorf("read the cluster file: %w", err)
 	}
-	if err := yaml.UnmarshalStrict(data, &c); err != nil {
-		return c, fmt.Errorf("%s: %w", path, err)
+	if err := yamlfile.Unmarshal(path, data, &c); err != nil {
+		return c, err
 	}
 	var problems []error
 	if c.ServiceCIDR == "" {

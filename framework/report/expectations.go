@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 // Expectation is a known failure of an implementation. It needs a reason. One that no longer fails is an error, unless
@@ -153,8 +152,8 @@ func ReadExpectations(file string) (Expectations, error) {
 }
 
 func parseExpectations(name string, data []byte) (e Expectations, err error) {
-	if err := yaml.UnmarshalStrict(data, &e); err != nil {
-		return e, fmt.Errorf("%s: %w", name, err)
+	if err := yamlfile.Unmarshal(name, data, &e); err != nil {
+		return e, err
 	}
 	e = Expectations{Deviations: e.Deviations} // a file is never built in, even if it is a copy of a built-in list
 	var problems []error

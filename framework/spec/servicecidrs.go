@@ -19,6 +19,7 @@ var DefaultServiceCIDRs = ServiceCIDRs{netip.MustParsePrefix("10.96.0.0/16"), ne
 func ParseServiceCIDRs(text string) (ServiceCIDRs, error) {
 	var ranges ServiceCIDRs
 	for c := range strings.SplitSeq(text, ",") {
+		c = strings.TrimSpace(c)
 		p, err := netip.ParsePrefix(c)
 		if err != nil {
 			return nil, fmt.Errorf("%q is not a range like 10.96.0.0/24 or fd00:10:96::/112", c)

@@ -14,7 +14,6 @@ func TestServiceCIDRsAreReadAndWritten(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                             `"" is not a range like 10.96.0.0/24 or fd00:10:96::/112`,
 		"10.96.0.0":                    `"10.96.0.0" is not a range like 10.96.0.0/24 or fd00:10:96::/112`,
-		"10.96.0.0/24, fd00::/112":     `" fd00::/112" is not a range like 10.96.0.0/24 or fd00:10:96::/112`,
 		"10.96.0.1/24":                 "10.96.0.1/24 has bits set beyond the prefix; write 10.96.0.0/24",
 		"10.96.0.0/24,10.97.0.0/24":    "name one range, or two of different IP families",
 		"10.0.0.0/24,fd00::/112,::/64": "name one range, or two of different IP families",
@@ -36,4 +35,10 @@ func FuzzParseServiceCIDRs(f *testing.F) {
 			t.Errorf("%q is %s, which is read as %s, %v", text, ranges, again, err)
 		}
 	})
+}
+
+func TestSpacesAroundServiceCIDRsAreIgnored(t *testing.T) {
+	if got, err := ParseServiceCIDRs(" 10.96.0.0/24 , fd00::/112 "); err != nil || got.String() != "10.96.0.0/24,fd00::/112" {
+		t.Errorf("%v, %v", got, err)
+	}
 }

@@ -1,0 +1,47 @@
+// Package plaintext makes untrusted text safe to print: neither a terminal nor a CI runner acts on the result.
+package plaintext
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+var (
+	// GitHub Actions reads ::command:: at the start of a line, even an indented one.
+	lineCommand = regexp.MustCompile(`^( *)(::.*::)`)
+	// ##[command], ##vso[command] and ##teamcity[command] are read anywhere in a line.
+	inlineCommand = regexp.MustCompile(`##(\w*)\[`)
+)
+
+// Line returns text as one line, with control characters replaced and CI logging commands escaped.
+func Line(text string) string {
+	text = strings.Map(func(r rune) rune {
+		switch {
+		case r == '\t' || unicode.Is(unicode.Zs, r):
+			return ' '
+		case !unicode.IsPrint(r):
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+	if strings.Contains(text, "::") {
+		text = lineCommand.ReplaceAllString(text, `$1\$2`)
+	}
+	if strings.Contains(text, "##") {
+		text = inlineCommand.ReplaceAllString(text, `##$1\[`)
+	}
+	return text
+}
+
+// Lines is Line for text whose line breaks are kept.
+func Lines(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(Line(strings.TrimRight(line, "\r\n")))
+		if strings.HasSuffix(line, "\n") {
+			b.WriteByte('\n')
+		}
+	}
+	return b.String()
+}

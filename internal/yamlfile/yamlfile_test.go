@@ -1,0 +1,46 @@
+package yamlfile
+
+import (
+	"strings"
+	"testing"
+)
+
+type sample struct {
+	Workers int `json:"workers"`
+}
+
+func TestCommonSpellingsAreRead(t *testing.T) {
+	for _, text := range []string{"workers: 2", "# head\n---\nworkers: 2\n...\n", "workers: 2\n---\n# nothing\n", "\ufeffworkers: 2\r\n", `{"workers": 2}`} {
+		var got sample
+		if err := Unmarshal("f", []byte(text), &got); err != nil || got.Workers != 2 {
+			t.Errorf("%q: %+v, %v", text, got, err)
+		}
+	}
+}
+
+func TestErrorsNameTheCause(t *testing.T) {
+	for text, want := range map[string]string{
+		"workers: 2\n---\nworkers: 3":  "f:2: a second YAML document",
+		"---\n---\nworkers: 3":         "f:2: a second YAML document",
+		"worker: 2":                    `f: unknown field "worker"`,
+		"workers: 2\nworkers: 3":       `key "workers" already set`,
+		"workers: many":                "f: workers has the wrong type: found string, expected int",
+		"a:\n\tb: 1":                   "spaces, not tabs",
+		"a: [@me]":                     "quote a value",
+		"a: caf\xe9 x":                 "as UTF-8",
+		strings.Repeat("#", MaxSize+1): "limit of 1 MiB",
+	} {
+		if err := Unmarshal("f", []byte(text), &sample{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.40q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+func FuzzUnmarshal(f *testing.F) {
+	f.Add([]byte("workers: 2\n---\n- &a [*a]"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if err := Unmarshal("f", data, &sample{}); err != nil && (!strings.HasPrefix(err.Error(), "f:") || strings.Contains(err.Error(), "\n")) {
+			t.Errorf("not one line that names the file: %q", err)
+		}
+	})
+}
