@@ -107,6 +107,8 @@ verify: build
 generate:
 	go generate ./framework/spec
 	$(MAKE) build
+	$(BIN) verify --write
+	$(MAKE) build # new check names change the digest of the catalogue
 	$(BIN) verify --write docs/specification.md docs/differential.md
 	$(BIN) report index reports
 

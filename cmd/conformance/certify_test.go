@@ -79,7 +79,7 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 	one, other := certified(t, "one"), certified(t, "other")
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "report", "verify", one, one+".tar.gz", "--against", other)
-	if code != report.ExitConformant || strings.Count(stdout, ": sound; reference ") != 2 {
+	if code != report.ExitConformant || strings.Count(stdout, ": valid, but not a certificate (the run tested the built-in reference); reference ") != 2 {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	files, err := bundle.Open(other)
@@ -102,7 +102,7 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 	one := certified(t, "one", "suites: [apischema]")
 	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
-	if code != report.ExitConformant || !strings.Contains(stdout, ": sound; ") || strings.Contains(stdout, "in part") {
+	if code != report.ExitConformant || !strings.Contains(stdout, ": valid, ") || strings.Contains(stdout, "in part") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	files, err := bundle.Open(one)
@@ -129,7 +129,7 @@ func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testin
 		t.Fatal(err)
 	}
 	suite.Program = "sha256:another"
-	if _, findings, notes := bundle.Verify(files, suite); len(findings) > 0 || len(notes) != 1 || !strings.Contains(notes[0], "rendered") {
+	if _, findings, notes := bundle.Verify(files, suite); len(findings) > 0 || !strings.Contains(strings.Join(notes, "\n"), "rendered") {
 		t.Errorf("findings %q, notes %q", findings, notes)
 	}
 }
@@ -424,30 +424,30 @@ func TestBadArchivesAreRefused(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"no archive":   {[]byte("hello"), "neither a folder nor a .tar.gz"},
-		"truncated":    {whole[:len(whole)-20], "broken"},
-		"leaves":       {one("../report.json"), "leaves the folder"},
-		"leaves later": {one("b/../../report.json"), "leaves the folder"},
-		"absolute":     {one("/etc/report.json"), "leaves the folder"},
-		"no folder":    {one("report.json"), "not in the one folder"},
+		"no archive":   {[]byte("hello"), "neither a directory nor a .tar.gz"},
+		"truncated":    {whole[:len(whole)-20], "corrupt"},
+		"leaves":       {one("../report.json"), "points outside"},
+		"leaves later": {one("b/../../report.json"), "points outside"},
+		"absolute":     {one("/etc/report.json"), "points outside"},
+		"no folder":    {one("report.json"), "outside the single top-level"},
 		"two folders": {archive(func(w *tar.Writer) {
 			file(w, "a/x", 1, strings.NewReader("x"))
 			file(w, "b/x", 1, strings.NewReader("x"))
-		}), "not in the one folder"},
+		}), "outside the single top-level"},
 		"twice": {archive(func(w *tar.Writer) {
 			file(w, "a/x", 1, strings.NewReader("x"))
 			file(w, "a/x", 1, strings.NewReader("x"))
-		}), "in it twice"},
+		}), "appears twice"},
 		"a link": {archive(func(w *tar.Writer) {
 			_ = w.WriteHeader(&tar.Header{Name: "a/x", Typeflag: tar.TypeSymlink, Linkname: "/etc/passwd"})
-		}), "no ordinary file"},
+		}), "not a regular file"},
 		"a bomb": {archive(func(w *tar.Writer) { file(w, "a/x", 1<<30, io.LimitReader(zeros{}, 1<<30)) }), "larger than 64 MiB"},
 		"many files": {archive(func(w *tar.Writer) {
 			for i := range 2001 {
 				file(w, fmt.Sprint("a/", i), 1, strings.NewReader("x"))
 			}
 		}), "more than 2000 files"},
-		"escapes": {one("\x1b[2J"), "not in the one folder"},
+		"escapes": {one("\x1b[2J"), "outside the single top-level"},
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "b.tar.gz"), c.data, 0o644); err != nil {

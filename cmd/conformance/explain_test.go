@@ -14,7 +14,7 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	for _, say := range []string{
-		"by hand, as the check \"refuses the address in use whatever the type\" does it",
+		"manual steps for the check \"refuses the address in use whatever the type\"",
 		"\n  kubectl create namespace try-1\n  kubectl create -n try-1 -f - <<<'{\"kind\":\"Service\"",
 		"\n  look for: refuses the address in use whatever the type\n",
 	} {

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 // implementation is what a vendor says of an implementation, in a file such as fixtures/implementation.example.yaml.
@@ -53,20 +54,39 @@ func readImplementation(path string) (*implementation, error) {
 
 // parseImplementation reads and checks the text of a file of that name.
 func parseImplementation(path string, data []byte) (*implementation, error) {
-	var document yaml.Node
-	if err := yaml.Unmarshal(data, &document); err != nil {
-		text := strings.TrimPrefix(err.Error(), "yaml: ")
-		if rest, ok := strings.CutPrefix(text, "line "); ok {
-			line, what, _ := strings.Cut(rest, ": ")
-			return nil, fmt.Errorf("%s:%s: %s", path, line, what)
-		}
-		return nil, fmt.Errorf("%s:1: %s", path, text)
+	root, err := yamlfile.Parse(path, data)
+	if err != nil {
+		return nil, err
 	}
+	return implementationOf(path, root)
+}
+
+// storedClaim reads the implementation file of a bundle as the release that wrote it may have: only the first document
+// counts, and an empty list claims everything. The report must still match the result.
+func storedClaim(data []byte) (bundle.Claim, error) {
+	root, err := yamlfile.Parse(bundle.ImplementationFile, data)
+	if err != nil && root == nil {
+		return bundle.Claim{}, err
+	}
+	if root != nil && root.Kind == yaml.MappingNode {
+		pairs := slices.DeleteFunc(slices.Collect(slices.Chunk(root.Content, 2)), func(pair []*yaml.Node) bool {
+			return pair[1].Kind == yaml.SequenceNode && len(pair[1].Content) == 0
+		})
+		root.Content = slices.Concat(pairs...)
+	}
+	i, err := implementationOf(bundle.ImplementationFile, root)
+	if err != nil {
+		return bundle.Claim{}, err
+	}
+	return i.claim(), nil
+}
+
+func implementationOf(path string, root *yaml.Node) (*implementation, error) {
 	i := &implementation{}
-	if len(document.Content) == 0 {
+	if root == nil {
 		return i, nil
 	}
-	if err := i.read(document.Content[0]); err != nil {
+	if err := i.read(root); err != nil {
 		if at, ok := errors.AsType[misplaced](err); ok {
 			return nil, fmt.Errorf("%s:%d: %w", path, at.line, err)
 		}
@@ -90,16 +110,16 @@ func wrong(n *yaml.Node, format string, args ...any) error {
 // fields calls read for each key of a mapping.
 func fields(n *yaml.Node, what string, read func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
-		return wrong(n, "%s is a mapping of names to values", what)
+		return wrong(n, "%s must be a mapping of names to values", what)
 	}
 	seen := map[string]bool{}
 	for k := 0; k+1 < len(n.Content); k += 2 {
 		key := n.Content[k]
 		if seen[key.Value] {
-			return wrong(key, "%s stands there twice", key.Value)
+			return wrong(key, "%s appears twice", key.Value)
 		}
 		seen[key.Value] = true
-		if err := read(key, n.Content[k+1]); err != nil {
+		if err := read(key, cmp.Or(n.Content[k+1].Alias, n.Content[k+1])); err != nil {
 			return err
 		}
 	}
@@ -109,11 +129,14 @@ func fields(n *yaml.Node, what string, read func(key, value *yaml.Node) error) e
 // texts reads a list of names out of those that there are.
 func texts(n *yaml.Node, what string, known []string) (all []string, err error) {
 	if n.Kind != yaml.SequenceNode {
-		return nil, wrong(n, "%ss are a list, such as [%s]", what, known[0])
+		return nil, wrong(n, "%ss must be a list, such as [%s]", what, known[0])
+	}
+	if len(n.Content) == 0 {
+		return nil, wrong(n, "%ss is an empty list: list at least one %s, or remove the field to claim all", what, what)
 	}
 	for _, v := range n.Content {
 		if !slices.Contains(known, v.Value) {
-			return nil, wrong(v, "there is no %s %q; there are %s", what, v.Value, strings.Join(known, ", "))
+			return nil, wrong(v, "unknown %s %q; must be one of %s", what, v.Value, strings.Join(known, ", "))
 		}
 		all = append(all, v.Value)
 	}
@@ -124,7 +147,7 @@ func (i *implementation) read(root *yaml.Node) error {
 	var both *yaml.Node
 	var declared []*yaml.Node // the names of declarations
 	var submitter report.Submitter
-	parts := map[string]*string{"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL}
+	parts := map[string]*string{"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL, "variant": &submitter.Variant}
 	var said *yaml.Node // the last of what is said of the submitter
 	err := fields(root, "an implementation file", func(key, value *yaml.Node) (err error) {
 		switch key.Value {
@@ -134,7 +157,7 @@ func (i *implementation) read(root *yaml.Node) error {
 			i.DataPlane.Name = i.ControlPlane.Name
 		case "controlPlane", "dataPlane":
 			if both != nil {
-				return wrong(key, "%s is named by name on line %d already", key.Value, both.Line)
+				return wrong(key, "%s conflicts with name on line %d", key.Value, both.Line)
 			}
 			part := &i.ControlPlane
 			if key.Value == "dataPlane" {
@@ -142,18 +165,18 @@ func (i *implementation) read(root *yaml.Node) error {
 			}
 			*part, err = readPart(key, value)
 			if i.ControlPlane.Name == i.DataPlane.Name && err == nil {
-				return wrong(key, "controlPlane and dataPlane are both %q: give each its own name, or write name for one that is both", part.Name)
+				return wrong(key, "controlPlane and dataPlane are both %q: give each its own name, or use the field name for both", part.Name)
 			}
-		case "organization", "project", "version", "url":
+		case "organization", "project", "version", "url", "variant":
 			said = key
 			*parts[key.Value], err = text(value)
 			if key.Value == "url" && err == nil && !strings.HasPrefix(submitter.URL, "https://") {
-				err = wrong(value, "url begins with https://")
+				err = wrong(value, "url must start with https://")
 			}
 		case "contact":
 			said = key
 			if value.Kind != yaml.SequenceNode || len(value.Content) == 0 {
-				return wrong(value, "contact is a list of addresses or handles")
+				return wrong(value, "contact must be a list of addresses or handles")
 			}
 			for _, v := range value.Content {
 				submitter.Contact = append(submitter.Contact, v.Value)
@@ -178,7 +201,7 @@ func (i *implementation) read(root *yaml.Node) error {
 				return i.declare(name, value)
 			})
 		default:
-			return wrong(key, "unknown field %q; there are organization, project, version, url, contact, name, controlPlane, dataPlane, suites, features, profiles and declarations", key.Value)
+			return wrong(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles and declarations", key.Value)
 		}
 		return err
 	})
@@ -188,11 +211,11 @@ func (i *implementation) read(root *yaml.Node) error {
 	if said != nil {
 		for _, name := range []string{"organization", "project", "version", "url"} {
 			if *parts[name] == "" {
-				return wrong(said, "%s is missing: organization, project, version, url and contact are given together", name)
+				return wrong(said, "%s is missing: organization, project, version, url and contact must be set together", name)
 			}
 		}
 		if len(submitter.Contact) == 0 {
-			return wrong(said, "contact is missing: organization, project, version, url and contact are given together")
+			return wrong(said, "contact is missing: organization, project, version, url and contact must be set together")
 		}
 		i.Submitter = &submitter
 	}
@@ -207,7 +230,7 @@ func (i *implementation) read(root *yaml.Node) error {
 
 func text(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.ScalarNode || n.Value == "" {
-		return "", wrong(n, "a name is expected")
+		return "", wrong(n, "expected a non-empty string")
 	}
 	return n.Value, nil
 }
@@ -220,7 +243,7 @@ func readPart(of, n *yaml.Node) (part candidate.Implementation, err error) {
 		case "version":
 			part.Version, err = text(value)
 		default:
-			err = wrong(key, "unknown field %q of %s; there are name and version", key.Value, of.Value)
+			err = wrong(key, "unknown field %q of %s; valid fields are name and version", key.Value, of.Value)
 		}
 		return err
 	})
@@ -235,9 +258,9 @@ func (i *implementation) declare(name, value *yaml.Node) error {
 	values, known := spec.Declarables[d]
 	switch {
 	case !known:
-		return wrong(name, "there is no declaration %q; there are %v", name.Value, slices.Sorted(maps.Keys(spec.Declarables)))
+		return wrong(name, "unknown declaration %q; must be one of %v", name.Value, slices.Sorted(maps.Keys(spec.Declarables)))
 	case !slices.Contains(values, value.Value):
-		return wrong(value, "%s is %s, not %q", name.Value, strings.Join(values, " or "), value.Value)
+		return wrong(value, "%s must be %s, not %q", name.Value, strings.Join(values, " or "), value.Value)
 	}
 	i.Declarations[d] = value.Value
 	return nil
@@ -245,7 +268,7 @@ func (i *implementation) declare(name, value *yaml.Node) error {
 
 // claim is what reports of the implementation must follow.
 func (i *implementation) claim() bundle.Claim {
-	c := bundle.Claim{Suites: i.Suites, Features: i.Features}
+	c := bundle.Claim{Suites: i.Suites, Features: i.Features, ControlPlane: i.ControlPlane, DataPlane: i.DataPlane}
 	if i.Submitter != nil {
 		c.Submitter = *i.Submitter
 	}

@@ -40,22 +40,22 @@ func TestTheExampleOfAnImplementationNamesEveryDeclaration(t *testing.T) {
 
 func TestAWrongImplementationFileSaysWhatIsWrong(t *testing.T) {
 	for content, want := range map[string]string{
-		"declarations:\n  affinity-scope: pod\n":    `:2: affinity-scope is port or service, not "pod"`,
-		"declarations: {colour: red}":               `:1: there is no declaration "colour"`,
+		"declarations:\n  affinity-scope: pod\n":    `:2: affinity-scope must be port or service, not "pod"`,
+		"declarations: {colour: red}":               `:1: unknown declaration "colour"`,
 		"title: x":                                  `:1: unknown field "title"`,
-		"name: x\nfeatures: [NodePort, Teleport]\n": `:2: there is no feature "Teleport"`,
-		"name: x\nsuites: [dns]\n":                  `:2: there is no suite "dns"`,
-		"name: x\n\nprofiles:\n- core\n- corr\n":    `:5: there is no profile "corr"`,
+		"name: x\nfeatures: [NodePort, Teleport]\n": `:2: unknown feature "Teleport"`,
+		"name: x\nsuites: [dns]\n":                  `:2: unknown suite "dns"`,
+		"name: x\n\nprofiles:\n- core\n- corr\n":    `:5: unknown profile "corr"`,
 		"features: [NodePort]\ndeclarations:\n  no-endpoints: drop\n  affinity-timer: fixed": `:4: affinity-timer is declared, but the feature SessionAffinity is not claimed`,
 		"profiles: [core]\ndeclarations: {node-port-loopback: served}":                       `:2: node-port-loopback is declared, but the feature NodePort is not claimed`,
 		"controlPlane: {name: x}\ndataPlane: {name: x}":                                      `:2: controlPlane and dataPlane are both "x"`,
-		"name: x\ndataPlane: {name: y}":                                                      `:2: dataPlane is named by name on line 1 already`,
+		"name: x\ndataPlane: {name: y}":                                                      `:2: dataPlane conflicts with name on line 1`,
 		"dataPlane: {version: \"1\"}":                                                        `:1: dataPlane needs a name`,
 		"dataPlane: {name: x, colour: red}":                                                  `:1: unknown field "colour" of dataPlane`,
-		"name: x\nname: y":                                                                   `:2: name stands there twice`,
-		"- x":                                                                                `:1: an implementation file is a mapping`,
+		"name: x\nname: y":                                                                   `:2: name appears twice`,
+		"- x":                                                                                `:1: an implementation file must be a mapping`,
 		"name: [x":                                                                           `:1: `,
-		"features: NodePort":                                                                 `:1: features are a list`,
+		"features: NodePort":                                                                 `:1: features must be a list`,
 	} {
 		path := filepath.Join(t.TempDir(), "i.yaml")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {

@@ -346,7 +346,7 @@ func TestAProgramThatEndsIsInTheReport(t *testing.T) {
 	log, err := os.ReadFile(filepath.Join(dir, "report", ended.Log))
 	junit, errJUnit := os.ReadFile(filepath.Join(dir, "report", report.JUnitFile))
 	if err != nil || errJUnit != nil || string(log) != "it breaks\n" || !strings.Contains(ended.How, "exit status 7") ||
-		!strings.Contains(string(junit), ended.Program+" runs until the end") || !strings.Contains(stdout, "ended by itself  "+ended.Program) {
+		!strings.Contains(string(junit), ended.Program+" runs until the end") || !strings.Contains(stdout, "exited unexpectedly  "+ended.Program) {
 		t.Errorf("%v %v, %+v, log %q\n%s\n%s", err, errJUnit, ended, log, stdout, junit)
 	}
 }

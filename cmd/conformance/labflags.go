@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/lab/programs"
 	"github.com/service-conformance/conformance/internal/options"
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 func proxyModeOption(mode *string) options.Table {
@@ -37,6 +38,9 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 		return nil
 	}
 	text, err := os.ReadFile(o.Configuration)
+	if err == nil {
+		_, err = yamlfile.Parse(o.Configuration, text)
+	}
 	if err == nil {
 		if _, err = candidate.KubeProxyChanges(string(text)); err != nil {
 			err = fmt.Errorf("%s: %w", o.Configuration, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/internal/lab/isolation"
 	"github.com/service-conformance/conformance/internal/lab/standing"
+	"github.com/service-conformance/conformance/internal/plaintext"
 
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"
@@ -44,7 +45,7 @@ func main() {
 			code = e.code
 		}
 		if text := err.Error(); text != "" {
-			fmt.Fprintln(os.Stderr, "conformance:", text)
+			fmt.Fprintln(os.Stderr, "conformance:", plaintext.Lines(text))
 		}
 	}
 	os.Exit(code)
@@ -78,6 +79,7 @@ func newRoot() *cobra.Command {
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.AddCommand(newRun(), newDoctor(), newCertify(), newReport(), newList(), newExplain(), newServe(), newLab(), newSelftest(), newDifferential(), newVerify(), newVersion(), newAgent(), newImage(), newCleanup())
+	root.PersistentPreRunE = trimListFlags
 	root.SetFlagErrorFunc(plainFlagError)
 	root.SuggestionsMinimumDistance = 2
 	return root

@@ -20,7 +20,7 @@ func newReport() *cobra.Command {
 		Short: "render, merge, compare, verify and publish reports",
 		Args:  noArguments,
 		RunE: func(*cobra.Command, []string) error {
-			return usage("name what is to be done: `conformance report --help` shows it")
+			return usage("specify a subcommand; see `conformance report --help`")
 		},
 	}
 	cmd.AddCommand(newReportRender(), newReportMerge(), newReportDiff(), newReportCoverage(), newReportDefect(), newReportVerify(), newReportBadge(), newReportIndex(), newReportMatrix(), newReportSite())
@@ -31,15 +31,16 @@ func newReportRender() *cobra.Command {
 	var formats []string
 	var to string
 	cmd := &cobra.Command{
-		Use:   "render DIR",
-		Short: "render a report.json as a page, Markdown, YAML and JUnit",
-		Long: `Render a report as other files: a page for people (html), Markdown for a pull request (md), the summary that vendors submit (yaml), and JUnit.
-DIR is the folder of a run, or a report.json. The results of a run that ended without a report become one.`,
+		Use:   "render REPORT",
+		Short: "render a report as HTML, Markdown, YAML or JUnit",
+		Long: `Render a report as a web page (html), Markdown for a pull request (md), a summary for reviewers (yaml), JUnit or OpenMetrics.
+The partial results of a killed run can be rendered too.
+` + reportHelp,
 		Example: `  conformance report render conformance-report
   conformance report render conformance-report --format html,md --to public`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one folder of a run, or a report.json")
+				return usage("specify one report: a report.json, a report directory or a bundle")
 			}
 			return nil
 		},
@@ -48,13 +49,15 @@ DIR is the folder of a run, or a report.json. The results of a run that ended wi
 			if err != nil {
 				return err
 			}
-			r, err := report.Open(args[0])
+			r, err := readReport(args[0])
 			if err != nil {
 				return usage("%w", err)
 			}
 			if to == "" {
 				to = args[0]
-				if info, err := os.Stat(to); err == nil && !info.IsDir() {
+				if isArchive(to) {
+					to = strings.TrimSuffix(to, ".tar.gz") + "-report"
+				} else if info, err := os.Stat(to); err == nil && !info.IsDir() {
 					to = filepath.Dir(to)
 				}
 			}
@@ -62,7 +65,7 @@ DIR is the folder of a run, or a report.json. The results of a run that ended wi
 				return usage("%w", errors.New(strings.ReplaceAll(err.Error(), "--report-dir", "--to")))
 			}
 			if bundle.IsSigned(to) {
-				return usage("%s is a signed bundle, whose files stay as they are: name another folder with --to", to)
+				return usage("%s is a signed bundle and cannot be changed: specify another directory with --to", to)
 			}
 			paths, err := r.WriteFaces(to, faces...)
 			if err == nil && bundle.Is(to) {
@@ -75,8 +78,8 @@ DIR is the folder of a run, or a report.json. The results of a run that ended wi
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&formats, "format", nil, "html, md, yaml, junit (default these), metrics")
-	cmd.Flags().StringVar(&to, "to", "", "folder to write to (default that of the report)")
+	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, metrics (default all but metrics)")
+	cmd.Flags().StringVar(&to, "to", "", "output directory (default the report's directory, or NAME-report for NAME.tar.gz)")
 	return cmd
 }
 
@@ -93,7 +96,7 @@ func facesOf(formats []string) (faces []report.Face, err error) {
 	for _, name := range formats {
 		f, known := byName[name]
 		if !known {
-			return nil, usage("--format %s: there are %s", name, strings.Join(names, ", "))
+			return nil, usage("--format %s: must be one of %s", name, strings.Join(names, ", "))
 		}
 		faces = append(faces, f)
 	}

@@ -3,23 +3,26 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/check"
 )
 
 func newReportBadge() *cobra.Command {
 	return &cobra.Command{
-		Use:     "badge DIR",
-		Short:   "print the verdict of a report as a picture (SVG) for a README",
-		Long:    "Print the verdict of a report as a picture (SVG) for a README. DIR is the folder of a run, or a report.json.",
+		Use:     "badge REPORT",
+		Short:   "print an SVG badge with the subject, scope and verdict of a report",
+		Long:    "Print an SVG badge with the subject, scope and verdict of a report. A bundle gets a conformant badge only if it passes verification.\n" + reportHelp,
 		Example: "  conformance report badge conformance-report >docs/badge.svg",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("name one folder of a run, or a report.json")
+				return usage("specify one report: a report.json, a report directory or a bundle")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, err := report.Open(args[0])
+			r, err := readReport(args[0])
+			if err == nil && r.Standing() == check.Conformant && isBundle(args[0]) {
+				_, err = verifiedReport(args[0])
+			}
 			if err != nil {
 				return usage("%w", err)
 			}

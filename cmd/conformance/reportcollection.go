@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +16,9 @@ const collectionHelp = "DIR holds bundles as IMPLEMENTATION/VERSION/MODE/" + col
 
 // openCollection reads and verifies the bundles of a folder.
 func openCollection(dir string) ([]collection.Entry, error) {
+	if isReport(dir) {
+		return nil, usage("%w", fmt.Errorf("%s is not a directory of bundles: copy each bundle to DIR/IMPLEMENTATION/VERSION/MODE/%s, or use `conformance report render` for one report", dir, collection.BundleFile))
+	}
 	suite, err := suiteOfProgram()
 	if err != nil {
 		return nil, harness("%w", err)
@@ -28,9 +30,35 @@ func openCollection(dir string) ([]collection.Entry, error) {
 	return all, nil
 }
 
+// isReport reports whether a path names one report, not a collection.
+func isReport(path string) bool {
+	_, err := os.Stat(reportIn(path))
+	return err == nil
+}
+
+// matrixColumns reads collections and single reports.
+func matrixColumns(paths []string) (all []collection.Entry, err error) {
+	for _, path := range paths {
+		if !isReport(path) {
+			entries, err := openCollection(path)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, entries...)
+			continue
+		}
+		r, err := readReport(path)
+		if err != nil {
+			return nil, usage("%w", err)
+		}
+		all = append(all, collection.Entry{Implementation: r.Overview().Subject, Report: r})
+	}
+	return all, nil
+}
+
 func oneCollection(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return usage("name one folder of bundles, such as reports")
+		return usage("specify one directory of bundles, such as reports")
 	}
 	return nil
 }
@@ -38,8 +66,8 @@ func oneCollection(_ *cobra.Command, args []string) error {
 func newReportIndex() *cobra.Command {
 	return &cobra.Command{
 		Use:   "index DIR",
-		Short: "write the table of a folder of bundles, with a badge and a report.md for each",
-		Long:  "Write README.md into a folder of bundles, and report.md and badge.svg beside each bundle.\n" + collectionHelp,
+		Short: "write an index of a directory of bundles, with a badge and a report.md for each",
+		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\n" + collectionHelp,
 		Args:  oneCollection,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := openCollection(args[0])
@@ -62,16 +90,16 @@ func newReportIndex() *cobra.Command {
 func newReportMatrix() *cobra.Command {
 	format, whole := "text", false
 	cmd := &cobra.Command{
-		Use:     "matrix DIR",
-		Short:   "compare the reports of a folder of bundles: implementations by requirements",
-		Long:    "Compare the reports of a folder of bundles: implementations by requirements, and what the implementations say of themselves.\n" + collectionHelp,
+		Use:     "matrix DIR | REPORT...",
+		Short:   "compare several reports, requirement by requirement",
+		Long:    "Compare the verdicts and declared behavior of several reports.\n" + reportHelp + "\n" + collectionHelp,
 		Example: "  conformance report matrix reports\n  conformance report matrix reports --all --format md >matrix.md",
-		Args:    oneCollection,
+		Args:    func(cmd *cobra.Command, args []string) error { return oneCollection(cmd, args[:min(len(args), 1)]) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains([]string{"text", "md", "json"}, format) {
-				return usage("--format %s: there are text, md, json", format)
+				return usage("--format %s: must be one of text, md, json", format)
 			}
-			all, err := openCollection(args[0])
+			all, err := matrixColumns(args)
 			if err != nil {
 				return err
 			}
@@ -82,30 +110,26 @@ func newReportMatrix() *cobra.Command {
 			case "md":
 				m.WriteMarkdown(out, whole)
 			case "json":
-				data, err := json.MarshalIndent(m, "", "  ")
-				if err != nil {
-					return harness("%w", err)
-				}
-				fmt.Fprintf(out, "%s\n", data)
+				return printJSON(out, m)
 			}
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&format, "format", format, "text, md or json; json has all requirements")
-	cmd.Flags().BoolVar(&whole, "all", false, "show the requirements and declarations on which nothing differs, too")
+	cmd.Flags().BoolVar(&whole, "all", false, "also show requirements and declarations that do not differ")
 	return cmd
 }
 
 func newReportSite() *cobra.Command {
 	out := ""
 	cmd := &cobra.Command{
-		Use:   "site DIR --out FOLDER",
-		Short: "make a website of a folder of bundles: which implementation meets what",
-		Long:  "Make a static website of a folder of bundles: an overview, a page for each implementation, and a page for each requirement.\nIt works from a file:// address and from any web server, and asks for nothing else.\n" + collectionHelp,
+		Use:   "site DIR --out DIR",
+		Short: "generate a website from a directory of bundles",
+		Long:  "Generate a static website from a directory of bundles: an overview, a page for each implementation, and a page for each requirement.\nIt works from a file:// URL or any web server, and loads no external resources.\n" + collectionHelp,
 		Args:  oneCollection,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if out == "" {
-				return usage("name the folder to write to with --out")
+				return usage("specify the output directory with --out")
 			}
 			if info, err := os.Stat(out); err == nil && !info.IsDir() {
 				return usage("--out %s is not a directory", out)

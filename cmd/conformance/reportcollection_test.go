@@ -79,7 +79,7 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 		{[]string{"report", "index", dir}, []string{"1 reports: "}},
 		{[]string{"report", "site", dir, "--out", filepath.Join(out, "site")}, []string{"1 reports, "}},
 		{[]string{"report", "site", dir, "--out", filepath.Join(out, "site")}, []string{"1 reports, "}},
-		{[]string{"report", "badge", filepath.Join(filepath.Dir(archive), "one")}, []string{"<svg ", ">conformant</text>"}},
+		{[]string{"report", "badge", filepath.Join(filepath.Dir(archive), "one")}, []string{"<svg ", ">not a certificate</text>"}},
 	} {
 		stdout, stderr, code := conformance(t, t.TempDir(), c.args...)
 		if code != report.ExitConformant {
@@ -91,7 +91,7 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 			}
 		}
 	}
-	if index, err := os.ReadFile(filepath.Join(dir, collection.IndexFile)); err != nil || !strings.Contains(string(index), "| reference | v0.1.0 | devel | [![conformant](reference/v0.1.0/devel/badge.svg)]") {
+	if index, err := os.ReadFile(filepath.Join(dir, collection.IndexFile)); err != nil || !strings.Contains(string(index), "| reference | v0.1.0 | devel | [![not a certificate](reference/v0.1.0/devel/badge.svg)]") {
 		t.Errorf("the index is %s (%v)", index, err)
 	}
 	linksOfSiteLead(t, filepath.Join(out, "site"))
@@ -155,13 +155,13 @@ func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ args, says string }{
-		{"report matrix " + elsewhere, "it belongs into the folder reference/v0.1.0"},
+		{"report matrix " + elsewhere, "move it to reference/v0.1.0"},
 		{"report matrix " + hollow, "has no IMPLEMENTATION/VERSION/MODE/bundle.tar.gz"},
 		{"report index " + broken, filepath.Join(broken, "reference/v0.1.0/b")},
 		{"report matrix " + filepath.Join(hollow, "none"), "no such file or directory"},
 		{"report site " + sound, "--out"},
 		{"report site " + sound + " --out " + occupied, "refusing to replace"},
-		{"report matrix " + sound + " --format xml", "there are text, md, json"},
+		{"report matrix " + sound + " --format xml", "must be one of text, md, json"},
 		{"report badge " + hollow, "report.json"},
 	} {
 		stdout, stderr, code := conformance(t, t.TempDir(), strings.Fields(c.args)...)

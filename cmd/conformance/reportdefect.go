@@ -3,7 +3,6 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/owned"
 )
@@ -12,18 +11,18 @@ func newReportDefect() *cobra.Command {
 	var write string
 	cmd := &cobra.Command{
 		Use:   "defect REPORT REQUIREMENT",
-		Short: "write the text of a bug report about a requirement that is not met",
-		Long:  `Write the text of a bug report, as Markdown. It says what the documents say and what happens. Requests show it on any cluster. REPORT is the folder of a run, or a report.json. Read the text before you send it: a maintainer wants one defect, and no more.`,
+		Short: "draft a bug report for a failed requirement",
+		Long:  "Draft a bug report in Markdown: what the documentation says, what happened, and requests that reproduce it. Review it before you send it.\n" + reportHelp,
 		Example: `  conformance report defect conformance-report proxy-hairpin
   conformance report defect conformance-report proxy-hairpin --write defect.md`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return usage("name one report and one requirement, such as conformance-report proxy-hairpin")
+				return usage("specify one report and one requirement, such as conformance-report proxy-hairpin")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, err := report.Open(args[0])
+			r, err := readReport(args[0])
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -37,6 +36,6 @@ func newReportDefect() *cobra.Command {
 			return writeOrShow(cmd.OutOrStdout(), owned.Defect, write, text)
 		},
 	}
-	cmd.Flags().StringVar(&write, "write", "", "file to write instead of showing it")
+	cmd.Flags().StringVar(&write, "write", "", "write to this file instead of standard output")
 	return cmd
 }

@@ -17,29 +17,30 @@ func newReportMerge() *cobra.Command {
 	out := ""
 	var c pipeline.Config
 	cmd := &cobra.Command{
-		Use:   "merge SHARD... --out FOLDER",
-		Short: "join the reports of all shards of a run (run --shard) into the one that the run has undivided",
-		Long: `Join the reports of all shards of a run (run --shard). The result is the report of the undivided run. A SHARD is a folder of a run, or a report.json.
-All shards must be there and complete. They must be of one run: same suite, flags, candidate and seed. The exit code is that of the run.`,
+		Use:   "merge SHARD... --out DIR",
+		Short: "merge the reports of a sharded run (run --shard) into one",
+		Long: `Merge the reports of a sharded run (run --shard) into one. Every shard must be present and complete, with the same suite version,
+flags, implementation and seed. The exit code is that of the whole run.
+` + reportHelp,
 		Example: `  conformance run --shard 1/2 --report-dir part-1    # on one machine
   conformance run --shard 2/2 --report-dir part-2    # on another one
   conformance report merge part-1 part-2 --out conformance-report`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("name the folders of the shards of a run, or their files report.json")
+				return usage("specify the report of each shard")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if out == "" {
-				return usage("name the folder of the merged report with --out")
+				return usage("specify the output directory with --out")
 			}
 			if slices.ContainsFunc(args, func(path string) bool { return sameFile(path, out) || sameFile(reportIn(path), reportIn(out)) }) {
-				return usage("--out %s is the folder of a shard: name another one", out)
+				return usage("--out %s is the directory of a shard: specify another one", out)
 			}
 			var shards []report.ShardReport
 			for _, path := range args {
-				r, err := report.Open(path)
+				r, err := readReport(path)
 				if err != nil {
 					return usage("%w", errors.Join(err, setReportAside(out)))
 				}
@@ -60,8 +61,8 @@ All shards must be there and complete. They must be of one run: same suite, flag
 			return exitOf(cmd.Context(), &c, merged, errors.Join(err, c.Finish(folder, merged)))
 		},
 	}
-	cmd.Flags().StringVar(&out, "out", "", "folder of the merged report; one that is there before goes to previous/")
 	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any shard")
+	cmd.Flags().StringVar(&out, "out", "", "output directory; an earlier report there is moved to previous/")
 	return cmd
 }
 

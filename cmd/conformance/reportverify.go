@@ -1,7 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -9,112 +12,138 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/runner"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 func newReportVerify() *cobra.Command {
 	against, public := "", ""
 	cmd := &cobra.Command{
 		Use:   "verify BUNDLE...",
-		Short: "verify bundles that `conformance certify` has made: sums, schema, verdicts, completeness",
-		Long: `Verify bundles that ` + "`conformance certify`" + ` has made, as folders or .tar.gz. Every file must have its digest, and the report must follow its schema. Each verdict
-must follow from its check, and the summary from the verdicts. No claimed requirement may be left out. The catalogue must be that of this program or a
-published one. One line tells each finding. A note tells what only the program that made the bundle can verify.
+		Short: "verify the checksums, verdicts and completeness of bundles",
+		Long: `Verify bundles written by conformance certify, as directories or .tar.gz archives. Verdicts, counts and completeness are recomputed
+with the catalogue that the bundle was written with. Each finding is one line. Notes say what could not be confirmed.
+A report.json or a report directory is checked too, but has no claim or checksums and is never a certificate.
 
-Exit codes: 0 the bundle is sound, whatever the verdict on the implementation; 1 there are findings.`,
+Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2 the report is consistent, but is not a bundle.`,
 		Example: `  conformance report verify example-proxy-1.2.0.tar.gz
   conformance report verify submitted/ --against repeated/`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("name a bundle: a folder, or a .tar.gz")
+				return usage("specify a bundle: a directory or a .tar.gz")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			out := cmd.OutOrStdout()
 			suite, err := suiteOfProgram()
 			if err != nil {
 				return harness("%w", err)
 			}
-			var key *bundle.PublicKey
+			v := verifier{suite: suite, against: against}
 			if public != "" {
-				if key, err = bundle.ReadPublicKey(public); err != nil {
+				if v.key, err = bundle.ReadPublicKey(public); err != nil {
 					return usage("--key: %w", err)
 				}
 			}
-			var other *report.Report
 			if against != "" {
-				files, err := bundle.Open(against)
-				if err != nil {
+				if v.other, err = verifiedReport(against); err != nil {
 					return usage("--against: %w", err)
 				}
-				r, findings, _ := bundle.Verify(files, suite)
-				if len(findings) > 0 {
-					return usage("--against %s: %s", against, findings[0])
-				}
-				other = r
 			}
-			all := 0
+			code := 0
 			for _, name := range args {
-				files, err := bundle.Open(name)
+				r, findings, notes, err := v.verify(name)
 				if err != nil {
 					return usage("%w", err)
 				}
-				r, findings, notes := bundle.Verify(files, suite)
-				if key != nil {
-					if finding := files.VerifySignature(key); finding != "" {
-						findings = append(findings, finding)
-					}
-				} else if _, signed := files[bundle.SignatureFile]; signed {
-					notes = append(notes, "it is signed: verify the signature with --key")
-				}
-				if other != nil && r != nil {
-					for _, difference := range bundle.Compare(r, other) {
-						findings = append(findings, "differs from "+against+": "+difference)
-					}
-				}
+				say := func(text string) { fmt.Fprintln(cmd.OutOrStdout(), plaintext.Line(name+": "+text)) }
 				for _, finding := range findings {
-					fmt.Fprintf(out, "%s: %s\n", name, finding)
+					say(finding)
+				}
+				if len(findings) > 0 {
+					code = report.ExitNonConformant
+					continue
 				}
 				for _, note := range notes {
-					fmt.Fprintf(out, "%s: note: %s\n", name, note)
+					say("note: " + note)
 				}
-				if all += len(findings); len(findings) == 0 {
-					fmt.Fprintf(out, "%s: sound; %s: %s\n", name, r.Title(), r.VerdictLine())
+				o, status := r.Overview(), "valid"
+				switch {
+				case !isBundle(name):
+					status, code = "consistent, but not a certificate (it is not a bundle)", cmp.Or(code, report.ExitUnknown)
+				case o.Reference:
+					status = "valid, but not a certificate (the run tested the built-in reference)"
 				}
+				say(fmt.Sprintf("%s; %s: %s", status, o.Title, r.VerdictLine()))
+				say(fmt.Sprintf("catalogue %s; the scope is %s", o.Catalogue, o.Scope))
 			}
-			if all > 0 {
-				return &exitError{code: report.ExitNonConformant}
+			if code != 0 {
+				return &exitError{code: code}
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&against, "against", "", "bundle of another run of the same claim, which must have found the same")
-	cmd.Flags().StringVar(&public, "key", "", "public key of minisign that the bundles must be signed with")
+	cmd.Flags().StringVar(&against, "against", "", "another run of the same claim, whose verdicts must match")
+	cmd.Flags().StringVar(&public, "key", "", "minisign public key that the bundles must be signed with")
 	return cmd
+}
+
+// verifier holds the options of report verify.
+type verifier struct {
+	suite   bundle.Suite
+	key     *bundle.PublicKey
+	against string
+	other   *report.Report // read from against
+}
+
+// verify checks a bundle or a plain report. The error means that the path could not be read.
+func (v *verifier) verify(path string) (r *report.Report, findings, notes []string, err error) {
+	var files bundle.Files
+	if _, err := os.Stat(path); err != nil || isBundle(path) {
+		if files, err = bundle.Open(path); err != nil {
+			return nil, nil, nil, err
+		}
+		r, findings, notes = bundle.Verify(files, v.suite)
+	} else if r, err = report.Open(path); err != nil {
+		findings = []string{strings.TrimPrefix(err.Error(), path+": ")}
+	} else {
+		findings, notes = bundle.VerifyResults(r, v.suite)
+	}
+	if v.key != nil {
+		if finding := files.VerifySignature(v.key); finding != "" {
+			findings = append(findings, finding)
+		}
+	} else if _, signed := files[bundle.SignatureFile]; signed {
+		notes = append(notes, "it is signed: verify the signature with --key")
+	}
+	if v.other != nil && r != nil {
+		for _, difference := range bundle.Compare(r, v.other) {
+			findings = append(findings, "differs from "+v.against+": "+difference)
+		}
+	}
+	return r, findings, notes, nil
+}
+
+// verifiedReport reads a report that must pass verification.
+func verifiedReport(path string) (*report.Report, error) {
+	suite, err := suiteOfProgram()
+	if err != nil {
+		return nil, err
+	}
+	r, findings, _, err := (&verifier{suite: suite}).verify(path)
+	if len(findings) > 0 {
+		return nil, fmt.Errorf("%s: %s", path, findings[0])
+	}
+	return r, err
 }
 
 // suiteOfProgram is what bundles are verified by.
 func suiteOfProgram() (bundle.Suite, error) {
 	program, err := digestOfProgram()
 	return bundle.Suite{
-		Program: program,
-		ReadClaim: func(data []byte) (bundle.Claim, error) {
-			i, err := parseImplementation(bundle.ImplementationFile, data)
-			if err != nil {
-				return bundle.Claim{}, err
-			}
-			return i.claim(), nil
-		},
-		Claimed: func(c bundle.Claim) map[spec.ID]bool {
-			claims := runner.Selection{Features: c.Features, ClaimedSuites: c.Suites}
-			for _, p := range c.Profiles {
-				claims.Profiles = append(claims.Profiles, spec.Profile(p))
-			}
-			return claims.Claimed(check.Declarations())
-		},
+		Program:   program,
+		ReadClaim: storedClaim,
 		Checks: func(s *report.Selection) (names []string) {
-			runner.Plan(runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites, ServiceCIDRs: s.ServiceCIDRs})
+			runner.Plan(runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites})
 			for _, d := range check.Declarations() {
 				if d.Runs > 0 {
 					names = append(names, d.Name)

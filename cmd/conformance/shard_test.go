@@ -247,13 +247,13 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{
-		"1":                "conformance: shard 2/2 is missing: 1 of 2 are there\n",
-		"1 1":              "conformance: 1 and 1 are both of shard 1/2\n",
-		"1 seed":           "conformance: 1 and seed are not of one run: seed is 1 there, and 9 here\n",
-		"1 whole":          "conformance: whole is the report of a whole run: only those of shards are merged (run --shard)\n",
-		"1 2 --out 1":      "conformance: --out 1 is the folder of a shard: name another one\n",
+		"1":                "conformance: shard 2/2 is missing: found 1 of 2\n",
+		"1 1":              "conformance: 1 and 1 are both shard 1/2\n",
+		"1 seed":           "conformance: 1 and seed are from different runs: seed is 1 in the first and 9 in the second\n",
+		"1 whole":          "conformance: whole is the report of a whole run: only shards can be merged (run --shard)\n",
+		"1 2 --out 1":      "conformance: --out 1 is the directory of a shard: specify another one\n",
 		"1 nowhere":        "conformance: read report: stat nowhere: no such file or directory\n",
-		"1 2 --out ./2///": "conformance: --out ./2/// is the folder of a shard: name another one\n",
+		"1 2 --out ./2///": "conformance: --out ./2/// is the directory of a shard: specify another one\n",
 	} {
 		if _, stderr, code := conformance(t, dir, append([]string{"report", "merge", "--out", "out"}, strings.Fields(args)...)...); code != report.ExitUsage || stderr != want {
 			t.Errorf("merge %s: exit code %d, %swant %s", args, code, stderr, want)

@@ -206,7 +206,7 @@ func TestSonobuoyGetsAConformantRun(t *testing.T) {
 	if c := count(t, files); c.cases != len(r.Checks)+1 || len(c.failed) > 0 {
 		t.Errorf("Sonobuoy counts %d cases for %d checks and the run, failed %v", c.cases, len(r.Checks), c.failed)
 	}
-	if u := a.lastUpdate(); u.Total != len(r.Checks) || u.Completed != u.Total || len(u.Failures) > 0 || !strings.HasPrefix(u.Message, "conformant in what was judged") {
+	if u := a.lastUpdate(); u.Total != len(r.Checks) || u.Completed != u.Total || len(u.Failures) > 0 || !strings.HasPrefix(u.Message, "conformant in part") {
 		t.Errorf("the last update is %+v, there were %d checks", u, len(r.Checks))
 	}
 }

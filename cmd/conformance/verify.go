@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,10 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
 	"github.com/service-conformance/conformance/internal/differential"
 	"github.com/service-conformance/conformance/internal/owned"
 	"github.com/service-conformance/conformance/internal/wholefile"
@@ -50,6 +53,12 @@ func newVerify() *cobra.Command {
 					problems = append(problems, fmt.Errorf("%s is stale: run make generate", page))
 				}
 			}
+			// New check names change the digest, so their index is written after the next build.
+			if (write || len(args) > 0) && spec.DefaultCheckNames().Compare(checkNames()) == nil {
+				if err := updateIndex(write); err != nil {
+					problems = append(problems, err)
+				}
+			}
 			if len(problems) > 0 {
 				return &exitError{1, errors.Join(problems...)}
 			}
@@ -62,7 +71,7 @@ func newVerify() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&write, "write", false, "write the documents instead of comparing them, and add new checks to "+checkNamesFile)
+	cmd.Flags().BoolVar(&write, "write", false, "write the documents and the catalogue index instead of comparing them, and add new checks to "+checkNamesFile)
 	return cmd
 }
 
@@ -78,7 +87,22 @@ func generated(page string) (string, error) {
 		}
 		return differential.Markdown(cases, passedOver()), nil
 	}
-	return "", usage("%s is no page that is generated: there are specification.md and differential.md", page)
+	return "", usage("%s is not a generated page: those are specification.md and differential.md", page)
+}
+
+// updateIndex writes the index of the current catalogue, or checks that it is up to date.
+func updateIndex(write bool) error {
+	name, want, err := catalogues.Generate(fixtures.Catalogues, check.Declarations())
+	if err != nil {
+		return err
+	}
+	if got, err := fixtures.Catalogues.ReadFile(name); err == nil && bytes.Equal(got, want) {
+		return nil
+	}
+	if !write {
+		return fmt.Errorf("fixtures/%s is stale: run make generate", name)
+	}
+	return wholefile.Write(filepath.Join("fixtures", name), want, 0o644)
 }
 
 const checkNamesFile = "fixtures/checknames.yaml"
@@ -105,14 +129,14 @@ func disagreements(stable spec.CheckNames) (problems []error) {
 	names := map[string]string{}
 	for _, d := range check.Declarations() {
 		if first, ok := names[d.Name]; ok {
-			bad("%s: a check of this name stands at %s already: %s", d.Location, first, d.Name)
+			bad("%s: a check with this name already exists at %s: %s", d.Location, first, d.Name)
 		}
 		names[d.Name] = d.Location
 	}
 	for _, r := range spec.Default().Requirements {
 		switch n := len(checks[r.ID]); {
 		case n == 0 && r.Unchecked == "":
-			bad("%s has neither a check nor a reason why none decides it", r.ID)
+			bad("%s has neither a check nor a reason for having none", r.ID)
 		case n > 0 && r.Unchecked != "":
 			bad("%s has a check, yet the catalogue says why it has none", r.ID)
 		case n > 0 && !slices.ContainsFunc(fault.All(), func(f *fault.Fault) bool { return slices.Contains(f.Breaks, r.ID) }):
@@ -122,7 +146,7 @@ func disagreements(stable spec.CheckNames) (problems []error) {
 	for _, f := range fault.All() {
 		for _, id := range f.Breaks {
 			if len(checks[id]) == 0 {
-				bad("fault %s breaks %s, which no check decides", f.Name, id)
+				bad("fault %s breaks %s, which no check tests", f.Name, id)
 			}
 		}
 	}

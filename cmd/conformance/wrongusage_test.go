@@ -100,7 +100,7 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 
 // unseen are messages that no command of the list can cause here, and why.
 var unseen = map[string]string{
-	"%s is a signed bundle, whose files stay as they are: name another folder with --to":                     "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
+	"%s is a signed bundle and cannot be changed: specify another directory with --to":                       "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
 	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
 	"cannot create nodes on this machine: %w":                                                                "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
 	"--output: %w": "it needs a program for an image, see TestImageWithWrongUsage",

@@ -96,11 +96,7 @@ func needed(what *candidate.Description, d *Declaration) {
 	} else if len(missing) > 0 {
 		Abort("%s%s", candidate.SetupFailed, what.SetupErrors[missing[0]])
 	}
-	unbound := func(n spec.Capability) bool {
-		_, binds := byCapability[n]
-		// What is about a proxy as kube-proxy is does not bind another one, and nobody writes objects that the API server does not know.
-		return !binds || n == spec.ProxyMetrics && !what.Has(spec.KubeProxy) || n == spec.ManageServiceCIDRs && !what.Has(spec.ServiceCIDRAPI)
-	}
+	unbound := func(n spec.Capability) bool { return NotApplicableWithout(what, n) }
 	// What does not bind the candidate is no matter of the tier. But without nodes nobody knows what their proxies are.
 	if i := slices.IndexFunc(missing, unbound); i >= 0 && !slices.Contains(missing, spec.DataPlane) {
 		DoesNotBind("%s does not offer the capability %s", what.Implementation, missing[i])

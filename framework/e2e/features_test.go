@@ -97,7 +97,7 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 		"Processing Feature: All ports of a Service have different names.",
 		"not met (MUST)", "requirement api-port-names-unique (MUST): ", "last requests:",
 		"this known deviation has gone, so correct the list: A node port on a Service of type ExternalName",
-		"not judged: kubernetes does not offer the capability data-plane (judged by: a cluster with nodes, and --agent-image)",
+		"not judged: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
 		"the checks of all features:",
 	} {
 		if !strings.Contains(printed, want) {

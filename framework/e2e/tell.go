@@ -71,7 +71,7 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 		t.Logf("known deviation: %s: %s", c.DisplayName(), c.KnownDeviation.Reason)
 	case on == check.NonConformant:
 		var text strings.Builder
-		(&report.Log{}).Write(&text, c)
+		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("not met (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
 	case on == check.Blocked:
 		fail("not decided (%s): %s: it builds on what is not met: %s", level, c.DisplayName(), joined(c.BlockedBy[id]))

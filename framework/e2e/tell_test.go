@@ -43,7 +43,7 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 		"a SHOULD is not met": {id: should, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, want: "not met (SHOULD)"},
 		"known deviation":     {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
 		"it has gone":         {id: must, result: check.Result{Verdict: check.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "correct the list: it never did"},
-		"not judged":          {id: must, result: check.Result{Verdict: check.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not judged: it takes long (judged by: --slow)"},
+		"not judged":          {id: must, result: check.Result{Verdict: check.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not judged: it takes long (needs --slow)"},
 		"not applicable":      {id: must, result: check.Result{Verdict: check.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
 		"unknown":             {id: must, result: check.Result{Verdict: check.Unknown, Reason: "connection refused"}, failed: true, want: "the environment is at fault, and nothing is said of the implementation: connection refused"},
 		"interrupted":         {id: must, result: check.Result{Verdict: check.Unknown, Reason: check.Interrupted}, failed: true, want: "the run was interrupted"},

@@ -37,7 +37,7 @@ type Options struct {
 // stand in, runs its tree once; a second call ends its test and says so.
 func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 	t.Helper()
-	log := report.Log{}
+	log := report.Log{ShowKnownDeviations: true}
 	r, err := Judge(t.Context(), c, o, func(verdict *report.CheckVerdict) {
 		var text strings.Builder
 		if log.Write(&text, verdict); text.Len() > 0 {

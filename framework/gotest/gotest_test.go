@@ -83,7 +83,7 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 	}
 	for _, want := range []string{
 		"non-conformant  alloc-upper-band-first: ", "expected an address in the upper (dynamic) band of 10.96.0.0/27", "observed 10.96.0.", "requirement alloc-upper-band-first (MUST): ",
-		"demanded at allocation/", "kubectl create -n conformance-", "verdict: non-conformant", "seed 7",
+		"asserted at allocation/", "kubectl create -n conformance-", "verdict: non-conformant", "seed 7",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the log does not say %q:\n%s", want, text)

@@ -1,14 +1,22 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"html"
+	"unicode/utf8"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// badgeColours are dark enough for white letters: a contrast of 4.5 at least.
+// Badge colours have a contrast of at least 4.5 against white text.
+const (
+	badgeDark = "#32383f"
+	badgeGrey = "#57606a"
+	badgeBlue = "#0550ae"
+)
+
 var badgeColours = map[check.Verdict]string{check.Conformant: "#116329", check.NonConformant: "#a40e26", check.Unknown: "#6639ba"}
 
 // Shortly is the verdict in a few words, for a badge or the cell of a table.
@@ -16,36 +24,46 @@ func (r *Report) Shortly() string { return r.ShortPhrase().String() }
 
 // ShortPhrase is Shortly in every language.
 func (r *Report) ShortPhrase() words.Phrase {
-	n := r.Summary.Requirements
+	o, n := r.Overview(), r.Summary.Requirements
 	switch {
-	case r.Standing() == InPart && n.NotJudged > 0:
+	case o.Reference:
+		return words.Say("short-reference")
+	case o.Unverified:
+		return words.Say("short-unverified")
+	case o.Verdict == InPart && n.NotJudged > 0:
 		return words.Count("short-not-judged", n.NotJudged)
-	case r.Standing() == InPart:
-		return words.Named(string(InPart))
-	case r.Verdict == check.Conformant && n.KnownDeviations > 0:
+	case o.Verdict == check.Conformant && n.KnownDeviations > 0:
 		return words.Count("short-known", n.KnownDeviations)
-	case r.Verdict == check.NonConformant:
-		return words.Count("short-not-met", n.Unexcused())
-	case r.Verdict == check.Unknown:
-		return words.Count("short-unknown", n.Unknown)
+	case o.Verdict == check.NonConformant:
+		return words.Count("short-not-met", o.Musts.Unexcused())
+	case o.Verdict == check.Unknown && o.Musts.Unknown > 0:
+		return words.Count("short-unknown", o.Musts.Unknown)
 	}
-	return words.Named(string(r.Verdict))
+	return words.Named(string(o.Verdict))
 }
 
-// Badge renders the verdict as a picture (SVG) for a README. It asks for no font, and gives the length of its texts, so that it looks the same everywhere.
+// Badge renders the verdict above its subject and scope, as SVG. It is green only if the scope includes the core profile.
+// Text lengths are fixed, so the layout does not depend on installed fonts.
 func (r *Report) Badge() []byte {
-	const label, letter, margin, height = "Kubernetes Services", 7, 8, 20
-	text := r.Shortly()
-	colour, known := badgeColours[r.Standing()]
-	if !known {
-		colour = "#57606a"
+	const letter, margin, height = 6, 8, 20
+	o := r.Overview()
+	colour := cmp.Or(badgeColours[o.Verdict], badgeGrey)
+	switch {
+	case o.Reference || o.Unverified:
+		colour = badgeGrey
+	case o.Verdict == check.Conformant && !o.Core:
+		colour = badgeBlue
 	}
-	left, right := len(label)*letter, len(text)*letter
-	split, width := left+2*margin, left+right+4*margin
-	said := html.EscapeString(label + ": " + text)
-	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" role="img" aria-label="%s"><title>%s</title>`+
-		`<path fill="#32383f" d="M0 0h%dv%dH0z"/><path fill="%s" d="M%d 0h%dv%dH%dz"/><g fill="#fff" font-family="Verdana,DejaVu Sans,sans-serif" font-size="11">`+
-		`<text x="%d" y="14" textLength="%d">%s</text><text x="%d" y="14" textLength="%d">%s</text></g></svg>`+"\n",
-		width, height, said, said, split, height, colour, split, width-split, height, split,
-		margin, left, label, split+margin, right, html.EscapeString(text))
+	cells := [4]struct{ text, colour string }{{"Kubernetes Services", badgeDark}, {r.Shortly(), colour}, {o.Subject, badgeDark}, {o.ShortScope, badgeGrey}}
+	length := func(i int) int { return utf8.RuneCountInString(cells[i].text) * letter }
+	widths := [2]int{max(length(0), length(2)) + 2*margin, max(length(1), length(3)) + 2*margin}
+	title := html.EscapeString(fmt.Sprintf("Kubernetes Services: %s; %s; %s; catalogue %s", cells[1].text, o.Subject, o.Scope, o.Catalogue))
+	svg := fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" role="img" aria-label="%s"><title>%s</title>`+
+		`<g fill="#fff" font-family="Verdana,DejaVu Sans,sans-serif" font-size="11">`, widths[0]+widths[1], 2*height, title, title)
+	for i, cell := range cells {
+		x, y := i%2*widths[0], i/2*height
+		svg = fmt.Appendf(svg, `<path fill="%s" d="M%d %dh%dv%dH%dz"/><text x="%d" y="%d" textLength="%d">%s</text>`,
+			cell.colour, x, y, widths[i%2], height, x, x+margin, y+14, length(i), html.EscapeString(cell.text))
+	}
+	return append(svg, "</g></svg>\n"...)
 }

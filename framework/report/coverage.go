@@ -65,12 +65,12 @@ func CoverageMarkdown(reports []Covered) string {
 	var out strings.Builder
 	head, line := "| |", "|---|"
 	for _, name := range columns {
-		head += " " + name + " |"
+		head += " " + MarkdownText(name) + " |"
 		line += "---:|"
 	}
 	fmt.Fprintf(&out, "%s\n%s\n", head, line)
 	for _, state := range []struct{ is, title string }{
-		{wasJudged, "checks that are judged"}, {wasNotJudged, "checks that are not judged"}, {doesNotBind, "checks that do not apply"}, {"", "checks that the run left out"},
+		{wasJudged, "checks tested"}, {wasNotJudged, "checks not tested"}, {doesNotBind, "checks not applicable"}, {"", "checks not selected"},
 	} {
 		fmt.Fprintf(&out, "| %s |", state.title)
 		for i := range columns {
@@ -84,7 +84,7 @@ func CoverageMarkdown(reports []Covered) string {
 		}
 		out.WriteString("\n")
 	}
-	out.WriteString("| requirements that are judged |")
+	out.WriteString("| requirements tested |")
 	for _, name := range columns {
 		decided := map[spec.ID]bool{}
 		for _, r := range reports {
@@ -98,17 +98,17 @@ func CoverageMarkdown(reports []Covered) string {
 	}
 	out.WriteString("\n")
 
-	out.WriteString("\n## Reasons\n\nThe run could not decide a check with an open number. A check with a number in brackets does not apply.\n\n")
+	out.WriteString("\n## Reasons\n\nA plain number is the reason why a check was not tested. A number in parentheses is the reason why it does not apply.\n\n")
 	for i, text := range texts {
-		fmt.Fprintf(&out, "%d. %s\n", i+1, text)
+		fmt.Fprintf(&out, "%d. %s\n", i+1, MarkdownText(text))
 	}
 	fmt.Fprintf(&out, "\n## Checks\n\n%s\n|---|%s\n", strings.Replace(head, "| |", "| check |", 1), strings.Repeat("---|", len(columns)))
 	for _, name := range names {
-		fmt.Fprintf(&out, "| %s |", strings.ReplaceAll(name, "|", "\\|"))
+		fmt.Fprintf(&out, "| %s |", MarkdownText(name))
 		for _, cell := range cells[name] {
 			switch cell.is {
 			case wasJudged:
-				out.WriteString(" judged |")
+				out.WriteString(" tested |")
 			case wasNotJudged:
 				fmt.Fprintf(&out, " %d |", reasons[cell.because])
 			case doesNotBind:

@@ -19,8 +19,8 @@ func TestCoverageTellsWhatEachReportJudgedAndWhyNot(t *testing.T) {
 	}}
 	text := CoverageMarkdown([]Covered{{"lab", lab}, {"kind", kind}})
 	for _, want := range []string{
-		"| checks that are judged | 2 | 1 |", "| checks that are not judged | 0 | 1 |", "| checks that do not apply | 1 | 0 |", "| checks that the run left out | 0 | 1 |",
-		"| a: fills | judged | judged |", "| b: asks | judged | 1 |", "| c: waits | (2) | – |", "1. no data plane (judged by: --agent-image)\n2. no feature\n",
+		"| checks tested | 2 | 1 |", "| checks that are not tested | 0 | 1 |", "| checks not applicable | 1 | 0 |", "| checks not selected | 0 | 1 |",
+		"| a: fills | tested | tested |", "| b: asks | tested | 1 |", "| c: waits | (2) | – |", "1. no data plane (needs --agent-image)\n2. no feature\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)

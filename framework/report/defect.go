@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNoDefect says that a report has nothing to tell to the maintainers of an implementation about a requirement.
-var ErrNoDefect = errors.New("no check of it is non-conformant in that report")
+var ErrNoDefect = errors.New("none of its checks failed in this report")
 
 // shownDefects bounds how many checks of a requirement the text of a defect shows. The report has the others.
 const shownDefects = 2
@@ -29,7 +29,7 @@ const defectNamespace = "defect"
 func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	requirement := spec.Default().Get(id)
 	if requirement == nil {
-		return nil, fmt.Errorf("there is no requirement %q; `conformance list` shows them", id)
+		return nil, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id)
 	}
 	var failing []*CheckVerdict
 	for i := range r.Checks {
@@ -54,7 +54,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		fmt.Fprintf(&b, "\nThe check \"%s\":\n\n```\n%s\n```\n", MarkdownText(c.Check), fenced(c.Failure.Message))
 	}
 	if n := len(failing) - shownDefects; n > 0 {
-		fmt.Fprintf(&b, "\n%d more checks saw it.\n", n)
+		fmt.Fprintf(&b, "\n%d more checks failed.\n", n)
 	}
 	if known := failing[0].KnownDeviation; known != nil {
 		fmt.Fprintf(&b, "\n## Cause\n\n%s\n", MarkdownText(known.Reason))
@@ -65,12 +65,12 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 			fmt.Fprintf(&b, "\nDiscussed at %s\n", MarkdownText(known.Link))
 		}
 	}
-	b.WriteString("\n## How to see it\n\n")
+	b.WriteString("\n## How to reproduce it\n\n")
 	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
-		fmt.Fprintf(&b, "These are the last requests of the check, for any cluster:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
+		fmt.Fprintf(&b, "The last requests of the check, which work on any cluster:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
 			fenced(runNamespace.ReplaceAllString(strings.Join(elsewhere(requests), "\n"), defectNamespace)))
 	}
-	fmt.Fprintf(&b, "The whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## What was judged\n\n%s", id, r.circumstances())
+	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", id, r.circumstances())
 	return []byte(b.String()), nil
 }
 
@@ -113,11 +113,14 @@ func elsewhere(requests []string) []string {
 // accused is the implementation that a requirement is about: the proxy, the DNS, what makes load balancers, or the API server with its controllers.
 func (r *Report) accused(id spec.ID) string {
 	requirement := spec.Default().Get(id)
+	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the one feature that it claims
+		return r.Overview().Subject
+	}
 	if version := r.Candidate.Components["coredns"]; version != "" && requirement.Feature == spec.FeatureServiceDNS {
 		return "CoreDNS v" + version
 	}
 	if s := r.Submitter; s != nil && requirement.Feature == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "another-way" { // it makes load balancers, beside a proxy
-		return strings.TrimSpace(s.Project + " " + s.Version)
+		return r.Overview().Subject
 	}
 	if d := r.Candidate.DataPlane; d.Name != "" && requirement.Part() == spec.DataPlanePart {
 		name := d.String()
@@ -143,9 +146,9 @@ func (r *Report) circumstances() string {
 		add("service proxy", c.DataPlane.String())
 	}
 	if s := r.Submitter; s != nil && s.Project != c.DataPlane.Name {
-		add("judged for", strings.TrimSpace(s.Project+" "+s.Version))
+		add("subject", r.Overview().Subject)
 	}
-	add("mode of kube-proxy", c.ProxyMode)
+	add("kube-proxy mode", c.ProxyMode)
 	for _, name := range slices.Sorted(maps.Keys(c.Components)) {
 		add(name, c.Components[name])
 	}

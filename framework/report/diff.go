@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/catalogues"
 )
 
 // Kind says what a change of a verdict means.
@@ -125,7 +126,7 @@ func Regressed(changes []Change) bool {
 func WriteChanges(w io.Writer, p Palette, changes []Change) {
 	colours := map[Kind]string{Regression: p.Red, Fix: p.Green, New: p.Yellow, Gone: p.Yellow}
 	for _, c := range changes {
-		fmt.Fprintf(w, "%s%-10s%s  %s (%s): %s, was %s\n", colours[c.Kind], c.Kind, p.Reset, c.Requirement, c.Level, c.New, c.Old)
+		fmt.Fprintf(w, "%s%-10s%s  %s (%s): %s, was %s\n", colours[c.Kind], c.Kind, p.Reset, c.Requirement, c.Level, label(c.New), label(c.Old))
 		if c.Why != "" && c.Kind != Fix {
 			fmt.Fprintf(w, "            %s\n", visible(c.Why))
 		}
@@ -136,7 +137,7 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 // CountChanges says how many changes there are of each kind.
 func CountChanges(changes []Change) string {
 	if len(changes) == 0 {
-		return "no requirement has another verdict"
+		return "no verdict changed"
 	}
 	n := map[Kind]int{}
 	for _, c := range changes {
@@ -161,15 +162,26 @@ func CountedPhrase(changes []Change) words.Phrase {
 	return words.Say("changes-counted", n[Regression], n[Fix], n[New], n[Gone])
 }
 
+// ComparisonNote warns that two reports use different catalogues. It is empty if they use the same one.
+func ComparisonNote(old, now *Report) string {
+	if old.Catalogue == now.Catalogue {
+		return ""
+	}
+	return fmt.Sprintf("the reports use different catalogues (%s and %s), so a change may come from the checks", catalogues.Name(old.Catalogue), catalogues.Name(now.Catalogue))
+}
+
 // ChangesMarkdown renders changes for a pull request.
 func ChangesMarkdown(old, now *Report, changes []Change) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), CountChanges(changes), now.Verdict, old.Verdict)
+	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), CountChanges(changes), label(now.Standing()), label(old.Standing()))
+	if note := ComparisonNote(old, now); note != "" {
+		fmt.Fprintf(&b, "\nNote: %s.\n", note)
+	}
 	if len(changes) > 0 {
-		b.WriteString("\n| change | requirement | level | was | is | what was found |\n|---|---|---|---|---|---|\n")
+		b.WriteString("\n| change | requirement | level | before | after | details |\n|---|---|---|---|---|---|\n")
 	}
 	for i, c := range changes {
-		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.Kind, c.Requirement, c.Level, c.Old, c.New, MarkdownText(c.Why))
+		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.Kind, c.Requirement, c.Level, label(c.Old), label(c.New), MarkdownText(c.Why))
 		if b.Len()+len(row) > largestMarkdown-1<<10 {
 			fmt.Fprintf(&b, "\nAnd %d more.\n", len(changes)-i)
 			break

@@ -5,11 +5,10 @@ import (
 	"math/big"
 	"net/netip"
 	"slices"
-	"strings"
-	"unicode"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // contradicted reports an observation that the verdict of the check cannot rest on.
@@ -30,7 +29,7 @@ func (c *CheckVerdict) contradicted() error {
 		return nil
 	}
 	if !slices.ContainsFunc(c.Failure.Cases, func(s check.CaseSeen) bool { return !s.Met }) {
-		return fmt.Errorf("it fails, although all cases that it names are met")
+		return fmt.Errorf("it failed, but all of its cases passed")
 	}
 	return nil
 }
@@ -41,10 +40,10 @@ func (c *CheckVerdict) contradicted() error {
 func (c *CheckVerdict) judgeAddresses(a *check.Addresses) error {
 	cidr, err := netip.ParsePrefix(a.ServiceCIDR)
 	if err != nil {
-		return fmt.Errorf("its addresses are of the range %q, which is none", visible(a.ServiceCIDR))
+		return fmt.Errorf("%q is not a valid Service CIDR", visible(a.ServiceCIDR))
 	}
 	if bits := cidr.Addr().BitLen() - cidr.Bits(); bits > 31 {
-		return fmt.Errorf("its addresses are of %s, which is too long for offsets", cidr)
+		return fmt.Errorf("%s is too large for address offsets", cidr)
 	}
 	if c.Verdict != check.Conformant {
 		return nil
@@ -54,13 +53,13 @@ func (c *CheckVerdict) judgeAddresses(a *check.Addresses) error {
 		addr := check.AddressPlus(bands.Network, big.NewInt(int64(offset)))
 		switch {
 		case offset < 0 || !(bands.InStatic(addr) || bands.InDynamic(addr)):
-			return fmt.Errorf("it is conformant, but %s was handed out, which is not usable", addr)
+			return fmt.Errorf("it is conformant, but the unusable address %s was allocated", addr)
 		case seen[offset]:
-			return fmt.Errorf("it is conformant, but %s was handed out twice", addr)
+			return fmt.Errorf("it is conformant, but %s was allocated twice", addr)
 		case bands.InStatic(addr):
 			lower++
 		case lower > 0 && slices.Contains(c.Requirements, spec.AllocUpperBandFirst):
-			return fmt.Errorf("it is conformant, but %s of the upper band was handed out after an address of the lower one", addr)
+			return fmt.Errorf("it is conformant, but %s from the upper band was allocated after an address from the lower band", addr)
 		}
 		seen[offset] = true
 	}
@@ -68,11 +67,4 @@ func (c *CheckVerdict) judgeAddresses(a *check.Addresses) error {
 }
 
 // visible is text of others without what moves the cursor of a terminal or hides in it.
-func visible(text string) string {
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) && r != ' ' {
-			return '�'
-		}
-		return r
-	}, text)
-}
+func visible(text string) string { return plaintext.Line(text) }

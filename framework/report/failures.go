@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Bounds of the list of failures. The reports have more.
@@ -29,7 +30,7 @@ func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) 
 			fmt.Fprintf(w, "%snon-conformant:%s\n", p.Red, p.Reset)
 		}
 		if n <= listedFailures {
-			fmt.Fprintf(w, "  %s\n      %s\n", c.DisplayName(), c.Line())
+			fmt.Fprintf(w, "  %s\n      %s\n", visible(c.DisplayName()), c.Line())
 		}
 	}
 	if n > listedFailures {
@@ -49,7 +50,7 @@ func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
 		}
 	}
 	if len(ids) > 0 {
-		fmt.Fprintf(w, "again: %s\n", again(ids))
+		fmt.Fprintf(w, "rerun: %s\n", plaintext.Lines(again(ids)))
 	}
 }
 
@@ -64,9 +65,9 @@ func (c *CheckVerdict) BreaksMust() bool {
 // Line is what was expected and observed, in one line, and where it was demanded.
 func (c *CheckVerdict) Line() string {
 	if c.Failure == nil {
-		return c.Reason + c.judgedBy()
+		return visible(strings.Join(strings.Fields(c.Reason), " ") + c.judgedBy())
 	}
-	return oneLine(matrixLine(c.Failure.Message)) + " (" + c.Failure.Location + ")"
+	return visible(oneLine(matrixLine(c.Failure.Message)) + " (" + c.Failure.Location + ")")
 }
 
 // oneLine is a text in one line, cut where it is long.
@@ -75,7 +76,7 @@ func oneLine(text string) string {
 	if runes := []rune(line); len(runes) > failureWidth {
 		line = string(runes[:failureWidth]) + " …"
 	}
-	return line
+	return visible(line)
 }
 
 // matrixLine leaves of a message with a matrix of cases the first that is not met.

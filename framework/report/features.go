@@ -48,12 +48,34 @@ type violation struct {
 // that two features never explain each other.
 func (d *reds) stands(v violation) bool {
 	return d.unblocked(v) && slices.ContainsFunc(d.usedKinds(&v.by.Result), func(kind []string) bool {
-		return !slices.ContainsFunc(kind, func(feature string) bool { return slices.ContainsFunc(d.ofFeature[feature], d.unblocked) })
+		return !slices.ContainsFunc(kind, d.unblockedIn)
 	})
 }
 
 // unblocked reports whether nothing that the requirement builds on explains the violation.
 func (d *reds) unblocked(v violation) bool { return len(d.roots(v.place)) == 0 }
+
+// unblockedIn reports whether a feature has an unblocked violation.
+func (d *reds) unblockedIn(feature string) bool {
+	if _, ok := d.ownCause[feature]; !ok {
+		d.ownCause[feature] = slices.ContainsFunc(d.ofFeature[feature], d.unblocked)
+	}
+	return d.ownCause[feature]
+}
+
+// standingIn returns the requirements of a feature that have a violation that stands.
+func (d *reds) standingIn(feature string) []spec.ID {
+	ids, ok := d.standing[feature]
+	if !ok {
+		for _, v := range d.ofFeature[feature] {
+			if !slices.Contains(ids, v.id) && d.stands(v) {
+				ids = append(ids, v.id)
+			}
+		}
+		d.standing[feature] = ids
+	}
+	return ids
+}
 
 // featureRoots are the requirements by which the check may have failed on p because of an optional feature that it
 // uses. They are those of the feature that are not met for a reason of their own. There are none unless every kind of
@@ -63,9 +85,9 @@ func (d *reds) featureRoots(x *CheckVerdict, p place) (roots []spec.ID) {
 	for _, kind := range d.usedKinds(&x.Result) {
 		explained := false
 		for _, feature := range kind {
-			for _, v := range d.ofFeature[feature] {
-				if d.weight(v.id) >= weight && d.at(place{v.id, p.cidr}) && d.stands(v) {
-					roots, explained = append(roots, v.id), true
+			for _, id := range d.standingIn(feature) {
+				if d.weight(id) >= weight && d.at(place{id, p.cidr}) {
+					roots, explained = append(roots, id), true
 				}
 			}
 		}

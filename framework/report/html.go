@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/catalogues"
 )
 
 //go:embed page/report.html page/page.css page/report.js
@@ -125,7 +126,7 @@ func (r *Report) HTML() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := pageView{Report: r, Name: r.Title(), Red: r.reds(), Words: r.sentences(), Class: classes[r.Verdict], Facts: r.facts(), Histogram: r.histogram()}
+	v := pageView{Report: r, Name: r.Title(), Red: r.reds(), Words: r.sentences(), Class: classes[r.Standing()], Facts: r.facts(), Histogram: r.histogram()}
 	of := map[spec.ID][]*CheckVerdict{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -259,7 +260,7 @@ func (r *Report) facts() (all []fact) {
 	if s := r.Selection; s != nil && len(s.Arguments) > 0 {
 		add("command", "conformance "+strings.Join(s.Arguments, " "))
 	}
-	add("catalogue", r.Catalogue)
+	add("catalogue", catalogues.Name(r.Catalogue)+", "+r.Catalogue)
 	return all
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
 )
 
 type junitSuites struct {
@@ -61,14 +62,16 @@ func (r *Report) JUnit() ([]byte, error) {
 	for _, v := range r.Requirements {
 		must[v.ID] = v.Level == spec.Must
 	}
+	properties := r.properties()
 	isMust := func(id spec.ID) bool { return must[id] }
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if len(all.Suites) == 0 || all.Suites[len(all.Suites)-1].Name != c.Suite {
-			all.Suites = append(all.Suites, junitSuite{Name: c.Suite, Timestamp: r.Started.Format("2006-01-02T15:04:05"), Properties: r.properties()})
+			all.Suites = append(all.Suites, junitSuite{Name: c.Suite, Timestamp: r.Started.Format("2006-01-02T15:04:05"), Properties: properties})
 		}
 		s := &all.Suites[len(all.Suites)-1]
 		j := c.junit(isMust)
+		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		switch {
 		case j.Failure != nil:
 			s.Failures++
@@ -100,7 +103,7 @@ func (r *Report) JUnit() ([]byte, error) {
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	j := junitCase{
-		Name: c.StableName(), Classname: "conformance." + c.Suite, Time: seconds(c.Seconds), Output: c.propertiesText() + evidenceText(&c.Result),
+		Classname: "conformance." + c.Suite, Time: seconds(c.Seconds), Output: c.propertiesText() + evidenceText(&c.Result),
 	}
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
 		j.Classname += "." + first.Feature
@@ -116,11 +119,11 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	case c.Verdict == check.NonConformant:
 		skipped("not met, but only a SHOULD: "+c.Line(), failureText(c))
 	case c.Verdict == check.Unknown:
-		skipped("undecided, but only a SHOULD: "+c.Reason, "")
+		skipped("unknown, but only a SHOULD: "+c.Reason, "")
 	case c.Verdict == check.Blocked:
 		skipped(blockedText(c), "")
 	case c.Verdict == check.NotJudged:
-		skipped("not judged: "+c.Line(), "")
+		skipped("not tested: "+c.Line(), "")
 	case c.Verdict == check.NotApplicable:
 		skipped("not applicable: "+c.Reason, "")
 	}
@@ -181,9 +184,11 @@ func (c *CheckVerdict) StableName() string {
 
 // properties say of what the run was, and what it found.
 func (r *Report) properties() []junitProperty {
+	o := r.Overview()
 	return []junitProperty{
 		{"implementation", r.Candidate.Implementation}, {"version", r.Candidate.Version}, {"tier", r.Candidate.Tier},
-		{"suiteVersion", r.SuiteVersion}, {"seed", fmt.Sprint(r.Seed)}, {"verdict", string(r.Verdict)}, {"judged", r.judged()},
+		{"suiteVersion", r.SuiteVersion}, {"seed", fmt.Sprint(r.Seed)}, {"verdict", string(o.Verdict)}, {"judged", r.judged()},
+		{"subject", o.Subject}, {"scope", o.Scope}, {"catalogueVersion", o.Catalogue},
 	}
 }
 
@@ -193,7 +198,7 @@ func (r *Report) unexpected() junitSuite {
 	for _, x := range r.UnexpectedPasses {
 		s.Cases = append(s.Cases, junitCase{
 			Name: string(x.Requirement) + ": known deviation", Classname: "conformance.expectations", Time: seconds(0),
-			Failure: &junitMessage{Message: "an expected failure passed: correct the list of known deviations", Type: "unexpected pass", Text: printable(x.Reason)},
+			Failure: &junitMessage{Message: "an expected failure passed: update the list of known deviations", Type: "unexpected pass", Text: printable(x.Reason)},
 		})
 		s.Tests++
 		s.Failures++
@@ -213,7 +218,7 @@ func (r *Report) asAWhole() junitSuite {
 		s.Errors++
 	}
 	if r.Interrupted {
-		fail("judges every check", fmt.Sprintf("interrupted: %d checks were not judged", r.CutOff()))
+		fail("judges every check", fmt.Sprintf("interrupted: %d checks did not finish", r.CutOff()))
 	}
 	for _, e := range r.Ended {
 		fail(e.Program+" runs until the end", e.How)
@@ -222,7 +227,7 @@ func (r *Report) asAWhole() junitSuite {
 		fail("judges every check", fmt.Sprintf("%d checks gave no result", r.NotRun))
 	}
 	if r.Verdict == check.Blocked {
-		fail("finds what blocks", "what blocks other requirements is no failure of this run, so they are undecided")
+		fail("finds what blocks", "some requirements are blocked by a failure that this run does not report")
 	}
 	if r.Verdict == check.NotApplicable || r.Verdict == check.NotJudged {
 		fail("decides something", r.verdictOnMusts())

@@ -8,14 +8,17 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Log writes verdicts as they come: the first failures in full, the others in two lines, and a reason that many checks have only once. What is blocked is left to
 // WriteReasons: which requirement is at the root is known at the end. For use by one goroutine.
 type Log struct {
-	Palette  Palette
-	failures int
-	told     map[string]bool // by reason
+	Palette Palette
+	// ShowKnownDeviations prints each known deviation with its reason. Otherwise the summary only counts them.
+	ShowKnownDeviations bool
+	failures            int
+	told                map[string]bool // by reason
 }
 
 // failuresInFull is how many failures a run tells in full while it goes on. A developer who changes one thing at a time
@@ -27,10 +30,13 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	p := l.Palette
 	switch {
 	case c.Verdict == check.NonConformant && c.KnownDeviation != nil:
-		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, c.DisplayName())
+		if !l.ShowKnownDeviations {
+			return
+		}
+		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.DisplayName()))
 		fmt.Fprint(w, indented(c.KnownDeviation.Reason))
 	case c.Verdict == check.NonConformant:
-		fmt.Fprintf(w, "%snon-conformant%s  %s\n", p.Red, p.Reset, c.DisplayName())
+		fmt.Fprintf(w, "%snon-conformant%s  %s\n", p.Red, p.Reset, visible(c.DisplayName()))
 		if l.failures++; l.failures > failuresInFull {
 			fmt.Fprint(w, indented(c.Line()))
 			return
@@ -41,13 +47,13 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 			l.told = map[string]bool{}
 		}
 		l.told[kindOf(c.Reason)] = true
-		fmt.Fprintf(w, "%sunknown%s  %s\n%s", p.Yellow, p.Reset, c.DisplayName(), indented(c.Reason))
+		fmt.Fprintf(w, "%sunknown%s  %s\n%s", p.Yellow, p.Reset, visible(c.DisplayName()), indented(c.Reason))
 	}
 }
 
 // Postpone writes that a check is unknown so far, for this reason. It runs once more at the end of the run.
 func (l *Log) Postpone(w io.Writer, name, reason string) {
-	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, name, indented(oneLine("unknown so far: "+reason)))
+	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indented(oneLine("unknown, will be retried at the end: "+reason)))
 }
 
 // kindOf is what reasons have in common that differ by numbers and by names of pods only.
@@ -62,6 +68,7 @@ const listedReasons = 10
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
 	for _, verdict := range []check.Verdict{check.Unknown, check.Blocked} {
 		var groups []group
+		index := map[string]int{}
 		for i := range r.Checks {
 			c := &r.Checks[i]
 			if c.Verdict != verdict {
@@ -71,9 +78,10 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 			if verdict == check.Blocked {
 				reason = blockedText(c)
 			}
-			if k := slices.IndexFunc(groups, func(g group) bool { return kindOf(g.reason) == kindOf(reason) }); k >= 0 {
+			if k, ok := index[kindOf(reason)]; ok {
 				groups[k].checks++
 			} else {
+				index[kindOf(reason)] = len(groups)
 				groups = append(groups, group{reason, 1})
 			}
 		}
@@ -104,5 +112,5 @@ func counted(n int, thing string) string {
 
 // indented puts a text below a heading.
 func indented(text string) string {
-	return "    " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    ") + "\n"
+	return "    " + strings.ReplaceAll(plaintext.Lines(strings.TrimSpace(text)), "\n", "\n    ") + "\n"
 }

@@ -21,7 +21,7 @@ func TestALogStaysShort(t *testing.T) {
 	write(check.Result{Check: "fine", Verdict: check.Conformant})
 	write(check.Result{Check: "later", Verdict: check.Blocked})
 	got := text.String()
-	if n := strings.Count(got, "demanded at"); n != failuresInFull {
+	if n := strings.Count(got, "asserted at"); n != failuresInFull {
 		t.Errorf("%d failures were told in full, want %d", n, failuresInFull)
 	}
 	for want, times := range map[string]int{"non-conformant  red": 100, "unknown  lost 0": 1, "unknown  lost": 1, "unknown  other": 1, "fine": 0, "later": 0} {

@@ -15,26 +15,28 @@ const largestMarkdown = 63 << 10
 // Markdown renders the report for a pull request or a step summary: what is not met first, then what is undecided, then known deviations.
 func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(string(r.Verdict)), MarkdownText(r.Sentence()))
+	o := r.Overview()
+	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(label(r.Standing())), MarkdownText(r.Sentence()))
 	row := func(what string, c Counts) {
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d | %d |\n", what, c.Conformant, c.NonConformant-c.KnownDeviations, c.KnownDeviations, c.Blocked, c.Unknown, c.NotJudged, c.NotApplicable)
 	}
-	b.WriteString("| | conformant | not met | known deviations | blocked | unknown | not judged | not applicable |\n|---|--:|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("| | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|--:|--:|--:|--:|--:|--:|--:|\n")
 	row("requirements", r.Summary.Requirements)
+	row("of which MUST", o.Musts)
 	row("checks", r.Summary.Checks)
-	fmt.Fprintf(&b, "\nSuite %s, tier %s, %.0f s, seed %d, started %s.", MarkdownText(r.SuiteVersion), MarkdownText(r.Candidate.Tier), r.Seconds, r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
+	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, %.0f s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seconds, r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
 	if t := r.TimeToConsistency; t != nil {
-		fmt.Fprintf(&b, " Time to consistency of %d changes: p50 %.2f s, p99 %.2f s, max %.2f s.", t.Changes, t.P50, t.P99, t.Max)
+		fmt.Fprintf(&b, " Network programming latency over %d changes: p50 %.2f s, p99 %.2f s, max %.2f s.", t.Changes, t.P50, t.P99, t.Max)
 	}
-	if line := r.ResidueLine(); line != "" {
-		fmt.Fprintf(&b, " Residue: %s.", MarkdownText(line))
+	if r.Residue != nil {
+		fmt.Fprintf(&b, " Leaked resources: %d.", len(r.Residue.Left))
 	}
 	b.WriteString("\n")
 	if line := r.RootsLine(); line != "" {
 		fmt.Fprintf(&b, "\n%s\n", MarkdownText(line))
 	}
 	for _, e := range r.Ended {
-		fmt.Fprintf(&b, "\n%s ended by itself: %s\n", MarkdownText(e.Program), MarkdownText(oneLine(e.How)))
+		fmt.Fprintf(&b, "\n%s exited unexpectedly: %s\n", MarkdownText(e.Program), MarkdownText(oneLine(e.How)))
 	}
 	for _, note := range r.ExpectationNotes {
 		fmt.Fprintf(&b, "\nNote: %s\n", MarkdownText(oneLine(note)))
@@ -46,13 +48,13 @@ func (r *Report) Markdown() ([]byte, error) {
 	r.listMarkdown(&b, "Unknown", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
 	r.listMarkdown(&b, "Blocked", func(v RequirementVerdict) bool { return v.Verdict == check.Blocked })
 	r.listMarkdown(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
-	r.listMarkdown(&b, "Not judged", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged })
+	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged })
 	if len(r.Profiles) > 0 && b.Len() < largestMarkdown-4<<10 {
-		b.WriteString("\n## Profiles\n\n| profile | verdict | conformant | not met | known deviations | blocked | unknown | not judged | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
+		b.WriteString("\n## Profiles\n\n| profile | verdict | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
 		for _, p := range r.Profiles {
 			n := p.Requirements
 			fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d | %d |\n",
-				MarkdownText(string(p.Profile)), p.Verdict, n.Conformant, n.Unexcused(), n.KnownDeviations, n.Blocked, n.Unknown, n.NotJudged, r.NotApplicableOf(p.Profile))
+				MarkdownText(string(p.Profile)), label(p.Verdict), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Blocked, n.Unknown, n.NotJudged, r.NotApplicableOf(p.Profile))
 		}
 		r.notApplicableMarkdown(&b)
 	}
@@ -82,7 +84,7 @@ func (r *Report) listMarkdown(b *strings.Builder, title string, of func(Requirem
 			break
 		}
 		if written == 0 {
-			b.WriteString("| requirement | level | statement | what was found |\n|---|---|---|---|\n")
+			b.WriteString("| requirement | level | statement | details |\n|---|---|---|---|\n")
 		}
 		b.WriteString(row)
 		written++
@@ -96,9 +98,12 @@ func (r *Report) listMarkdown(b *strings.Builder, title string, of func(Requirem
 func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 	for i := range r.Checks {
 		c := &r.Checks[i]
+		if !slices.Contains(c.Requirements, id) {
+			continue
+		}
 		// In reports of before, what a check did not come to is unknown whatever it ended at.
 		gives := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
-		if !slices.Contains(c.Requirements, id) || !gives {
+		if !gives {
 			continue
 		}
 		switch {
@@ -110,7 +115,7 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		return c.Line()
 	}
 	if verdict == check.NotJudged {
-		return "no check of it was run"
+		return "none of its checks ran"
 	}
 	return ""
 }

@@ -22,10 +22,11 @@ func (r *Report) Metrics() ([]byte, error) {
 		"proxy_mode", r.Candidate.ProxyMode, "tier", r.Candidate.Tier,
 	}}
 	m.family("conformance_run", "info", "", "The run, with its verdict and the version of the suite.")
-	m.sample("conformance_run_info", 1, "verdict", string(r.Verdict), "suite", r.SuiteVersion)
+	o := r.Overview()
+	m.sample("conformance_run_info", 1, "verdict", string(o.Verdict), "suite", r.SuiteVersion, "subject", o.Subject, "scope", o.ShortScope, "catalogue", o.Catalogue)
 	m.family("conformance_run_seconds", "gauge", "seconds", "Duration of the run.")
 	m.sample("conformance_run_seconds", r.Seconds)
-	m.family("conformance_run_timestamp_seconds", "gauge", "seconds", "When the run began, in seconds since 1970.")
+	m.family("conformance_run_timestamp_seconds", "gauge", "seconds", "Start of the run, in Unix time.")
 	m.sample("conformance_run_timestamp_seconds", float64(r.Started.Unix()))
 	m.counts("conformance_requirements", "Requirements by verdict.", r.Summary.Requirements)
 	m.counts("conformance_checks", "Checks by verdict.", r.Summary.Checks)
@@ -38,7 +39,7 @@ func (r *Report) Metrics() ([]byte, error) {
 	for _, suite := range slices.Sorted(maps.Keys(bySuite)) {
 		m.sample("conformance_suite_check_seconds", bySuite[suite], "suite", suite)
 	}
-	m.family("conformance_requirement_met", "gauge", "", "1 if the requirement is met or a known deviation, 0 if it is not met, blocked or unknown; none if it was not judged or does not apply.")
+	m.family("conformance_requirement_met", "gauge", "", "1 if the requirement is met or a known deviation, 0 if it is not met, blocked or unknown; absent if it was not tested or does not apply.")
 	for _, v := range r.Requirements {
 		if v.unjudged() {
 			continue
@@ -118,7 +119,7 @@ func (m *metricsWriter) consistency(r *Report) {
 	if n == 0 {
 		return
 	}
-	m.family(name, "histogram", "seconds", "Times until every client that was looked from met a change.")
+	m.family(name, "histogram", "seconds", "Time until a change was visible to every probed client.")
 	for b, bound := range consistencyBuckets {
 		m.sample(name+"_bucket", float64(under[b]), "le", canonical(bound))
 	}

@@ -73,7 +73,7 @@ const listedNotApplicable = 8
 func (r *Report) writeNotApplicable(w io.Writer) {
 	reasons := r.WhyNotApplicable()
 	for _, n := range reasons[:min(len(reasons), listedNotApplicable)] {
-		what := fmt.Sprintf("%d of profile %s", len(n.IDs), n.Profile)
+		what := fmt.Sprintf("%d in profile %s", len(n.IDs), n.Profile)
 		if len(n.IDs) == 1 {
 			what = string(n.IDs[0])
 		}

@@ -26,7 +26,7 @@ func (r *Report) Standing() check.Verdict {
 // NotJudgedText is how many requirements bind the candidate and were not judged, or that the report does not tell.
 func (r *Report) NotJudgedText() string {
 	if r.SchemaVersion < tellsNotJudged {
-		return "not told"
+		return "not recorded"
 	}
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
@@ -83,7 +83,7 @@ func (r *Report) NotJudged() (all []Unjudged) {
 				break
 			}
 			if c.endedAtKnownDeviation() {
-				u.Why = "its check ended before, at a known deviation: " + c.Check
+				u.Why = "its check stopped earlier at a known deviation: " + c.Check
 			}
 		}
 		all = append(all, u)
@@ -119,7 +119,7 @@ func inBrackets(by string) string {
 	if by == "" {
 		return ""
 	}
-	return " (judged by: " + by + ")"
+	return " (needs " + visible(by) + ")"
 }
 
 // listedUnjudged bounds the list of reasons at the end of a run.
@@ -127,8 +127,8 @@ const listedUnjudged = 8
 
 // writeNotJudged writes why requirements were not judged, and what would decide them.
 func (r *Report) writeNotJudged(w io.Writer) {
-	if n := len(r.unasked(spec.Default())); n > 0 {
-		fmt.Fprintf(w, "not judged  %d requirements: the selection left them out\n", n)
+	if n := len(r.unasked(r.catalogue())); n > 0 {
+		fmt.Fprintf(w, "not tested  %d requirements: not selected\n", n)
 	}
 	reasons := r.WhyNotJudged()
 	for _, u := range reasons[:min(len(reasons), listedUnjudged)] {
@@ -136,13 +136,13 @@ func (r *Report) writeNotJudged(w io.Writer) {
 		if len(u.IDs) == 1 {
 			what = string(u.IDs[0])
 		}
-		fmt.Fprintf(w, "not judged  %s: %s%s\n", what, oneLine(u.Why), inBrackets(u.By))
+		fmt.Fprintf(w, "not tested  %s: %s%s\n", what, oneLine(u.Why), inBrackets(u.By))
 	}
 	more := 0
 	for _, u := range reasons[min(len(reasons), listedUnjudged):] {
 		more += len(u.IDs)
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "not judged  %d requirements for other reasons: see %s\n", more, JSONFile)
+		fmt.Fprintf(w, "not tested  %d requirements for other reasons: see %s\n", more, JSONFile)
 	}
 }

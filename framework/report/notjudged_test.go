@@ -30,18 +30,18 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 	}{
 		"a MUST": {
 			[]check.Result{result(met, "a", check.Conformant), unjudged(other, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
-			"conformant in what was judged, 1 of 2 requirements", ExitConformant,
+			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"one check of a MUST": {
 			[]check.Result{result(met, "a", check.Conformant), unjudged(met, "b")}, &Selection{}, check.Conformant, check.Conformant, Counts{Conformant: 1}, "conformant", ExitConformant,
 		},
 		"a MUST that was not asked for": {
 			[]check.Result{result(met, "a", check.Conformant)}, &Selection{Focus: []string{"a"}, Unasked: []spec.ID{other}}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
-			"conformant in what was judged, 1 of 2 requirements", ExitConformant,
+			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"all": {
 			[]check.Result{unjudged(met, "a")}, &Selection{}, check.NotJudged, check.NotJudged, Counts{NotJudged: 1},
-			"nothing was decided: this run can judge no check that applies", ExitUnknown,
+			"nothing was tested: no applicable check can run in this environment", ExitUnknown,
 		},
 		"beside what is not met": {
 			[]check.Result{result(met, "a", check.NonConformant), unjudged(other, "b")}, &Selection{}, check.NonConformant, check.NonConformant, Counts{NonConformant: 1, NotJudged: 1},
@@ -83,14 +83,14 @@ func TestEveryFaceTellsWhatWouldDecide(t *testing.T) {
 	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant), unjudged(spec.AllocExhaustedRefused, "b")})
 	faces := facesOf(t, r)
 	for name, want := range map[string]string{
-		"text": "not judged  alloc-exhausted-refused: because (judged by: --slow)", "md": "## Not judged: 1", "junit": "not judged: because (judged by: --slow)",
+		"text": "not tested  alloc-exhausted-refused: because (needs --slow)", "md": "## Not tested: 1", "junit": "not tested: because (needs --slow)",
 		"yaml": "notJudgedRequirements:\n    - alloc-exhausted-refused", "html": "<code>--slow</code>",
 	} {
 		if !strings.Contains(faces[name], want) {
 			t.Errorf("%s does not say %q:\n%s", name, want, faces[name])
 		}
 	}
-	if !strings.Contains(string(r.Badge()), "conformant in part, 1 not judged") {
+	if !strings.Contains(string(r.Badge()), "conformant in part, 1 not tested") {
 		t.Errorf("the badge says %s", r.Badge())
 	}
 }
@@ -122,7 +122,7 @@ func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 		why     string
 	}{
 		{[]check.Result{hidden, result(other, "own", check.Conformant)}, check.Conformant, ""},
-		{[]check.Result{hidden}, check.NotJudged, "its check ended before, at a known deviation: " + hidden.Check},
+		{[]check.Result{hidden}, check.NotJudged, "its check stopped earlier at a known deviation: " + hidden.Check},
 		{[]check.Result{hidden, result(other, "own", check.Unknown)}, check.Unknown, ""},
 	} {
 		run.Planned = len(c.results)

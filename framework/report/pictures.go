@@ -115,9 +115,9 @@ func graphOf(cases []check.CaseSeen) *graph {
 			g.Hidden++
 			continue
 		}
-		state := "as demanded: "
+		state := "as expected: "
 		if !c.Met {
-			state = "not as demanded: "
+			state = "not as expected: "
 		}
 		g.Edges = append(g.Edges, edge{y1, y2, c.Met, fmt.Sprintf("%s to %s, %s%s (expected: %s)", c.Clients, to, state, c.Observed, c.Expected)})
 	}

@@ -15,7 +15,7 @@ type ProfileVerdict struct {
 	Profile spec.Profile `json:"profile"`
 	// Verdict is the worst verdict over its MUST requirements, known deviations left aside. It is InPart where all that was judged is met, and a MUST was not judged.
 	Verdict check.Verdict `json:"verdict"`
-	// Requirements counts its requirements by verdict. Those that do not apply are not among them: see NotApplicableOf.
+	// Requirements counts its requirements by verdict. NotApplicable is 0 before Revision 1; NotApplicableOf works for every report.
 	Requirements Counts `json:"requirements"`
 	// MustsNotJudged is how many of its MUST requirements bind the candidate and were not judged.
 	MustsNotJudged int `json:"mustsNotJudged,omitempty"`
@@ -45,6 +45,9 @@ func (r *Report) profiled(catalogue *spec.Catalogue) {
 		}
 	}
 	for i := range r.Profiles {
+		if p := &r.Profiles[i]; r.Revision >= countsNotApplicable {
+			p.Requirements.NotApplicable = r.NotApplicableOf(p.Profile)
+		}
 		switch p := &r.Profiles[i]; {
 		case p.Requirements.Decided()+p.Requirements.Undecided() == 0:
 			p.Verdict = check.NotJudged
@@ -91,15 +94,11 @@ func (r *Report) writeProfiles(w io.Writer) {
 			well = append(well, text)
 			continue
 		}
-		verdict := string(p.Verdict)
-		if p.Verdict == InPart {
-			verdict = "in part"
-		}
-		line := fmt.Sprintf("  %-26s %-14s %4d met", p.Profile, verdict, n.Conformant)
+		line := fmt.Sprintf("  %-26s %-18s %4d met", p.Profile, label(p.Verdict), n.Conformant)
 		for _, c := range []struct {
 			count int
 			what  string
-		}{{n.NonConformant - n.KnownDeviations, "not met"}, {n.KnownDeviations, "known deviations"}, {n.Blocked, "blocked"}, {n.Unknown, "unknown"}, {n.NotJudged, "not judged"}, {outside, "not applicable"}} {
+		}{{n.NonConformant - n.KnownDeviations, "not met"}, {n.KnownDeviations, "known deviations"}, {n.Blocked, "blocked"}, {n.Unknown, "unknown"}, {n.NotJudged, "not tested"}, {outside, "not applicable"}} {
 			if c.count > 0 {
 				line += fmt.Sprintf(", %d %s", c.count, c.what)
 			}
@@ -110,7 +109,7 @@ func (r *Report) writeProfiles(w io.Writer) {
 		fmt.Fprintf(w, "  features, all conformant: %s\n", wrapped(well, "    ", 100))
 	}
 	if len(unjudged) > 0 {
-		fmt.Fprintf(w, "  nothing of it was judged: %s\n", wrapped(unjudged, "    ", 100))
+		fmt.Fprintf(w, "  profiles not tested: %s\n", wrapped(unjudged, "    ", 100))
 	}
 }
 

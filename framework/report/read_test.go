@@ -72,15 +72,15 @@ func TestOpenRefusesWhatIsNoReport(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"empty":              {nil, "no report, or a part of one"},
-		"truncated":          {whole[:len(whole)/2], "no report, or a part of one"},
+		"empty":              {nil, "not a report, or truncated"},
+		"truncated":          {whole[:len(whole)/2], "not a report, or truncated"},
 		"foreign":            {[]byte(`{"kind":"ConformanceReport"}`), "it has no schemaVersion"},
-		"a list":             {[]byte(`[1]`), "no report"},
-		"newer schema":       {changed(`"schemaVersion":2`, `"schemaVersion":9`), "schema version 9, this program knows 2: use the program of suite devel"},
-		"no schema version":  {changed(`"schemaVersion":2`, `"schemaVersion":0`), "there is no schema version 0"},
-		"unknown ID":         {changed(`"alloc-upper-band-first"]`, `"alloc-of-the-future"]`), `requirement "alloc-of-the-future", which this program does not know`},
-		"another verdict":    {changed(`"verdict":"non-conformant","selection"`, `"verdict":"conformant","selection"`), "the verdict: not what follows from the checks"},
-		"another summary":    {changed(`"unknown":1`, `"unknown":0`), "the summary: not what follows"},
+		"a list":             {[]byte(`[1]`), "not a report"},
+		"newer schema":       {changed(`"schemaVersion":2`, `"schemaVersion":9`), "schema version 9, but this binary reads up to 2: use conformance devel"},
+		"no schema version":  {changed(`"schemaVersion":2`, `"schemaVersion":0`), "invalid schema version 0"},
+		"unknown ID":         {changed(`"alloc-upper-band-first"]`, `"alloc-of-the-future"]`), `unknown requirement "alloc-of-the-future"`},
+		"another verdict":    {changed(`"verdict":"non-conformant","selection"`, `"verdict":"conformant","selection"`), "field verdict does not follow"},
+		"another summary":    {changed(`"unknown":1`, `"unknown":0`), "field summary does not follow"},
 		"a verdict too good": {changed(`"verdict":"non-conformant","failure"`, `"verdict":"conformant","failure"`), "does not follow from its failure"},
 		"escapes":            {changed(`"suite":"allocation","check":"alloc-upper-band-first: a"`, `"suite":"allocation","check":"\u001b[2Jalloc-upper-band-first: a","reason":"x"`), "\uFFFD[2Jalloc"},
 	} {
@@ -93,7 +93,7 @@ func TestOpenRefusesWhatIsNoReport(t *testing.T) {
 			t.Errorf("%s: %v, want %q in one line", name, err, c.want)
 		}
 	}
-	if _, err := Open(t.TempDir()); err == nil || !strings.Contains(err.Error(), "holds no report.json") {
+	if _, err := Open(t.TempDir()); err == nil || !strings.Contains(err.Error(), "contains no report.json") {
 		t.Errorf("an empty folder: %v", err)
 	}
 	huge := filepath.Join(t.TempDir(), JSONFile)

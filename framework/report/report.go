@@ -20,6 +20,9 @@ const SchemaVersion = 2
 // tellsNotJudged is the first version whose reports say "not applicable" only of what does not bind the candidate.
 const tellsNotJudged = 2
 
+// countsNotApplicable is the first Revision whose profiles count the requirements that are not applicable.
+const countsNotApplicable = 1
+
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
 	SchemaVersion int                   `json:"schemaVersion"`
@@ -30,6 +33,8 @@ type Report struct {
 	Seed          int64                 `json:"seed"`
 	// Catalogue is the digest of the requirements that the run judged by, see spec.Digest.
 	Catalogue string `json:"catalogue,omitempty"`
+	// Revision identifies the rules that the derived fields follow, so that a stored report is verified by its own.
+	Revision int `json:"revision,omitempty"`
 	// Submitter is who has the implementation judged.
 	Submitter *Submitter `json:"submitter,omitempty"`
 	// Verdict is the worst verdict over all MUST requirements, known deviations left aside, or one of InPart, AsExpected and Unlisted.
@@ -73,6 +78,8 @@ type Submitter struct {
 	URL          string `json:"url"`
 	// Contact are addresses, or handles on the project's forge.
 	Contact []string `json:"contact"`
+	// Variant distinguishes configurations of one version, such as a mode or a storage backend.
+	Variant string `json:"variant,omitempty"`
 }
 
 // EndedProgram is a program that ended by itself while it should have run.
@@ -160,6 +167,8 @@ type CheckVerdict struct {
 	KnownDeviation *Expectation `json:"knownDeviation,omitempty"`
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
+
+	unreachedUnknown bool // see lastUnreachedUnknown
 }
 
 // Run is what Build needs to know of a run besides its results.
@@ -184,7 +193,7 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
-		SchemaVersion: SchemaVersion, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
+		SchemaVersion: SchemaVersion, Revision: countsNotApplicable, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	covered := make([][]check.Verdict, len(run.Expectations.Deviations))
@@ -332,45 +341,45 @@ func (r *Report) VerdictLine() string {
 		line += fmt.Sprintf("; shard %s", r.Selection.Shard)
 	}
 	if n := r.CutOff(); r.Interrupted {
-		line += fmt.Sprintf("; interrupted, %d checks were not judged", n)
+		line += fmt.Sprintf("; interrupted, %d checks did not finish", n)
 	}
 	if len(r.Ended) > 0 {
-		line += fmt.Sprintf("; %s ended by itself", r.Ended[0].Program)
+		line += fmt.Sprintf("; %s exited unexpectedly", r.Ended[0].Program)
 	}
 	if n := len(r.Ended) - 1; n > 0 {
 		line += fmt.Sprintf(", and %d more", n)
 	}
 	besides := r.notMetBesides()
 	for i, v := range besides[:min(len(besides), namedBesides)] {
-		line += [...]string{"; not met besides: ", ", "}[min(i, 1)] + fmt.Sprintf("%s (%s)", v.ID, v.Level)
+		line += [...]string{"; also not met: ", ", "}[min(i, 1)] + fmt.Sprintf("%s (%s)", v.ID, v.Level)
 	}
 	if n := len(besides) - namedBesides; n > 0 {
 		line += fmt.Sprintf(" and %d more", n)
 	}
-	return line
+	return visible(line)
 }
 
 func (r *Report) verdictOnMusts() string {
 	but := ""
 	switch n := r.Summary.Requirements.KnownDeviations; {
 	case n == 1:
-		but = " but for 1 known deviation"
+		but = " except for 1 known deviation"
 	case r.Summary.Checks.KnownDeviations > 0:
-		but = fmt.Sprintf(" but for %d known deviations", n)
+		but = fmt.Sprintf(" except for %d known deviations", n)
 	}
-	switch r.Verdict {
+	switch r.Standing() {
 	case check.Conformant:
 		return "conformant" + but
 	case InPart:
-		return "conformant" + but + " in what was judged, " + r.judged()
+		return label(InPart) + but + ", " + r.judged() + " tested"
 	case AsExpected:
-		return fmt.Sprintf("not conformant, as %s expects: %d requirements are not met and are in no published list", r.list(), r.ownExcuses())
+		return fmt.Sprintf("non-conformant, as %s expects: %s outside the published known deviations", r.list(), counted(r.ownExcuses(), "failed requirement"))
 	case Unlisted:
-		return fmt.Sprintf("%d expected failures passed: correct the list of known deviations", len(r.UnexpectedPasses))
+		return fmt.Sprintf("%d expected failures passed: update the list of known deviations", len(r.UnexpectedPasses))
 	case check.NotApplicable:
-		return "nothing was decided: no check applies"
+		return "nothing was tested: no check applies"
 	case check.NotJudged:
-		return "nothing was decided: this run can judge no check that applies"
+		return "nothing was tested: no applicable check can run in this environment"
 	}
 	return string(r.Verdict)
 }

@@ -87,12 +87,12 @@ func TestVerdictLineNamesWhatIsNotMetAndDecidesNothing(t *testing.T) {
 	results := []check.Result{
 		result(must, "a", check.Conformant), result(should, "b", check.NonConformant), result(should, "c", check.NonConformant), result(may, "d", check.NonConformant),
 	}
-	if got, want := Build(Run{Planned: 4}, results).VerdictLine(), "conformant; not met besides: "+string(should)+" (SHOULD), "+string(may)+" (MAY)"; got != want {
+	if got, want := Build(Run{Planned: 4}, results).VerdictLine(), "conformant; also not met: "+string(should)+" (SHOULD), "+string(may)+" (MAY)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	results = results[:3]
 	known := Expectations{Deviations: []Expectation{{Requirement: should, Reason: "it does"}}}
-	if got, want := Build(Run{Planned: 3, Expectations: known}, results).VerdictLine(), "conformant but for 1 known deviation"; got != want {
+	if got, want := Build(Run{Planned: 3, Expectations: known}, results).VerdictLine(), "conformant except for 1 known deviation"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

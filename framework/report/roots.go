@@ -24,7 +24,7 @@ func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 		return check.Blocked
 	}
 	on := c.found().VerdictOn(id)
-	if on == check.Unknown && c.endedAtKnownDeviation() {
+	if on == check.Unknown && c.endedAtKnownDeviation() && !c.unreachedUnknown {
 		return check.NotJudged
 	}
 	return on
@@ -66,14 +66,19 @@ type reds struct {
 	red, decided map[place]bool
 	anywhere     map[spec.ID]bool
 	ofFeature    map[string][]violation
+	// ownCause and standing cache unblockedIn and standingIn until the next note.
+	ownCause map[string]bool
+	standing map[string][]spec.ID
 }
 
 func newReds(c *spec.Catalogue) *reds {
-	return &reds{c, map[place]bool{}, map[place]bool{}, map[spec.ID]bool{}, map[string][]violation{}}
+	return &reds{c, map[place]bool{}, map[place]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
 }
 
 // note takes note of what a check found.
 func (d *reds) note(x *CheckVerdict) {
+	clear(d.ownCause)
+	clear(d.standing)
 	for _, id := range x.Requirements {
 		at := place{id, x.ServiceCIDR}
 		switch on := x.Result.VerdictOn(id); {
@@ -142,6 +147,10 @@ func (r *Report) deepen() {
 			}
 			by[id] = append(by[id], x.BlockedBy[id]...)
 		}
+	}
+	for id := range by {
+		slices.Sort(by[id])
+		by[id] = slices.Compact(by[id])
 	}
 	var roots func(spec.ID, map[spec.ID]bool) []spec.ID
 	roots = func(id spec.ID, seen map[spec.ID]bool) (all []spec.ID) {
@@ -265,19 +274,13 @@ const rootsShown = 5
 
 // RootsLine says in words to which requirements the failures of the run go back; empty where nothing is non-conformant that was not expected.
 func (r *Report) RootsLine() string {
-	total := len(r.Roots) + r.Summary.Requirements.Blocked
-	switch {
-	case len(r.Roots) == 0:
+	if len(r.Roots) == 0 {
 		return ""
-	case total == 1:
-		return fmt.Sprintf("1 requirement is red: %s", r.Roots[0].Requirement)
-	case len(r.Roots) == 1:
-		return fmt.Sprintf("%d requirements are red; all go back to %s", total, r.Roots[0].Requirement)
 	}
 	var names []string
 	for _, x := range r.Roots[:min(len(r.Roots), rootsShown)] {
 		name := string(x.Requirement)
-		if x.Blocks > 0 {
+		if x.Blocks > 0 && len(r.Roots) > 1 {
 			name += fmt.Sprintf(" (blocks %d)", x.Blocks)
 		}
 		names = append(names, name)
@@ -285,9 +288,9 @@ func (r *Report) RootsLine() string {
 	if more := len(r.Roots) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("%d more", more))
 	}
-	text := fmt.Sprintf("%d requirements are red", total)
-	if r.Summary.Requirements.Blocked > 0 {
-		text += fmt.Sprintf("; they go back to %d", len(r.Roots))
+	text := counted(len(r.Roots), "requirement") + " failed"
+	if n := r.Summary.Requirements.Blocked; n > 0 {
+		text += fmt.Sprintf(", blocking %d more", n)
 	}
 	return text + ": " + strings.Join(names, ", ")
 }

@@ -134,10 +134,10 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 	}
 	for want, results := range map[string][]check.Result{
 		"":                              {result("alloc-a", "x", check.Conformant)},
-		"1 requirement is red: alloc-b": red("alloc-b"),
-		"3 requirements are red; all go back to alloc-a":                         red("alloc-c", "alloc-b", "alloc-a"),
-		"3 requirements are red; they go back to 2: alloc-b (blocks 1), alloc-d": red("alloc-c", "alloc-d", "alloc-b"),
-		"2 requirements are red: alloc-a, alloc-d":                               red("alloc-a", "alloc-d"),
+		"1 requirement failed: alloc-b": red("alloc-b"),
+		"1 requirement failed, blocking 2 more: alloc-a":                      red("alloc-c", "alloc-b", "alloc-a"),
+		"2 requirements failed, blocking 1 more: alloc-b (blocks 1), alloc-d": red("alloc-c", "alloc-d", "alloc-b"),
+		"2 requirements failed: alloc-a, alloc-d":                             red("alloc-a", "alloc-d"),
 	} {
 		r := build(catalogue(t, levels, chain), Run{}, results)
 		if got := r.RootsLine(); got != want {
@@ -259,7 +259,7 @@ func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
 		on("10.0.0.0/24", result("alloc-x", "x", check.NonConformant)), on("10.0.0.0/20", result("alloc-x", "x", check.Conformant)),
 		on("10.0.0.0/24", result("alloc-a", "x", check.NonConformant)), both,
 	})
-	if line := r.RootsLine(); line != "3 requirements are red; all go back to alloc-x" {
+	if line := r.RootsLine(); line != "1 requirement failed, blocking 2 more: alloc-x" {
 		t.Errorf("%s\n%+v", line, r.Checks)
 	}
 }

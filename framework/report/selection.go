@@ -91,7 +91,7 @@ func (r *Report) ownExcuses() int {
 // list names the list of known deviations.
 func (r *Report) list() string {
 	if r.Selection == nil {
-		return "a list of its own"
+		return "a custom list"
 	}
 	return r.Selection.Expectations
 }

@@ -30,11 +30,11 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 		line         string
 	}{
 		"all":                                {passes, whole, Expectations{}, check.Conformant, 0, "conformant"},
-		"a part":                             {passes, part, Expectations{}, InPart, 0, "conformant in what was judged, 1 of 3 requirements"},
+		"a part":                             {passes, part, Expectations{}, InPart, 0, "conformant in part, 1 of 3 requirements tested"},
 		"a part that fails":                  {fails, part, Expectations{}, check.NonConformant, 1, "non-conformant"},
-		"a published deviation":              {fails, whole, excused, check.Conformant, 0, "conformant but for 1 known deviation"},
-		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "not conformant, as mine.yaml expects: 1 requirements are not met and are in no published list"},
-		"an expected failure that passes":    {passes, whole, excused, Unlisted, 1, "1 expected failures passed: correct the list of known deviations"},
+		"a published deviation":              {fails, whole, excused, check.Conformant, 0, "conformant except for 1 known deviation"},
+		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "non-conformant, as mine.yaml expects: 1 failed requirement outside the published known deviations"},
+		"an expected failure that passes":    {passes, whole, excused, Unlisted, 1, "1 expected failures passed: update the list of known deviations"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := *c.selection
@@ -76,7 +76,7 @@ func TestFailuresAreListedWithTheCommandThatRunsThemAgain(t *testing.T) {
 	want := "non-conformant:\n" +
 		"  " + string(must) + ": a\n      expected a observed \x00b (allocation/x.go:1)\n" +
 		"  " + string(must) + ": b\n      after this: x: pod c d refused dropped (allocation/x.go:1)\n" +
-		"again: run " + string(must) + "\n"
+		"rerun: run " + string(must) + "\n"
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
 	}

@@ -84,15 +84,15 @@ func (s ShardReport) logPath(log string) string {
 func (s ShardReport) fits() error {
 	switch {
 	case !s.Selection.ofShard():
-		return fmt.Errorf("%s is the report of a whole run: only those of shards are merged (run --shard)", s.Path)
+		return fmt.Errorf("%s is the report of a whole run: only shards can be merged (run --shard)", s.Path)
 	case s.Selection.Shard.Index < 1 || s.Selection.Shard.Index > s.Selection.Shard.Of:
-		return fmt.Errorf("%s is of shard %s, which there is not", s.Path, s.Selection.Shard)
+		return fmt.Errorf("%s has the invalid shard number %s", s.Path, s.Selection.Shard)
 	case s.Catalogue != spec.Digest():
-		return fmt.Errorf("%s was judged by another catalogue of requirements than that of this program: merge with the program of suite %s", s.Path, visible(s.SuiteVersion))
+		return fmt.Errorf("%s uses a different catalogue from this binary: merge it with conformance %s", s.Path, visible(s.SuiteVersion))
 	case s.Interrupted || s.NotRun > 0:
-		return fmt.Errorf("%s is partial, %d checks were not judged: run shard %s again", s.Path, s.CutOff(), s.Selection.Shard)
+		return fmt.Errorf("%s is incomplete, %d checks did not finish: run shard %s again", s.Path, s.CutOff(), s.Selection.Shard)
 	case s.Candidate.Implementation == "":
-		return fmt.Errorf("%s judged nothing, for there was no cluster: run shard %s again", s.Path, s.Selection.Shard)
+		return fmt.Errorf("%s tested nothing because it had no cluster: run shard %s again", s.Path, s.Selection.Shard)
 	}
 	return nil
 }
@@ -101,10 +101,10 @@ func (s ShardReport) fits() error {
 func (s ShardReport) fitsTo(o ShardReport) error {
 	a, b := o.Selection.Shard, s.Selection.Shard
 	if a.Of != b.Of || a.Checks != b.Checks {
-		return fmt.Errorf("%s and %s are not of one run: shard %s of %d checks, and shard %s of %d checks", o.Path, s.Path, a, a.Checks, b, b.Checks)
+		return fmt.Errorf("%s and %s are from different runs: shard %s of %d checks, and shard %s of %d checks", o.Path, s.Path, a, a.Checks, b, b.Checks)
 	}
 	if what, x, y := differing(o.common(), s.common()); what != "" {
-		return fmt.Errorf("%s and %s are not of one run: %s is %s there, and %s here", o.Path, s.Path, what, x, y)
+		return fmt.Errorf("%s and %s are from different runs: %s is %s in the first and %s in the second", o.Path, s.Path, what, x, y)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func shown(value, other json.RawMessage) string {
 func complete(shards []ShardReport) error {
 	for i, s := range shards {
 		if i > 0 && shards[i-1].Selection.Shard.Index == s.Selection.Shard.Index {
-			return fmt.Errorf("%s and %s are both of shard %s", shards[i-1].Path, s.Path, s.Selection.Shard)
+			return fmt.Errorf("%s and %s are both shard %s", shards[i-1].Path, s.Path, s.Selection.Shard)
 		}
 	}
 	if of := shards[0].Selection.Shard.Of; len(shards) < of {
@@ -187,13 +187,13 @@ func complete(shards []ShardReport) error {
 				break
 			}
 		}
-		return fmt.Errorf("shard %s is missing: %d of %d are there", missing, len(shards), of)
+		return fmt.Errorf("shard %s is missing: found %d of %d", missing, len(shards), of)
 	}
 	by := map[string]string{}
 	for _, s := range shards {
 		for _, c := range s.Checks {
 			if before, twice := by[c.Check]; twice && before != s.Path {
-				return fmt.Errorf("%s and %s are not of one run: both have check %q, so different programs have divided the checks", before, s.Path, visible(c.Check))
+				return fmt.Errorf("%s and %s are from different runs: both have check %q, so different binaries split the checks", before, s.Path, visible(c.Check))
 			}
 			by[c.Check] = s.Path
 		}

@@ -119,7 +119,7 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 		}
 		got, want := asJSON(merged), asJSON(whole)
 		if string(got) != string(want) || merged.ExitCode() != whole.ExitCode() {
-			t.Fatalf("%s", difference(got, want))
+			t.Fatalf("%s", shown(got, want)+", want "+shown(want, got))
 		}
 		seen[string(whole.Verdict)] = true
 		if whole.Summary.Checks.Blocked > 0 {
@@ -175,7 +175,7 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	}
 	whole := ofClusters(run, "fixed", "a", "b")
 	if got, want := asJSON(merged), asJSON(whole); string(got) != string(want) || len(merged.Checks) != 5 || merged.Verdict != check.Conformant {
-		t.Errorf("%s, %d checks: %s", merged.Verdict, len(merged.Checks), difference(got, want))
+		t.Errorf("%s, %d checks: %s", merged.Verdict, len(merged.Checks), shown(got, want)+", want "+shown(want, got))
 	}
 }
 
@@ -200,33 +200,33 @@ func TestShardsThatDoNotFitAreRefused(t *testing.T) {
 		spoil func(s []ShardReport) []ShardReport
 		want  string
 	}{
-		"missing":      {func(s []ShardReport) []ShardReport { return slices.Delete(s, 1, 2) }, "shard 2/3 is missing: 2 of 3 are there"},
-		"missing last": {func(s []ShardReport) []ShardReport { return s[:2] }, "shard 3/3 is missing: 2 of 3 are there"},
-		"doubled":      {func(s []ShardReport) []ShardReport { s[2] = ShardReport{"again", s[0].Report}; return s }, "part-1 and again are both of shard 1/3"},
-		"whole":        {func(s []ShardReport) []ShardReport { s[1].Selection.Shard = nil; return s }, "part-2 is the report of a whole run: only those of shards are merged (run --shard)"},
+		"missing":      {func(s []ShardReport) []ShardReport { return slices.Delete(s, 1, 2) }, "shard 2/3 is missing: found 2 of 3"},
+		"missing last": {func(s []ShardReport) []ShardReport { return s[:2] }, "shard 3/3 is missing: found 2 of 3"},
+		"doubled":      {func(s []ShardReport) []ShardReport { s[2] = ShardReport{"again", s[0].Report}; return s }, "part-1 and again are both shard 1/3"},
+		"whole":        {func(s []ShardReport) []ShardReport { s[1].Selection.Shard = nil; return s }, "part-2 is the report of a whole run: only shards can be merged (run --shard)"},
 		"no selection": {func(s []ShardReport) []ShardReport { s[1].Selection = nil; return s }, "part-2 is the report of a whole run"},
-		"no shard":     {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Index = 4; return s }, "part-2 is of shard 4/3, which there is not"},
-		"other number": {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Of = 4; return s }, "part-1 and part-2 are not of one run: shard 1/3 of 3 checks, and shard 2/4 of 3 checks"},
+		"no shard":     {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Index = 4; return s }, "part-2 has the invalid shard number 4/3"},
+		"other number": {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Of = 4; return s }, "part-1 and part-2 are from different runs: shard 1/3 of 3 checks, and shard 2/4 of 3 checks"},
 		"other checks": {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Checks = 4; return s }, "shard 1/3 of 3 checks, and shard 2/3 of 4 checks"},
-		"interrupted":  {func(s []ShardReport) []ShardReport { s[1].Interrupted, s[1].NotRun = true, 4; return s }, "part-2 is partial, 4 checks were not judged: run shard 2/3 again"},
-		"catalogue":    {func(s []ShardReport) []ShardReport { s[1].Catalogue = "sha256:0"; return s }, "part-2 was judged by another catalogue of requirements than that of this program: merge with the program of suite v1"},
-		"nothing":      {func(s []ShardReport) []ShardReport { s[1].Candidate = candidate.Description{}; return s }, "part-2 judged nothing, for there was no cluster: run shard 2/3 again"},
-		"suite":        {func(s []ShardReport) []ShardReport { s[1].SuiteVersion = "v2"; return s }, `part-1 and part-2 are not of one run: suiteVersion is "v1" there, and "v2" here`},
-		"seed":         {func(s []ShardReport) []ShardReport { s[2].Seed = 8; return s }, `part-1 and part-3 are not of one run: seed is 7 there, and 8 here`},
-		"version":      {func(s []ShardReport) []ShardReport { s[1].Candidate.Version = "v1.36.0"; return s }, `candidate.version is "v1.37.1" there, and "v1.36.0" here`},
-		"capability":   {func(s []ShardReport) []ShardReport { s[1].Candidate.Capabilities = nil; return s }, `candidate.capabilities is ["single-stack"] there, and nothing here`},
+		"interrupted":  {func(s []ShardReport) []ShardReport { s[1].Interrupted, s[1].NotRun = true, 4; return s }, "part-2 is incomplete, 4 checks did not finish: run shard 2/3 again"},
+		"catalogue":    {func(s []ShardReport) []ShardReport { s[1].Catalogue = "sha256:0"; return s }, "part-2 uses a different catalogue from this binary: merge it with conformance v1"},
+		"nothing":      {func(s []ShardReport) []ShardReport { s[1].Candidate = candidate.Description{}; return s }, "part-2 tested nothing because it had no cluster: run shard 2/3 again"},
+		"suite":        {func(s []ShardReport) []ShardReport { s[1].SuiteVersion = "v2"; return s }, `part-1 and part-2 are from different runs: suiteVersion is "v1" in the first and "v2" in the second`},
+		"seed":         {func(s []ShardReport) []ShardReport { s[2].Seed = 8; return s }, `part-1 and part-3 are from different runs: seed is 7 in the first and 8 in the second`},
+		"version":      {func(s []ShardReport) []ShardReport { s[1].Candidate.Version = "v1.36.0"; return s }, `candidate.version is "v1.37.1" in the first and "v1.36.0" in the second`},
+		"capability":   {func(s []ShardReport) []ShardReport { s[1].Candidate.Capabilities = nil; return s }, `candidate.capabilities is ["single-stack"] in the first and nothing in the second`},
 		"refusal": {func(s []ShardReport) []ShardReport {
 			s[1].Candidate.Admission = &candidate.Admission{}
 			return s
-		}, `candidate.admission is {"refused":{"ExternalIPs":""}} there, and {} here`},
-		"flags":     {func(s []ShardReport) []ShardReport { s[1].Selection.Focus = []string{"alloc-*"}; return s }, `selection.focus is nothing there, and ["alloc-*"] here`},
-		"slow":      {func(s []ShardReport) []ShardReport { s[1].Selection.Slow = true; return s }, `selection.slow is nothing there, and true here`},
+		}, `candidate.admission is {"refused":{"ExternalIPs":""}} in the first and {} in the second`},
+		"flags":     {func(s []ShardReport) []ShardReport { s[1].Selection.Focus = []string{"alloc-*"}; return s }, `selection.focus is nothing in the first and ["alloc-*"] in the second`},
+		"slow":      {func(s []ShardReport) []ShardReport { s[1].Selection.Slow = true; return s }, `selection.slow is nothing in the first and true in the second`},
 		"list":      {func(s []ShardReport) []ShardReport { s[1].Expectations = nil; return s }, `expectations is [{`},
-		"submitter": {func(s []ShardReport) []ShardReport { s[1].Submitter = &Submitter{Project: "p"}; return s }, `submitter is nothing there, and {`},
+		"submitter": {func(s []ShardReport) []ShardReport { s[1].Submitter = &Submitter{Project: "p"}; return s }, `submitter is nothing in the first and {`},
 		"other program": {func(s []ShardReport) []ShardReport {
 			s[1].Checks = append(s[1].Checks, s[0].Checks[0])
 			return s
-		}, "part-1 and part-2 are not of one run: both have check "},
+		}, "part-1 and part-2 are from different runs: both have check "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := MergeShards(c.spoil(threeShards(t)))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // failureText is everything that a person needs to understand and repeat a failure.
@@ -24,7 +25,7 @@ func failureText(c *CheckVerdict) string {
 			fmt.Fprintf(&b, "source: %s\n", x.Source)
 		}
 	}
-	fmt.Fprintf(&b, "demanded at %s\n", c.Failure.Location)
+	fmt.Fprintf(&b, "asserted at %s\n", c.Failure.Location)
 	if len(c.Failure.Reproduce) > 0 {
 		b.WriteString("last requests:\n")
 		for _, command := range c.Failure.Reproduce {
@@ -76,7 +77,7 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 		if c.Blocked > 0 {
 			known += fmt.Sprintf("  %3d blocked", c.Blocked)
 		}
-		fmt.Fprintf(w, "%-13s %5d conformant  %3d non-conformant%s  %3d unknown  %3d not judged  %3d not applicable\n", what, c.Conformant, c.NonConformant, known, c.Unknown, c.NotJudged, c.NotApplicable)
+		fmt.Fprintf(w, "%-13s %5d conformant  %3d non-conformant%s  %3d unknown  %3d not tested  %3d not applicable\n", what, c.Conformant, c.NonConformant, known, c.Unknown, c.NotJudged, c.NotApplicable)
 	}
 	row("requirements", r.Summary.Requirements)
 	row("checks", r.Summary.Checks)
@@ -84,28 +85,34 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 	r.writeNotJudged(w)
 	r.writeNotApplicable(w)
 	if t := r.TimeToConsistency; t != nil {
-		fmt.Fprintf(w, "time to consistency of %d changes: p50 %.2f s, p99 %.2f s, max %.2f s\n", t.Changes, t.P50, t.P99, t.Max)
+		fmt.Fprintf(w, "network programming latency over %d changes: p50 %.2f s, p99 %.2f s, max %.2f s\n", t.Changes, t.P50, t.P99, t.Max)
 	}
 	for _, note := range r.ExpectationNotes {
 		fmt.Fprintf(w, "note: %s\n", visible(oneLine(note)))
 	}
 	for _, x := range r.UnexpectedPasses {
-		fmt.Fprintf(w, "%sexpected to fail, but passed%s  %s: %s\n", p.Red, p.Reset, x.Requirement, x.Reason)
+		fmt.Fprintf(w, "%sexpected to fail, but passed%s  %s: %s\n", p.Red, p.Reset, visible(string(x.Requirement)), oneLine(x.Reason))
 	}
 	for _, e := range r.Ended[:min(len(r.Ended), listedEnded)] {
-		fmt.Fprintf(w, "%sended by itself%s  %s: %s\n    its log is kept beside the report: %s\n", p.Red, p.Reset, e.Program, e.How, e.Log)
+		fmt.Fprintf(w, "%sexited unexpectedly%s  %s: %s\n    log in the report directory: %s\n", p.Red, p.Reset, visible(e.Program), plaintext.Lines(e.How), visible(e.Log))
 	}
 	if n := len(r.Ended) - listedEnded; n > 0 {
-		fmt.Fprintf(w, "and %d more programs ended by themselves: see report.json\n", n)
+		fmt.Fprintf(w, "and %d more components exited unexpectedly: see report.json\n", n)
 	}
 	if r.Residue != nil && len(r.Residue.Left) > 0 {
-		fmt.Fprintf(w, "%sleft behind%s  %s\n", p.Yellow, p.Reset, r.ResidueLine())
+		fmt.Fprintf(w, "%sleaked resources%s  %s\n", p.Yellow, p.Reset, visible(r.ResidueLine()))
 	}
 	if r.NotRun > 0 {
 		fmt.Fprintf(w, "%d checks did not run\n", r.NotRun)
 	}
 	if line := r.RootsLine(); line != "" {
 		fmt.Fprintln(w, line)
+	}
+	if o := r.Overview(); r.Submitter != nil {
+		fmt.Fprintf(w, "subject: %s\nscope: %s\n", o.Title, o.Scope)
+		for _, caveat := range o.caveats() {
+			fmt.Fprintln(w, caveat)
+		}
 	}
 	colour := map[int]string{ExitConformant: p.Green, ExitNonConformant: p.Red}[r.ExitCode()]
 	if colour == "" {

@@ -12,18 +12,21 @@ import (
 
 // summaryReport is report.yaml, in the shape of the conformance reports of gateway-api, so that reviewers find what they know.
 type summaryReport struct {
-	APIVersion      string            `json:"apiVersion"`
-	Kind            string            `json:"kind"`
-	Date            string            `json:"date"`
-	SuiteVersion    string            `json:"suiteVersion"`
-	Catalogue       string            `json:"catalogue,omitempty"`
-	Implementation  Submitter         `json:"implementation"`
-	Judged          judged            `json:"judged"`
-	Verdict         check.Verdict     `json:"verdict"`
-	Sentence        string            `json:"sentence"`
-	Profiles        []profileEntry    `json:"profiles"`
-	Declarations    map[string]string `json:"declarations,omitempty"`
-	KnownDeviations []deviationEntry  `json:"knownDeviations,omitempty"`
+	APIVersion       string            `json:"apiVersion"`
+	Kind             string            `json:"kind"`
+	Date             string            `json:"date"`
+	SuiteVersion     string            `json:"suiteVersion"`
+	Catalogue        string            `json:"catalogue,omitempty"`
+	CatalogueVersion string            `json:"catalogueVersion"`
+	Subject          string            `json:"subject"`
+	Scope            string            `json:"scope"`
+	Implementation   Submitter         `json:"implementation"`
+	Judged           judged            `json:"judged"`
+	Verdict          check.Verdict     `json:"verdict"`
+	Sentence         string            `json:"sentence"`
+	Profiles         []profileEntry    `json:"profiles"`
+	Declarations     map[string]string `json:"declarations,omitempty"`
+	KnownDeviations  []deviationEntry  `json:"knownDeviations,omitempty"`
 }
 
 // judged is what the run saw of the implementation, and where.
@@ -101,10 +104,10 @@ func (s *profileResult) conclude() {
 // YAML renders the report in the shape of gateway-api's conformance reports. Profiles that are no optional features have a core result of their MUST requirements.
 // Optional features are the extended result of profile core: supported is what was judged and is claimed.
 func (r *Report) YAML() ([]byte, error) {
-	c := &r.Candidate
+	c, o, catalogue := &r.Candidate, r.Overview(), r.catalogue()
 	out := summaryReport{
 		APIVersion: "conformance.service-conformance.github.io/v1", Kind: "ConformanceReport", Date: r.Started.Format(time.RFC3339), SuiteVersion: r.SuiteVersion,
-		Catalogue: r.Catalogue, Verdict: r.Verdict, Sentence: r.Sentence(),
+		Catalogue: r.Catalogue, CatalogueVersion: o.Catalogue, Subject: o.Subject, Scope: o.Scope, Verdict: o.Verdict, Sentence: r.Sentence(),
 		Judged: judged{
 			ControlPlane: c.Implementation + " " + c.Version, DataPlane: c.DataPlane.String(), ProxyMode: c.ProxyMode, Tier: c.Tier, Components: c.Components, Seed: r.Seed,
 			Partial: r.Partial(),
@@ -134,8 +137,8 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 		out.Profiles[at].Core.add(v)
 	}
-	for _, id := range r.unasked(spec.Default()) {
-		q := spec.Default().Get(id)
+	for _, id := range r.unasked(catalogue) {
+		q := catalogue.Get(id)
 		at := slices.IndexFunc(out.Profiles, func(p profileEntry) bool { return p.Name == string(q.Profile) })
 		v := RequirementVerdict{ID: id, Level: q.Level, Verdict: check.NotJudged}
 		switch {
@@ -149,7 +152,7 @@ func (r *Report) YAML() ([]byte, error) {
 	for i := range out.Profiles {
 		out.Profiles[i].Core.conclude()
 	}
-	for _, p := range spec.Default().Profiles() {
+	for _, p := range catalogue.Profiles() {
 		if !spec.IsOptional(string(p)) {
 			continue
 		}

@@ -37,6 +37,19 @@ var Default = sync.OnceValue(func() *Catalogue {
 	return c
 })
 
+// NewCatalogue returns a catalogue of requirements whose Basis, Profile and BuildsOn are already set. It does not
+// validate them.
+func NewCatalogue(requirements []Requirement) *Catalogue {
+	c := &Catalogue{Requirements: requirements, byID: map[ID]*Requirement{}, foundations: map[ID][]ID{}}
+	for i := range requirements {
+		c.byID[requirements[i].ID] = &requirements[i]
+	}
+	for id := range c.byID {
+		c.foundations[id] = c.foundationsOf(id)
+	}
+	return c
+}
+
 // Get returns the requirement with this ID, or nil.
 func (c *Catalogue) Get(id ID) *Requirement { return c.byID[id] }
 

@@ -17,7 +17,12 @@ type Publication struct {
 	// Suite is the version of the suite, Published the day, as "2026-11-24".
 	Suite     string `yaml:"suite"`
 	Published string `yaml:"published"`
+	// Version numbers the published catalogues in order, from 1.
+	Version int `yaml:"version"`
 }
+
+// Publications returns the published catalogues, oldest first.
+func Publications() []Publication { return slices.Clone(publications()) }
 
 // Published is the publication of the catalogue with a digest, or nil. Safe for concurrent use.
 func Published(digest string) *Publication {

@@ -33,6 +33,9 @@ const (
 	Explain  Section = "explain"
 )
 
+// renamedVerdict is the one verdict that is displayed ("not tested") under another name than it is stored.
+const renamedVerdict = "not-judged"
+
 var sections = []Section{Verdicts, Shared, Page, Site, Phrases, Explain}
 
 // Table is all words: by language, section and key.
@@ -74,7 +77,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 					bad("%s: %s is not in %s.yaml", name, key, spec.Languages[0])
 				case !slices.Equal(places(text), places(english)):
 					bad("%s: %s has the places %v, in English %v", name, key, places(text), places(english))
-				case section == Verdicts && language == spec.Languages[0] && Key(text) != key:
+				case section == Verdicts && language == spec.Languages[0] && Key(text) != key && key != renamedVerdict:
 					bad("%s: the key of verdict %q is %s", name, text, Key(text))
 				}
 			}
@@ -165,7 +168,7 @@ func Count(key string, n int) Phrase {
 // Named is the name of a verdict that a program has in English. A text that is none of them stays as it is in every
 // language.
 func Named(english string) Phrase {
-	if embedded()[spec.Languages[0]][Verdicts][Key(english)] == english {
+	if _, ok := embedded()[spec.Languages[0]][Verdicts][Key(english)]; ok && english == strings.ToLower(english) {
 		return Say(Key(english))
 	}
 	return Phrase{Args: []any{english}}

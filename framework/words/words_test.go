@@ -129,7 +129,7 @@ func TestPhrases(t *testing.T) {
 		language string
 		want     string
 	}{
-		{Say("does-in-part", "x", inner), "en", "What was judged of x is as documented. This is a part of what it claims: 3 of 7 requirements."},
+		{Say("does-in-part", "x", inner), "en", "x is conformant in part: the run tested 3 of 7 requirements, and no MUST failed unexpectedly."},
 		{inner, "ja", "要件7件中3件"},
 		{inner, "zh", "7 项要求中的 3 项"},
 		{Count("short-known", 1), "en", "conformant, 1 known deviation"},

@@ -18,7 +18,7 @@ import (
 const MaxSize = 1 << 20
 
 // Parse returns the root of the file's only document, or nil if the file is empty. Empty documents may follow it.
-// An error is one line that starts with name.
+// An error is one line that starts with name. If it concerns a later document, the first is returned with it.
 func Parse(name string, data []byte) (root *yaml.Node, err error) {
 	if len(data) > MaxSize {
 		return nil, fmt.Errorf("%s: larger than the limit of %d MiB", name, MaxSize>>20)
@@ -30,12 +30,12 @@ func Parse(name string, data []byte) (root *yaml.Node, err error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, syntaxError(name, data, err)
+			return root, syntaxError(name, data, err)
 		case len(document.Content) == 0 || document.Content[0].Tag == "!!null":
 		case first:
 			root = document.Content[0]
 		default:
-			return nil, fmt.Errorf("%s:%d: a second YAML document starts here; remove the --- line and merge the two", name, document.Line)
+			return root, fmt.Errorf("%s:%d: a second YAML document starts here; remove the --- line and merge the two", name, document.Line)
 		}
 	}
 }

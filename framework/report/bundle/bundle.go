@@ -10,10 +10,12 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/owned"
 	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 // Names of files that a bundle holds beside the report and its faces.
@@ -80,11 +82,11 @@ func Seal(dir string, m Manifest, key *Key) (archive string, err error) {
 // Manifest reads bundle.yaml.
 func (f Files) Manifest() (*Manifest, error) {
 	m := &Manifest{}
-	if err := yaml.UnmarshalStrict(f[ManifestFile], m); err != nil {
-		return nil, fmt.Errorf("%s: %w", ManifestFile, err)
+	if err := yamlfile.Unmarshal(ManifestFile, f[ManifestFile], m); err != nil {
+		return nil, err
 	}
 	if m.SchemaVersion != manifestVersion {
-		return nil, fmt.Errorf("%s has schema version %d, this program knows %d", ManifestFile, m.SchemaVersion, manifestVersion)
+		return nil, fmt.Errorf("%s has schema version %d, but this binary reads %d", ManifestFile, m.SchemaVersion, manifestVersion)
 	}
 	return m, nil
 }
@@ -118,6 +120,8 @@ type Claim struct {
 	Features     []string
 	Profiles     []string
 	Declarations map[string]string
+	// ControlPlane and DataPlane are empty unless the file names them.
+	ControlPlane, DataPlane candidate.Implementation
 }
 
 // Suite is what Verify needs to know of the suites of this program.
@@ -126,8 +130,8 @@ type Suite struct {
 	Program string
 	// ReadClaim reads an implementation file.
 	ReadClaim func(data []byte) (Claim, error)
-	// Claimed are the requirements that a claim covers and that a check decides.
+	// Claimed are the requirements that a claim covers and that a check decides. Optional: Verify takes them from the catalogue.
 	Claimed func(c Claim) map[spec.ID]bool
-	// Checks are the names of the checks that a run with the selection has results of.
+	// Checks are the names of the checks that a run with the selection has results of. Verify calls it to have the checks declared.
 	Checks func(*report.Selection) []string
 }

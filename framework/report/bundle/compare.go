@@ -8,12 +8,15 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Compare finds what keeps two reports from being runs of the same claim with the same outcome. It shows a reviewer who
 // repeats a run whether the outcome is the same.
 func Compare(a, b *report.Report) (findings []string) {
-	find := func(format string, args ...any) { findings = append(findings, printable(fmt.Sprintf(format, args...))) }
+	find := func(format string, args ...any) {
+		findings = append(findings, plaintext.Line(fmt.Sprintf(format, args...)))
+	}
 	same := func(what string, x, y any) {
 		if !reflect.DeepEqual(x, y) {
 			find("%s: %v and %v", what, x, y)

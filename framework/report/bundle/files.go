@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/framework/report"
 )
 
 // Bounds of what is read: some ten times what the largest run writes.
@@ -22,6 +24,9 @@ const (
 	mostFiles   = 2000
 	largestFile = 64 << 20
 	largestAll  = 256 << 20
+	// largestHeaders is room for the tar headers of all entries.
+	largestHeaders = 8 << 20
+	longestName    = 1024
 )
 
 // Files are the files of a bundle by their slash-separated paths.
@@ -61,14 +66,18 @@ func openFolder(dir string) (Files, error) {
 			return err
 		}
 		if !entry.Type().IsRegular() {
-			return fmt.Errorf("%q is no ordinary file", name)
+			return fmt.Errorf("%q is not a regular file", name)
 		}
 		f, err := root.Open(name)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		return files.add(name, f)
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		return files.add(name, info.Size(), f)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read bundle %s: %w", dir, err)
@@ -80,62 +89,74 @@ func openFolder(dir string) (Files, error) {
 func readArchive(r io.Reader) (Files, error) {
 	unzipped, err := gzip.NewReader(r)
 	if err != nil {
-		return nil, fmt.Errorf("this is neither a folder nor a .tar.gz: %w", err)
+		return nil, fmt.Errorf("neither a directory nor a .tar.gz: %w", err)
 	}
 	files, top := Files{}, ""
-	archive := tar.NewReader(unzipped)
-	for {
+	archive := tar.NewReader(io.LimitReader(unzipped, largestAll+largestHeaders))
+	for entries := 0; ; entries++ {
+		if entries > 2*mostFiles {
+			return nil, fmt.Errorf("it has more than %d files and directories, the limit", 2*mostFiles)
+		}
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
 			return files, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the archive is broken: %w", err)
+			return nil, fmt.Errorf("the archive is corrupt or too large: %w", err)
 		}
 		name := header.Name
 		switch {
+		case len(name) > longestName:
+			return nil, fmt.Errorf("a file name is longer than %d bytes, the limit", longestName)
 		case strings.Contains(name, `\`) || !filepath.IsLocal(name):
-			return nil, fmt.Errorf("%q leaves the folder of the archive", name)
+			return nil, fmt.Errorf("%q points outside the archive", name)
 		case header.Typeflag == tar.TypeDir:
 			continue
 		case header.Typeflag != tar.TypeReg:
-			return nil, fmt.Errorf("%q is no ordinary file", name)
+			return nil, fmt.Errorf("%q is not a regular file", name)
 		}
 		first, inside, found := strings.Cut(path.Clean(name), "/")
 		if !found || top != "" && first != top {
-			return nil, fmt.Errorf("%q is not in the one folder that an archive holds", name)
+			return nil, fmt.Errorf("%q is outside the single top-level directory of the archive", name)
 		}
 		top = first
-		if err := files.add(inside, archive); err != nil {
+		if err := files.add(inside, header.Size, archive); err != nil {
 			return nil, err
 		}
 	}
 }
 
 // add reads a file.
-func (files Files) add(name string, r io.Reader) error {
+func (files Files) add(name string, size int64, r io.Reader) error {
 	if _, twice := files[name]; twice {
-		return fmt.Errorf("%q is in it twice", name)
+		return fmt.Errorf("%q appears twice", name)
 	}
 	if len(files) == mostFiles {
-		return fmt.Errorf("it holds more than %d files, which no bundle does", mostFiles)
+		return fmt.Errorf("it has more than %d files, the limit", mostFiles)
 	}
-	data, err := io.ReadAll(io.LimitReader(r, largestFile+1))
-	if err != nil {
-		return fmt.Errorf("%q: %w", name, err)
+	if size > largestFile {
+		return fmt.Errorf("%q is larger than %d MiB, the limit", name, largestFile>>20)
 	}
-	if len(data) > largestFile {
-		return fmt.Errorf("%q is larger than %d MiB, which no file of a bundle is", name, largestFile>>20)
-	}
-	files[name] = data
-	all := 0
+	all := size
 	for _, data := range files {
-		all += len(data)
+		all += int64(len(data))
 	}
 	if all > largestAll {
-		return fmt.Errorf("it is larger than %d MiB, which no bundle is", largestAll>>20)
+		return fmt.Errorf("it is larger than %d MiB, the limit", largestAll>>20)
+	}
+	files[name] = make([]byte, size)
+	if _, err := io.ReadFull(r, files[name]); err != nil {
+		return fmt.Errorf("%q: %w", name, err)
 	}
 	return nil
+}
+
+// Report verifies the checksums and decodes report.json. Unlike Verify, it does not compare the report with the claim.
+func (files Files) Report() (*report.Report, error) {
+	if findings := files.verifySums(); len(findings) > 0 {
+		return nil, errors.New(findings[0])
+	}
+	return report.Decode(files[report.JSONFile])
 }
 
 // names are the paths in order.

@@ -27,7 +27,7 @@ func ReadKey(path string, password func() (string, error)) (*Key, error) {
 	if !minisign.IsEncrypted(text) {
 		k := &Key{}
 		if err := k.private.UnmarshalText(text); err != nil {
-			return nil, fmt.Errorf("read the key %s, which is no secret key of minisign: %w", path, err)
+			return nil, fmt.Errorf("%s is not a minisign secret key: %w", path, err)
 		}
 		return k, nil
 	}
@@ -79,7 +79,7 @@ func (files Files) VerifySignature(key *PublicKey) (finding string) {
 	case !signed:
 		return "it is not signed"
 	case !minisign.Verify(key.public, files[SumsFile], signature):
-		return "the signature is not of this key, or of other digests"
+		return "the signature does not match this key and these checksums"
 	}
 	return ""
 }

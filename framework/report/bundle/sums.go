@@ -33,19 +33,22 @@ func (files Files) verifySums() (findings []string) {
 	named := map[string]bool{SumsFile: true, SignatureFile: true}
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	for n := 1; lines.Scan(); n++ {
+		if n > mostFiles {
+			return []string{fmt.Sprintf("%s lists more than %d files, the limit", SumsFile, mostFiles)}
+		}
 		digest, name, ok := strings.Cut(lines.Text(), "  ")
 		if raw, err := hex.DecodeString(digest); !ok || err != nil || len(raw) != sha256.Size {
-			find("%s:%d: this is no digest and name of a file", SumsFile, n)
+			find("%s:%d: expected a checksum and a file name", SumsFile, n)
 			continue
 		}
 		data, there := files[name]
 		switch {
 		case named[name]:
-			find("%s:%d: %q stands there twice", SumsFile, n, name)
+			find("%s:%d: %q is listed twice", SumsFile, n, name)
 		case !there:
-			find("%q is missing, which %s names", name, SumsFile)
+			find("%q is missing, but listed in %s", name, SumsFile)
 		case fmt.Sprintf("%x", sha256.Sum256(data)) != digest:
-			find("%q differs from its digest in %s", name, SumsFile)
+			find("%q does not match its checksum in %s", name, SumsFile)
 		}
 		named[name] = true
 	}
@@ -54,7 +57,7 @@ func (files Files) verifySums() (findings []string) {
 	}
 	for _, name := range files.names() {
 		if !named[name] {
-			find("%q has no digest in %s", name, SumsFile)
+			find("%q has no checksum in %s", name, SumsFile)
 		}
 	}
 	return findings

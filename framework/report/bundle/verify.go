@@ -7,18 +7,20 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"unicode"
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Verify finds everything that is wrong with a bundle, one line for each finding. It returns the report as far as it could be read, else nil. The verdict of the
-// report is no finding: an implementation that is not conformant can have a sound bundle. A bundle of another published catalogue is verified as far as this program
-// can; notes say what only the program of that suite can tell.
+// report is no finding: an implementation that is not conformant can have a sound bundle. A catalogue that this binary does not know is a finding. Notes
+// say what could not be confirmed.
 func Verify(files Files, suite Suite) (r *report.Report, findings, notes []string) {
-	find := func(format string, args ...any) { findings = append(findings, printable(fmt.Sprintf(format, args...))) }
-	for _, finding := range files.verifySums() {
+	find := func(format string, args ...any) {
+		findings = append(findings, plaintext.Line(fmt.Sprintf(format, args...)))
+	}
+	for _, finding := range limited(files.verifySums()) {
 		find("%s", finding)
 	}
 	for _, name := range []string{report.JSONFile, ImplementationFile, ManifestFile} {
@@ -38,18 +40,13 @@ func Verify(files Files, suite Suite) (r *report.Report, findings, notes []strin
 	m, all := ofManifest(files, r)
 	all = append(all, ofSelection(r)...)
 	all = append(all, ofClaim(files, r, suite)...)
-	switch published := spec.Published(r.Catalogue); {
-	case r.Catalogue == spec.Digest():
-		all = slices.Concat(all, ofCompleteness(files, r, suite), ofDeviations(r))
-	case published != nil:
-		notes = append(notes, fmt.Sprintf("the catalogue is that of %s: suite %s verifies that nothing is missing and that excuses are published", published.Published, published.Suite))
-	default:
-		find("the report is of another catalogue (%s) than this program, and of none that was published", r.Catalogue)
-	}
+	results, notes := VerifyResults(r, suite)
+	all = slices.Concat(all, results, Uncovered(r))
 	if m != nil && m.Program == suite.Program {
 		all = append(all, ofFaces(files, r)...)
 	} else {
-		notes = append(notes, fmt.Sprintf("another program than this one rendered the faces: read what `conformance report render` makes of %s", report.JSONFile))
+		all = append(all, ofForeignFaces(files, r)...)
+		notes = append(notes, "another build rendered the HTML, Markdown, YAML and JUnit files, so only their verdicts were compared; `conformance report render` regenerates them")
 	}
 	for _, finding := range all {
 		find("%s", finding)
@@ -70,7 +67,7 @@ func decodeStrictly(data []byte) (*report.Report, error) {
 		return nil, err
 	}
 	if strict.More() {
-		return nil, fmt.Errorf("something follows the report")
+		return nil, fmt.Errorf("unexpected data after the report")
 	}
 	return r, nil
 }
@@ -87,7 +84,7 @@ func ofFaces(files Files, r *report.Report) (findings []string) {
 		case err != nil:
 			findings = append(findings, fmt.Sprintf("%s cannot be rendered: %v", face.File, err))
 		case !bytes.Equal(data, rendered):
-			findings = append(findings, fmt.Sprintf("%s is not what this program renders from %s", face.File, report.JSONFile))
+			findings = append(findings, fmt.Sprintf("%s differs from what this binary renders from %s", face.File, report.JSONFile))
 		}
 	}
 	return findings
@@ -105,11 +102,11 @@ func ofManifest(files Files, r *report.Report) (m *Manifest, findings []string) 
 		find("%v", err)
 		return nil, findings
 	case m.Catalogue != r.Catalogue:
-		find("%s names another catalogue than %s", ManifestFile, report.JSONFile)
+		find("%s names a different catalogue from %s", ManifestFile, report.JSONFile)
 	case m.Suite != r.SuiteVersion:
-		find("%s names another suite than %s", ManifestFile, report.JSONFile)
+		find("%s names a different suite version from %s", ManifestFile, report.JSONFile)
 	case m.Reproduce == "":
-		find("%s does not say how to make the bundle again", ManifestFile)
+		find("%s has no reproduce command", ManifestFile)
 	}
 	return m, findings
 }
@@ -119,70 +116,36 @@ func ofSelection(r *report.Report) (findings []string) {
 	find := func(format string, args ...any) { findings = append(findings, fmt.Sprintf(format, args...)) }
 	s := r.Selection
 	if s == nil {
-		return []string{"the report does not say what was selected"}
+		return []string{"the report has no selection field"}
 	}
 	switch {
 	case len(s.Suites) > 0:
 		find("only suites %v ran", s.Suites)
 	case len(s.Focus) > 0:
-		find("only %v was judged (--focus)", s.Focus)
+		find("only %v was tested (--focus)", s.Focus)
 	case len(s.Skip) > 0:
-		find("%v was left out (--skip)", s.Skip)
+		find("%v was skipped (--skip)", s.Skip)
 	case s.Shard != nil:
-		find("only shard %s was judged", s.Shard)
+		find("only shard %s was tested", s.Shard)
 	case len(s.LeftOut) > 0:
-		find("checks of %v were left out, because they are about other ranges", s.LeftOut)
+		find("checks of %v were skipped because they need a different --service-cidr", s.LeftOut)
+	case s.Partial() || len(s.Unasked) > 0:
+		find("only part of the claim was tested")
 	}
 	if s.MaxWaitSeconds != 0 {
-		find("the implementation had less time than the documents give it (--max-wait)")
+		find("timeouts were shortened (--max-wait)")
 	}
 	if s.Expectations != "published" {
 		find("the list of known deviations is not the published one: %s", s.Expectations)
 	}
 	if r.Interrupted || r.NotRun > 0 {
-		find("%d checks were not judged", r.CutOff())
+		find("%d checks did not finish", r.CutOff())
 	}
 	for _, e := range r.Ended {
-		find("%s ended by itself", e.Program)
+		find("%s exited unexpectedly", e.Program)
 	}
 	if len(r.Candidate.Faults) > 0 {
-		find("faults were switched on: %v", r.Candidate.Faults)
-	}
-	return findings
-}
-
-// ofCompleteness finds checks without a result, and claimed requirements without a verdict. A selection or a claim that is missing is a finding of others.
-func ofCompleteness(files Files, r *report.Report, suite Suite) (findings []string) {
-	find := func(format string, args ...any) { findings = append(findings, fmt.Sprintf(format, args...)) }
-	if claim, err := suite.ReadClaim(files[ImplementationFile]); err == nil {
-		decided := map[spec.ID]bool{}
-		for _, v := range r.Requirements {
-			decided[v.ID] = true
-		}
-		for _, id := range slices.Sorted(maps.Keys(suite.Claimed(claim))) {
-			if !decided[id] {
-				find("%s is claimed, but has no verdict", id)
-			}
-		}
-	}
-	for _, line := range Uncovered(r) {
-		find("%s", line)
-	}
-	s := r.Selection
-	if s == nil {
-		return findings
-	}
-	judged := map[string]bool{}
-	for _, c := range r.Checks {
-		judged[c.Check] = true
-	}
-	missing := slices.DeleteFunc(suite.Checks(s), func(name string) bool { return judged[name] })
-	for i, name := range missing {
-		if i == 5 {
-			find("and %d more checks have no result", len(missing)-i)
-			break
-		}
-		find("check %q has no result", name)
+		find("faults were enabled: %v", r.Candidate.Faults)
 	}
 	return findings
 }
@@ -191,7 +154,7 @@ func ofCompleteness(files Files, r *report.Report, suite Suite) (findings []stri
 func Uncovered(r *report.Report) (lines []string) {
 	for _, p := range r.Profiles {
 		if p.MustsNotJudged > 0 {
-			lines = append(lines, fmt.Sprintf("profile %s is claimed, and %d of its MUST requirements were not judged%s", p.Profile, p.MustsNotJudged, firstUnjudged(r, p.Profile)))
+			lines = append(lines, fmt.Sprintf("profile %s is claimed, but %d of its MUST requirements were not tested%s", p.Profile, p.MustsNotJudged, firstUnjudged(r, p.Profile)))
 		}
 	}
 	return lines
@@ -206,7 +169,7 @@ func firstUnjudged(r *report.Report, profile spec.Profile) string {
 		}
 		text := fmt.Sprintf(", such as %s: %s", u.ID, u.Why)
 		if u.By != "" {
-			text += " (judged by: " + u.By + ")"
+			text += " (needs " + u.By + ")"
 		}
 		return text
 	}
@@ -225,70 +188,33 @@ func ofClaim(files Files, r *report.Report, suite Suite) (findings []string) {
 	}
 	find := func(format string, args ...any) { findings = append(findings, fmt.Sprintf(format, args...)) }
 	if r.Submitter == nil || !reflect.DeepEqual(*r.Submitter, claim.Submitter) {
-		find("the report names another organization, project, version, URL or contact than %s", ImplementationFile)
+		find("the organization, project, version, variant, URL or contact differs between the report and %s", ImplementationFile)
 	}
 	if r.Selection != nil {
 		if !slices.Equal(r.Selection.Features, claim.Features) {
-			find("the report is of the features %v, %s claims %v", r.Selection.Features, ImplementationFile, claim.Features)
+			find("the report covers the features %v, but %s claims %v", r.Selection.Features, ImplementationFile, claim.Features)
 		}
 		if !slices.Equal(r.Selection.ClaimedSuites, claim.Suites) {
-			find("the report is of the suites %v, %s claims %v", r.Selection.ClaimedSuites, ImplementationFile, claim.Suites)
+			find("the report covers the suites %v, but %s claims %v", r.Selection.ClaimedSuites, ImplementationFile, claim.Suites)
 		}
 		var profiles []string
 		for _, p := range r.Selection.Profiles {
 			profiles = append(profiles, string(p))
 		}
 		if !slices.Equal(profiles, claim.Profiles) {
-			find("the report is of the profiles %v, %s claims %v", profiles, ImplementationFile, claim.Profiles)
+			find("the report covers the profiles %v, but %s claims %v", profiles, ImplementationFile, claim.Profiles)
 		}
+	}
+	c := &r.Candidate
+	if p := claim.ControlPlane; p.Name != "" && (p.Name != c.Implementation || p.Version != "" && p.Version != c.Version) || claim.DataPlane.Name != "" && claim.DataPlane != c.DataPlane {
+		find("the control plane or data plane differs between the report and %s", ImplementationFile)
 	}
 	declared := map[string]string{}
 	for name, value := range r.Candidate.Declarations {
 		declared[string(name)] = value
 	}
 	if claim.Declarations != nil && !maps.Equal(declared, claim.Declarations) {
-		find("the report has other declarations than %s", ImplementationFile)
+		find("the declarations differ between the report and %s", ImplementationFile)
 	}
 	return findings
-}
-
-// ofDeviations finds excuses that are in no published list of this program.
-func ofDeviations(r *report.Report) (findings []string) {
-	published, err := report.PublishedExpectations(&r.Candidate)
-	if err != nil {
-		return []string{err.Error()}
-	}
-	told := map[string]bool{}
-	for i, c := range r.Checks {
-		x := c.KnownDeviation
-		if x == nil {
-			continue
-		}
-		text := ""
-		listed := slices.IndexFunc(published.Deviations, func(p report.Expectation) bool {
-			return p == *x || r.Catalogue != spec.Digest() && p.Excuses(x) // lists are reworded with the catalogue
-		})
-		switch {
-		case listed < 0:
-			text = fmt.Sprintf("the known deviation of %s is in no published list", x.Requirement)
-		case !r.Checks[i].CoveredBy(&published.Deviations[listed], &r.Candidate, r.Started):
-			text = fmt.Sprintf("the known deviation of %s does not cover check %q", x.Requirement, c.Check)
-		}
-		if text != "" && !told[text] {
-			told[text] = true
-			findings = append(findings, text)
-		}
-	}
-	return findings
-}
-
-// printable is text of others without what moves the cursor of a terminal.
-func printable(text string) string {
-	runes := []rune(text)
-	for i, r := range runes {
-		if !unicode.IsPrint(r) {
-			runes[i] = '�'
-		}
-	}
-	return string(runes)
 }

@@ -37,7 +37,9 @@ type Entry struct {
 func (e *Entry) Path() string { return path.Join(e.Implementation, e.Version, e.Mode) }
 
 // Name is the entry in words.
-func (e *Entry) Name() string { return e.Implementation + " " + e.Version + " " + e.Mode }
+func (e *Entry) Name() string {
+	return strings.TrimSpace(e.Implementation + " " + e.Version + " " + e.Mode)
+}
 
 var folderName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
@@ -76,7 +78,7 @@ func read(dir, name string, suite bundle.Suite) (*Entry, error) {
 	parts := strings.Split(path.Dir(name), "/")
 	for _, part := range parts {
 		if !folderName.MatchString(part) {
-			return nil, fmt.Errorf("the folder %q has characters other than letters, digits, dots, hyphens and underscores", part)
+			return nil, fmt.Errorf("the directory name %q has characters other than letters, digits, dots, hyphens and underscores", part)
 		}
 	}
 	file := filepath.Join(dir, filepath.FromSlash(name))
@@ -98,8 +100,12 @@ func read(dir, name string, suite bundle.Suite) (*Entry, error) {
 	}
 	e := &Entry{Implementation: parts[0], Version: parts[1], Mode: parts[2], Report: r, Manifest: *m, Archive: archive}
 	if s := r.Submitter; s.Project != e.Implementation || s.Version != e.Version {
-		return nil, fmt.Errorf("the bundle is of %s %s: it belongs into the folder %s/%s", s.Project, s.Version, s.Project, s.Version)
+		return nil, fmt.Errorf("the bundle is for %s %s: move it to %s/%s", s.Project, s.Version, s.Project, s.Version)
 	}
+	if r.Overview().Reference && e.Implementation != "reference" {
+		return nil, fmt.Errorf("not a certificate of %s: the run tested the built-in reference; use --tier lab, kind or cluster", e.Implementation)
+	}
+	r.Submitter.Variant = cmp.Or(r.Submitter.Variant, e.Mode)
 	return e, nil
 }
 

@@ -9,6 +9,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // NotClaimed stands in a matrix where a report does not have the requirement.
@@ -18,6 +21,8 @@ const NotClaimed = "not claimed"
 type Matrix struct {
 	// Reports are the columns.
 	Reports []string `json:"reports"`
+	// Catalogues are the catalogue versions of the columns.
+	Catalogues []string `json:"catalogues"`
 	// Requirements are the rows, in the order of their IDs.
 	Requirements []Row `json:"requirements"`
 	// Declarations are what the implementations say of themselves.
@@ -65,6 +70,7 @@ func Compare(all []Entry) *Matrix {
 	rows, declared := map[spec.ID]*Row{}, map[spec.Declarable]*Declared{}
 	for i := range all {
 		m.Reports = append(m.Reports, all[i].Name())
+		m.Catalogues = append(m.Catalogues, catalogues.Name(all[i].Report.Catalogue))
 		for _, v := range all[i].Report.Requirements {
 			row := rows[v.ID]
 			if row == nil {
@@ -94,11 +100,11 @@ func Compare(all []Entry) *Matrix {
 // signs are verdicts in one character.
 var signs = map[string]string{"conformant": "+", "non-conformant": "X", "known deviation": "k", "blocked": "b", "unknown": "?", "not judged": "n", "not applicable": "-", NotClaimed: "."}
 
-const legend = "+ conformant  X not met  k known deviation  b blocked  ? unknown  n not judged  - not applicable  . not claimed"
+const legend = "+ conformant  X not met  k known deviation  b blocked  ? unknown  n not tested  - not applicable  . not claimed, or not in that catalogue"
 
 // WriteText writes the matrix for a terminal: a column for each report, and the rows on which they differ, or all.
 func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
-	for i, name := range m.Reports {
+	for i, name := range m.columns(plaintext.Line) {
 		fmt.Fprintf(w, "%2d  %s\n", i+1, name)
 	}
 	colours := map[string]string{"X": p.Red, "b": p.Red, "?": p.Yellow, "k": p.Yellow, "+": p.Green}
@@ -124,23 +130,27 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 		if !all && !d.Differs() {
 			continue
 		}
-		fmt.Fprintf(w, "\n%s: %s\n", d.Name, d.About)
+		fmt.Fprintf(w, "\n%s\n", plaintext.Line(string(d.Name)+": "+d.About))
 		for _, value := range d.values() {
-			fmt.Fprintf(w, "    %s: %s\n", value, strings.Join(d.of(value, m.Reports), ", "))
+			fmt.Fprintf(w, "    %s\n", plaintext.Line(value+": "+strings.Join(d.of(value, m.Reports), ", ")))
 		}
 	}
 }
 
 // WriteMarkdown writes the matrix for a pull request or a step summary.
 func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
-	fmt.Fprintf(w, "| requirement | level | %s |\n|---|---|%s\n", strings.Join(m.Reports, " | "), strings.Repeat("---|", len(m.Reports)))
+	fmt.Fprintf(w, "| requirement | level | %s |\n|---|---|%s\n", strings.Join(m.columns(report.MarkdownText), " | "), strings.Repeat("---|", len(m.Reports)))
 	shown := 0
 	for _, row := range m.Requirements {
 		if !all && !row.Differs() {
 			continue
 		}
 		shown++
-		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.Level, strings.Join(row.Verdicts, " | "))
+		var cells []string
+		for _, v := range row.Verdicts {
+			cells = append(cells, words.Named(v).String())
+		}
+		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.Level, strings.Join(cells, " | "))
 	}
 	fmt.Fprintf(w, "\n%s.\n\n| declaration | value | implementations |\n|---|---|---|\n", m.shownLine(shown))
 	for _, d := range m.Declarations {
@@ -148,16 +158,27 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 			continue
 		}
 		for _, value := range d.values() {
-			fmt.Fprintf(w, "| %s: %s | %s | %s |\n", d.Name, d.About, value, strings.Join(d.of(value, m.Reports), ", "))
+			fmt.Fprintf(w, "| %s: %s | %s | %s |\n", report.MarkdownText(string(d.Name)), d.About, report.MarkdownText(value), report.MarkdownText(strings.Join(d.of(value, m.Reports), ", ")))
 		}
 	}
+}
+
+// columns are the escaped names of the reports, with their catalogue versions.
+func (m *Matrix) columns(escape func(string) string) (names []string) {
+	for i, name := range m.Reports {
+		if i < len(m.Catalogues) {
+			name += ", catalogue " + m.Catalogues[i]
+		}
+		names = append(names, escape(name))
+	}
+	return names
 }
 
 func (m *Matrix) shownLine(shown int) string {
 	if shown == len(m.Requirements) {
 		return fmt.Sprintf("all %d requirements", shown)
 	}
-	return fmt.Sprintf("%d of %d requirements, on which the reports differ", shown, len(m.Requirements))
+	return fmt.Sprintf("%d of %d requirements differ between the reports", shown, len(m.Requirements))
 }
 
 // values are the values that somebody declares.

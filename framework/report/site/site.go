@@ -16,10 +16,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/collection"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/catalogues"
 )
 
 // Start is the page to begin with.
@@ -79,12 +81,13 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 		}
 	}
 	verdicts := make([]map[spec.ID]report.RequirementVerdict, len(all))
+	lines := make([]line, len(all))
 	for i := range all {
-		verdicts[i] = all[i].Report.ByID()
+		verdicts[i], lines[i] = all[i].Report.ByID(), lineOf(&all[i])
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
-		if err := s.write(requirementPage(r.ID), "requirement.html", requirement(r, all, verdicts)); err != nil {
+		if err := s.write(requirementPage(r.ID), "requirement.html", requirement(r, all, lines, verdicts)); err != nil {
 			return nil, err
 		}
 	}
@@ -157,7 +160,7 @@ func (s *maker) write(name, of string, page titled) error {
 	return nil
 }
 
-// newest are the entries of the newest version of each implementation and mode.
+// newest are the entries of the newest version of each implementation and mode, the newest catalogue first.
 func newest(all []collection.Entry) (picked []*collection.Entry) {
 	for i := range all {
 		e := &all[i]
@@ -165,6 +168,9 @@ func newest(all []collection.Entry) (picked []*collection.Entry) {
 			picked = append(picked, e)
 		}
 	}
+	slices.SortStableFunc(picked, func(a, b *collection.Entry) int {
+		return catalogues.Version(b.Report.Catalogue) - catalogues.Version(a.Report.Catalogue)
+	})
 	return picked
 }
 
@@ -184,6 +190,7 @@ type line struct {
 	Counts               report.Counts
 	Date, Tier, Suite    string
 	Reproduce            string
+	Overview             report.Overview
 	// NotMet and Unjudged are set on the page of the implementation; Newest is of the newest version there.
 	NotMet   []notMet
 	Unjudged []report.Unjudging
@@ -198,10 +205,15 @@ type notMet struct {
 }
 
 func lineOf(e *collection.Entry) line {
+	o := e.Report.Overview()
+	class := report.ClassOf(o.Verdict)
+	if o.Reference || o.Verdict == check.Conformant && !o.Core {
+		class = report.ClassOf(check.NotApplicable) // as on badges, green needs the core profile
+	}
 	return line{
-		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: report.ClassOf(e.Report.Standing()), Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archive(e),
+		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archive(e),
 		Own: implementationPage(e.Implementation), Counts: e.Report.Summary.Requirements, Date: e.Report.Started.Format("2006-01-02"), Tier: e.Report.Candidate.Tier,
-		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Reproduce,
+		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Reproduce, Overview: o,
 	}
 }
 
@@ -343,6 +355,7 @@ type timeline struct {
 type history struct {
 	Mode, Old, New string
 	Counted        words.Phrase
+	Comparable     bool
 	Changes        []change
 }
 
@@ -428,7 +441,7 @@ func (s *maker) implementation(name string, all []collection.Entry) *implementat
 		}
 		if newer := of[e.Mode]; newer != nil {
 			changes := report.Changes(e.Report, newer.Report)
-			h := history{Mode: e.Mode, Old: e.Version, New: newer.Version, Counted: report.CountedPhrase(changes)}
+			h := history{Mode: e.Mode, Old: e.Version, New: newer.Version, Counted: report.CountedPhrase(changes), Comparable: e.Report.Catalogue == newer.Report.Catalogue}
 			for _, c := range changes {
 				h.Changes = append(h.Changes, change{c, requirementPage(c.Requirement)})
 			}
@@ -457,7 +470,7 @@ type verdictRow struct {
 
 func (r *requirementView) title() string { return string(r.ID) }
 
-func requirement(r *spec.Requirement, all []collection.Entry, verdicts []map[spec.ID]report.RequirementVerdict) *requirementView {
+func requirement(r *spec.Requirement, all []collection.Entry, lines []line, verdicts []map[spec.ID]report.RequirementVerdict) *requirementView {
 	page := &requirementView{Requirement: r, Sources: spec.Default().References(r), Bugs: spec.RealBugs(r.ID)}
 	for i := range all {
 		e := &all[i]
@@ -466,7 +479,7 @@ func requirement(r *spec.Requirement, all []collection.Entry, verdicts []map[spe
 			page.Silent = append(page.Silent, e.Name())
 			continue
 		}
-		row := verdictRow{line: lineOf(e), Class: v.Class(), Verdict: v.Words()}
+		row := verdictRow{line: lines[i], Class: v.Class(), Verdict: v.Words()}
 		if row.Class != "good" {
 			row.Why = e.Report.Why(r.ID, v.Verdict)
 		}

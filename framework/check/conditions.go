@@ -1,0 +1,23 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Conditions returns the Kubernetes version constraints and the capabilities that the check needs, including those of
+// its requirements. Both are sorted.
+func (d *Declaration) Conditions() (versions []string, needs []spec.Capability) {
+	versions = slices.DeleteFunc(slices.Sorted(slices.Values(d.versions)), func(v string) bool { return v == "" })
+	return slices.Compact(versions), slices.Compact(slices.Sorted(slices.Values(d.needs)))
+}
+
+// NotApplicableWithout reports whether a check that needs a capability the candidate lacks is not applicable, as opposed
+// to not tested.
+func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
+	_, binds := byCapability[c]
+	// kube-proxy's metrics do not apply to another proxy, and nobody can write objects that the API server does not serve.
+	return !binds || c == spec.ProxyMetrics && !what.Has(spec.KubeProxy) || c == spec.ManageServiceCIDRs && !what.Has(spec.ServiceCIDRAPI)
+}

@@ -1,0 +1,211 @@
+package bundle
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
+)
+
+// skip is a result that is not applicable, with the values in its reason.
+type skip struct {
+	*audit
+	result *report.CheckVerdict
+	check  *catalogues.Check
+	values []string
+}
+
+// reasons lists every reason for "not applicable" that a release has written, with the condition under which it is true.
+// Stored reports keep their wording, so a reworded reason is added here and the old one stays. A test compares the
+// formats with the source of the checks.
+var reasons = []reason{
+	newReason(skip.otherVersion, "applies to Kubernetes %s, not to %s"),
+	newReason(skip.featureUnclaimed, "feature %s is not claimed"),
+	newReason(skip.profileUnclaimed, "profile %s is not claimed"),
+	newReason(skip.featureRejected, "the admission of this candidate refuses the feature %s: %s"),
+	newReason(skip.usesRejected, "it uses %s, which the admission of this candidate refuses: %s"),
+	newReason(skip.usesUnclaimed, "it uses %s, which is not claimed or declared"),
+	newReason(skip.lacksCapability, "%s does not offer the capability %s"),
+	newReason(skip.declaredOtherwise, "it is judged where %s is declared to be %q; here it is %q"),
+	newReason(skip.noLoadBalancers, "nobody makes load balancers here (load-balancers)"),
+	newReason(skip.unusableCIDR,
+		"kube-apiserver takes no primary Service CIDR of fewer than %d addresses such as %s",
+		"kube-apiserver allocates from no IPv6 Service CIDR with a prefix shorter than 64 bits such as %s",
+		"kube-apiserver %s takes no Service CIDR of more than 2^20 addresses such as %s"),
+	newReason(skip.invalidCIDRs,
+		"kube-apiserver takes two Service CIDRs only if they are of different families, not %s and %s",
+		"kube-apiserver takes at most two Service CIDRs, not %d"),
+	newReason(skip.noBands, "the range %s has no bands"),
+	newReason(observedBy("alloc-node-port-"), "the node-port range %d-%d has no bands"),
+	newReason(observedBy("alloc-upper-band-first"), "numbers are stated of %s, and the check of these fills it"),
+	newReason(skip.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
+	newReason(observedBy("proxy-loadbalancer-node-"),
+		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
+}
+
+type reason struct {
+	holds    func(skip) bool
+	formats  []string
+	patterns func() []*regexp.Regexp
+}
+
+func newReason(holds func(skip) bool, formats ...string) reason {
+	return reason{holds, formats, sync.OnceValue(func() (all []*regexp.Regexp) {
+		verbs := strings.NewReplacer("%s", "(.*?)", "%v", "(.*?)", "%d", `(\d+)`, "%q", `"(.*?)"`)
+		for _, format := range formats {
+			all = append(all, regexp.MustCompile("(?s)^"+verbs.Replace(regexp.QuoteMeta(format))+"$"))
+		}
+		return all
+	})}
+}
+
+// justified reports whether the reason of a result that is not applicable is true of this check and this claim.
+func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
+	for _, r := range reasons {
+		for _, pattern := range r.patterns() {
+			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
+				return r.holds(skip{a, c, d, m[1:]})
+			}
+		}
+	}
+	// Schema 1 also says "not applicable" of whatever a run could not test, so it is at best conformant in part.
+	return a.observe(a.SchemaVersion == 1)
+}
+
+// observe counts a plausible reason that the report alone cannot prove.
+func (a *audit) observe(plausible bool) bool {
+	if plausible {
+		a.observed++
+	}
+	return plausible
+}
+
+// rejection returns the message with which admission control rejected an optional feature, or "".
+func (a *audit) rejection(feature string) string {
+	if a.Candidate.Admission == nil || !spec.IsOptional(feature) {
+		return ""
+	}
+	return a.Candidate.Admission.Refused[feature]
+}
+
+func (a *audit) claims(feature string) bool {
+	return includes(a.claim.Features, feature) && (!spec.IsOptional(feature) || includes(a.claim.Profiles, spec.Profile(feature)))
+}
+
+// unclaimed returns the first requirement of a check that is outside the claim, or nil.
+func (a *audit) unclaimed(c *report.CheckVerdict) *spec.Requirement {
+	for _, id := range c.Requirements {
+		if q := a.index.Requirements.Get(id); !a.claims(q.Feature) || !includes(a.claim.Profiles, q.Profile) {
+			return q
+		}
+	}
+	return nil
+}
+
+func (s skip) otherVersion() bool {
+	admits, err := spec.ParseVersions(s.values[0])
+	return err == nil && slices.Contains(s.check.Versions, s.values[0]) && s.values[1] == s.Candidate.Version && !admits(s.values[1])
+}
+
+func (s skip) featureUnclaimed() bool {
+	q := s.unclaimed(s.result)
+	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature)
+}
+
+func (s skip) profileUnclaimed() bool {
+	q := s.unclaimed(s.result)
+	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature)
+}
+
+func (s skip) featureRejected() bool {
+	return s.rejection(s.values[0]) != "" &&
+		slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool { return s.index.Requirements.Get(id).Feature == s.values[0] })
+}
+
+func (s skip) usesRejected() bool { return s.observe(s.rejection(s.values[0]) != "") }
+
+// usesUnclaimed cannot tell whether the check uses the features: that depends on the requests that it sends.
+func (s skip) usesUnclaimed() bool {
+	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
+	for name := range strings.SplitSeq(s.values[0], ", ") {
+		if value, ok := everywhere[spec.Declarable(name)]; ok {
+			if s.Candidate.Declarations[spec.Declarable(name)] == value || !slices.Contains(s.check.Needs, spec.DataPlane) {
+				return false
+			}
+		} else if s.claims(name) || !slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool { return q.Feature == name }) {
+			return false
+		}
+	}
+	return s.observe(s.unclaimed(s.result) == nil)
+}
+
+func (s skip) lacksCapability() bool {
+	c, missing := &s.Candidate, spec.Capability(s.values[1])
+	if s.SchemaVersion == 1 {
+		return s.observe(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
+	}
+	if s.values[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
+		return false
+	}
+	// A run on several clusters reports the capabilities of all. One without nodes has none of those of kube-proxy.
+	if c.Has(missing) && len(s.cidrs[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
+		return s.observe(check.NotApplicableWithout(&candidate.Description{}, missing))
+	}
+	return !c.Has(missing) && check.NotApplicableWithout(c, missing)
+}
+
+// declarationScope is the prefix of the requirements that each declaration can make inapplicable.
+var declarationScope = map[spec.Declarable]string{
+	spec.AffinityTimeout: "proxy-affinity-", spec.LoadBalancers: "proxy-loadbalancer-", spec.ProxyHealth: "proxy-node-drain-", spec.UDPFlows: "proxy-udp-",
+}
+
+func (s skip) declared(d spec.Declarable, value string) bool {
+	prefix, ok := declarationScope[d]
+	return ok && strings.HasPrefix(s.check.Name, prefix) && s.Candidate.Declarations[d] == value
+}
+
+func (s skip) declaredOtherwise() bool {
+	d, needed, value := spec.Declarable(s.values[0]), s.values[1], s.values[2]
+	return s.observe(s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed) && (value != "" || s.SchemaVersion == 1))
+}
+
+func (s skip) noLoadBalancers() bool { return s.observe(s.declared(spec.LoadBalancers, "none")) }
+
+// cidr returns the Service CIDR that ends the reason, if the check could have run on it.
+func (s skip) cidr() (netip.Prefix, bool) {
+	p, err := netip.ParsePrefix(s.values[len(s.values)-1])
+	return p, err == nil && (s.result.ServiceCIDR == "" || slices.Contains(strings.Split(s.result.ServiceCIDR, ","), p.String()))
+}
+
+// unusableCIDR holds outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
+func (s skip) unusableCIDR() bool {
+	p, ok := s.cidr()
+	hostBits := p.Addr().BitLen() - p.Bits()
+	return ok && s.result.ServiceCIDR != "" && (hostBits < 3 || hostBits > 20)
+}
+
+func (s skip) invalidCIDRs() bool {
+	_, err := spec.ParseServiceCIDRs(s.result.ServiceCIDR)
+	return err != nil && slices.Contains(s.check.ServiceCIDRs, s.result.ServiceCIDR)
+}
+
+func (s skip) noBands() bool {
+	p, ok := s.cidr()
+	return s.observe(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
+}
+
+func (s skip) gatesUnsupported() bool {
+	return s.observe(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
+}
+
+// observedBy accepts a reason from the checks whose requirement ID has a prefix.
+func observedBy(prefix string) func(skip) bool {
+	return func(s skip) bool { return s.observe(strings.HasPrefix(s.check.Name, prefix)) }
+}

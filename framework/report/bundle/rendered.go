@@ -1,0 +1,79 @@
+package bundle
+
+import (
+	"bytes"
+	"encoding/xml"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/words"
+)
+
+// statedVerdicts find the overall verdict in the rendered files of every release.
+var statedVerdicts = map[string]*regexp.Regexp{
+	report.HTMLFile:     regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
+	report.MarkdownFile: regexp.MustCompile(`\A# .*: (.*)`),
+	report.YAMLFile:     regexp.MustCompile(`\nverdict: (.*)`),
+	report.JUnitFile:    regexp.MustCompile(`<property name="verdict" value="([^"]*)"`),
+}
+
+// ofForeignFaces compares report.json with files that another build rendered, in ways that do not depend on wording.
+func ofForeignFaces(files Files, r *report.Report) (findings []string) {
+	accepted := []string{string(r.Verdict), string(r.Standing()), words.Named(string(r.Standing())).String()}
+	for _, name := range slices.Sorted(maps.Keys(statedVerdicts)) {
+		if data, ok := files[name]; ok {
+			if m := statedVerdicts[name].FindSubmatch(data); m == nil || !slices.Contains(accepted, string(m[1])) {
+				findings = append(findings, fmt.Sprintf("%s does not state the verdict of %s", name, report.JSONFile))
+			}
+		}
+	}
+	if data, ok := files[report.JUnitFile]; ok {
+		if err := compareJUnit(data, r); err != nil {
+			findings = append(findings, fmt.Sprintf("%s does not match %s: %v", report.JUnitFile, report.JSONFile, err))
+		}
+	}
+	return findings
+}
+
+// compareJUnit compares the outcome of each check, and its reason for not applying, with the test case at its position.
+// Test cases are cut out one at a time, without their output, which bounds what the XML decoder is given.
+func compareJUnit(data []byte, r *report.Report) error {
+	const start, maxCase = "<testcase ", 1 << 20
+	_, rest, _ := bytes.Cut(data, []byte(start))
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		var text []byte
+		text, rest, _ = bytes.Cut(rest, []byte(start))
+		text, _, _ = bytes.Cut(text, []byte("<system-out>"))
+		var got struct {
+			Properties struct{} `xml:"properties"` // in some schema 1 reports
+			Name       string   `xml:"name,attr"`
+			Outcome    *struct {
+				Message string `xml:"message,attr"`
+			} `xml:",any"`
+		}
+		if len(text) > maxCase || xml.Unmarshal(slices.Concat([]byte(start), text, []byte("</testcase>")), &got) != nil {
+			return fmt.Errorf("no valid test case for check %q", c.DisplayName())
+		}
+		same := strings.HasPrefix(got.Name, string(c.Requirements[0])) && strings.HasSuffix(got.Name, check.DisplayName("", c.ServiceCIDR)) &&
+			(got.Outcome == nil) == (c.Verdict == check.Conformant)
+		if same && c.Verdict == check.NotApplicable {
+			same = graphic(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == graphic(c.Reason)
+		}
+		if !same {
+			return fmt.Errorf("check %q has a different result", c.DisplayName())
+		}
+	}
+	return nil
+}
+
+// graphic drops the control characters, some of which XML cannot hold.
+func graphic(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), "")
+}

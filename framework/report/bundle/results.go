@@ -1,0 +1,149 @@
+package bundle
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/plaintext"
+)
+
+// lastSchema1 is the last catalogue version whose reports have schema 1.
+const lastSchema1 = 2
+
+// audit compares the check results of a report with the index of its catalogue.
+type audit struct {
+	*report.Report
+	index *catalogues.Index
+	claim *report.Selection
+	// observed counts the results that are not applicable because of something that only the run could see.
+	observed int
+	findings []string
+	// cidrs are the Service CIDRs of the results of each check.
+	cidrs map[string][]string
+}
+
+func (a *audit) find(format string, args ...any) {
+	a.findings = append(a.findings, plaintext.Line(fmt.Sprintf(format, args...)))
+}
+
+// VerifyResults verifies a decoded report against its catalogue: every check exists and tests the right requirements,
+// every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
+func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
+	a := &audit{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrs: map[string][]string{}}
+	for _, c := range r.Checks {
+		a.cidrs[c.Check] = append(a.cidrs[c.Check], c.ServiceCIDR)
+	}
+	var declared []check.Declaration
+	if r.Catalogue == spec.Digest() && suite.Checks != nil {
+		suite.Checks(a.claim) // declares the checks of this binary
+		declared = check.Declarations()
+	}
+	if a.index = catalogues.Lookup(r.Catalogue, declared); a.index == nil {
+		a.find("cannot be verified: this binary does not know catalogue %s; use conformance %s, or repeat the run with a release", r.Catalogue, r.SuiteVersion)
+		return a.findings, nil
+	}
+	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
+		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
+	}
+	for i := range r.Checks {
+		a.result(&r.Checks[i])
+	}
+	if r.Selection != nil && !r.Selection.Partial() && !r.Interrupted && r.NotRun == 0 {
+		a.completeness()
+	}
+	if a.observed > 0 {
+		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.observed))
+	}
+	return limited(a.findings), notes
+}
+
+func (a *audit) result(c *report.CheckVerdict) {
+	known := a.index.Checks[c.Check]
+	matching := slices.DeleteFunc(slices.Clone(known), func(d catalogues.Check) bool {
+		return d.Suite != c.Suite || !slices.Equal(d.Requirements, c.Requirements)
+	})
+	switch {
+	case len(known) == 0:
+		a.find("check %q is not in the catalogue", c.Check)
+	case len(matching) == 0:
+		a.find("check %q has a different suite or different requirements in the catalogue", c.Check)
+	case !includes(a.claim.ClaimedSuites, c.Suite):
+		a.find("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
+	case c.Verdict == check.NotApplicable:
+		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.justified(c, &d) }) {
+			a.find("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
+		}
+	case c.Verdict == check.Conformant && a.unclaimed(c) != nil:
+		a.find("check %q passed, but the claim excludes it", c.DisplayName())
+	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
+		a.find("check %q failed without violating any of its requirements", c.DisplayName())
+	}
+	if x := c.KnownDeviation; x != nil && (!x.Own || a.claim.Expectations == "published") && !a.published(c) {
+		a.find("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
+	}
+}
+
+// includes reports whether a claim includes a name. An empty claim includes everything.
+func includes[T comparable](claim []T, name T) bool {
+	return len(claim) == 0 || slices.Contains(claim, name)
+}
+
+// published reports whether the known deviation of a result was built in, and covers the failure.
+func (a *audit) published(c *report.CheckVerdict) bool {
+	x := *c.KnownDeviation
+	x.Expires = "" // built-in entries do not expire
+	q := a.index.Requirements.Get(x.Requirement)
+	if q == nil || c.Failure == nil {
+		return false
+	}
+	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode}
+	if q.Part() == spec.DataPlanePart {
+		entry.Implementation = a.Candidate.DataPlane.Name
+	}
+	return slices.Contains(a.index.Deviations, entry) && c.CoveredBy(&x, &a.Candidate, a.Started)
+}
+
+func (a *audit) completeness() {
+	claimed := map[spec.ID]bool{}
+	for _, c := range a.Checks {
+		for _, id := range c.Requirements {
+			if q := a.index.Requirements.Get(id); q != nil && includes(a.claim.Features, q.Feature) && includes(a.claim.Profiles, q.Profile) {
+				claimed[id] = true
+			}
+		}
+	}
+	// Elsewhere the Service CIDRs of the clusters replace those of the checks.
+	ownCIDRs := len(a.claim.ServiceCIDRs) == 0 && (a.Candidate.Tier == "lab" || a.Candidate.Tier == "reference")
+	for _, name := range slices.Sorted(maps.Keys(a.index.Checks)) {
+		definitions := a.index.Checks[name]
+		covered := func(d catalogues.Check) bool {
+			return !slices.ContainsFunc(d.ServiceCIDRs, func(cidr string) bool { return !slices.Contains(a.cidrs[name], cidr) })
+		}
+		switch {
+		case !includes(a.claim.ClaimedSuites, definitions[0].Suite):
+		case len(a.cidrs[name]) == 0:
+			a.find("check %q has no result", name)
+		case ownCIDRs && !slices.ContainsFunc(definitions, covered):
+			a.find("check %q needs a result for each of %v", name, definitions[0].ServiceCIDRs)
+		}
+	}
+	if len(a.findings) == 0 && a.claim.Claimed != len(claimed) {
+		a.find("selection.claimed is %d, but the claim covers %d requirements", a.claim.Claimed, len(claimed))
+	}
+}
+
+// maxFindings is how many findings one stage of verification lists.
+const maxFindings = 10
+
+func limited(findings []string) []string {
+	if n := len(findings) - maxFindings; n > 0 {
+		return append(findings[:maxFindings:maxFindings], fmt.Sprintf("and %d more findings", n))
+	}
+	return findings
+}

@@ -1,0 +1,241 @@
+package bundle
+
+import (
+	"bytes"
+	"flag"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+var rounds = flag.Int("rounds", 1, "how many random changes of each kind to try on each published bundle")
+
+var verdicts = []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable, report.InPart}
+
+func pick[T any](rnd *rand.Rand, from []T) *T { return &from[rnd.IntN(len(from))] }
+
+func changeVerdict(rnd *rand.Rand, v *check.Verdict) {
+	for old := *v; *v == old; {
+		*v = *pick(rnd, verdicts)
+	}
+}
+
+func changeCount(rnd *rand.Rand, c *report.Counts, more ...*int) {
+	**pick(rnd, append(more, &c.Conformant, &c.NonConformant, &c.KnownDeviations, &c.Blocked, &c.Unknown, &c.NotJudged, &c.NotApplicable)) += 1 - 2*rnd.IntN(2)
+}
+
+// changes each alter one thing in a report.
+var changes = map[string]func(*rand.Rand, *report.Report){
+	"run verdict":         func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &r.Verdict) },
+	"profile verdict":     func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Profiles).Verdict) },
+	"requirement verdict": func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Requirements).Verdict) },
+	"check verdict":       func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Checks).Verdict) },
+	"check count": func(rnd *rand.Rand, r *report.Report) {
+		changeCount(rnd, &r.Summary.Checks, &pick(rnd, r.Requirements).Checks)
+	},
+	"requirement count": func(rnd *rand.Rand, r *report.Report) {
+		changeCount(rnd, &r.Summary.Requirements, &r.Selection.Claimed)
+	},
+	"profile count": func(rnd *rand.Rand, r *report.Report) {
+		p := pick(rnd, r.Profiles)
+		changeCount(rnd, &p.Requirements, &p.MustsNotJudged)
+	},
+	"reason": func(rnd *rand.Rand, r *report.Report) {
+		var texts []*string
+		for i := range r.Checks {
+			if r.Checks[i].Verdict == check.NotApplicable {
+				texts = append(texts, &r.Checks[i].Reason)
+			}
+		}
+		if to, from := *pick(rnd, texts), *pick(rnd, texts); *to != *from {
+			*to = *from
+		} else {
+			*to += " today"
+		}
+	},
+	"check removed": func(rnd *rand.Rand, r *report.Report) {
+		i := rnd.IntN(len(r.Checks))
+		r.Checks = slices.Delete(r.Checks, i, i+1)
+	},
+	"check added": func(rnd *rand.Rand, r *report.Report) {
+		c := *pick(rnd, r.Checks)
+		c.ServiceCIDR = "192.0.2.0/24"
+		r.Checks = append(r.Checks, c)
+	},
+	"check renamed": func(rnd *rand.Rand, r *report.Report) { pick(rnd, r.Checks).Check += " well" },
+	"check moved":   func(rnd *rand.Rand, r *report.Report) { pick(rnd, r.Checks).ServiceCIDR = "192.0.2.0/24" },
+}
+
+func clone(r *report.Report) *report.Report {
+	c := *r
+	c.Checks, c.Requirements, c.Profiles, c.Selection = slices.Clone(r.Checks), slices.Clone(r.Requirements), slices.Clone(r.Profiles), new(*r.Selection)
+	return &c
+}
+
+func open(t *testing.T, path string) (Files, *report.Report) {
+	t.Helper()
+	files, err := Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := files.Report()
+	if err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	return files, r
+}
+
+// contentFindings runs the stages of Verify that correct checksums do not satisfy, up to the first that finds something.
+func contentFindings(files Files, r *report.Report) []string {
+	if problems := r.Problems(); len(problems) > 0 {
+		return []string{problems[0].Error()}
+	}
+	if findings, _ := VerifyResults(r, Suite{}); len(findings) > 0 {
+		return findings
+	}
+	return ofForeignFaces(files, r)
+}
+
+func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
+	paths, err := filepath.Glob("../../../reports/*/*/*/bundle.tar.gz")
+	if err != nil || len(paths) == 0 {
+		t.Fatal("no published bundles", err)
+	}
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for _, path := range paths {
+		files, original := open(t, path)
+		if spec.Published(original.Catalogue) == nil {
+			t.Fatalf("%s: add catalogue %s to fixtures/publications.yaml", path, original.Catalogue)
+		}
+		if findings := contentFindings(files, clone(original)); len(findings) > 0 {
+			t.Errorf("%s, unchanged: %q", path, findings)
+			continue
+		}
+		for _, kind := range slices.Sorted(maps.Keys(changes)) {
+			for range *rounds {
+				r := clone(original)
+				changes[kind](rnd, r)
+				if len(contentFindings(files, r)) == 0 {
+					t.Errorf("%s: not detected: %s", path, kind)
+				}
+			}
+		}
+	}
+	t.Logf("tried %d changes to %d bundles", len(paths)*len(changes)**rounds, len(paths))
+}
+
+// VerifyResults reads neither the totals nor the rendered files, so recomputing those hides none of these edits.
+func TestAFailureCannotBeExplainedAway(t *testing.T) {
+	files, original := open(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
+	at := slices.IndexFunc(original.Checks, func(c report.CheckVerdict) bool { return c.BreaksMust() })
+	q := spec.Default().Get(original.Checks[at].Requirements[0])
+	edits := map[string]func(*report.Report){
+		"has no result":                func(r *report.Report) { r.Checks = slices.Delete(r.Checks, at, at+1) },
+		"different requirements":       func(r *report.Report) { r.Checks[at].Requirements = []spec.ID{spec.AllocUnique} },
+		"no published known deviation": func(r *report.Report) { r.Checks[at].KnownDeviation = &report.Expectation{Requirement: q.ID} },
+		"without violating":            func(r *report.Report) { r.Checks[at].Failure = &check.Failure{Violated: []spec.ID{spec.AllocUnique}} },
+		"cannot be verified":           func(r *report.Report) { r.Catalogue = "sha256:00" },
+		"report schema 1":              func(r *report.Report) { r.SchemaVersion = 1 },
+	}
+	for _, why := range []string{
+		"it is hard", "feature " + q.Feature + " is not claimed", "feature SCTP is not claimed", "profile " + string(q.Profile) + " is not claimed",
+		"applies to Kubernetes >=1.99, not to " + original.Candidate.Version, "kubernetes does not offer the capability ipvs",
+		"it uses NodePort, which is not claimed or declared", "the range 10.96.0.0/29 has no bands",
+	} {
+		edits["does not follow from the claim: "+why] = func(r *report.Report) {
+			r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].Reason = check.NotApplicable, nil, why
+		}
+	}
+	for want, edit := range edits {
+		r := clone(original)
+		edit(r)
+		if findings, _ := VerifyResults(r, Suite{}); len(findings) == 0 || !strings.Contains(findings[0], want) {
+			t.Errorf("findings %q, want %q", findings, want)
+		}
+	}
+	for name := range statedVerdicts {
+		if len(ofForeignFaces(Files{name: bytes.ReplaceAll(files[name], []byte("non-conformant"), []byte("conformant"))}, original)) == 0 {
+			t.Errorf("a changed verdict in %s was not detected", name)
+		}
+	}
+}
+
+// A reason that is missing from the table would make honest bundles fail verification.
+func TestEveryReasonInTheSourceIsKnown(t *testing.T) {
+	found := 0
+	visit := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		for _, format := range reasonFormats(file) {
+			found++
+			if format != "%s" && !slices.ContainsFunc(reasons, func(r reason) bool { return slices.Contains(r.formats, format) }) {
+				t.Errorf("%s: add %q to reasons.go", path, format)
+			}
+		}
+		return nil
+	}
+	for _, dir := range []string{"suites", "framework", "internal"} {
+		if err := filepath.WalkDir("../../../"+dir, visit); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if found < len(reasons) {
+		t.Errorf("found only %d reasons in the source", found)
+	}
+}
+
+// reasonFormats returns the format strings with which a file ends checks as not applicable.
+func reasonFormats(file *ast.File) (formats []string) {
+	for _, declaration := range file.Decls {
+		f, ok := declaration.(*ast.FuncDecl)
+		buildsReason := ok && (f.Name.Name == "inapplicable" || f.Name.Name == "notClaimed")
+		for node := range ast.Preorder(declaration) {
+			call, ok := node.(*ast.CallExpr)
+			if !ok || len(call.Args) == 0 {
+				continue
+			}
+			name, _ := call.Fun.(*ast.Ident)
+			if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
+				name = selector.Sel
+			}
+			if literal, ok := call.Args[0].(*ast.BasicLit); ok && (buildsReason || name.String() == "DoesNotBind" || name.String() == "NotBound") {
+				format, _ := strconv.Unquote(literal.Value)
+				formats = append(formats, format)
+			}
+		}
+	}
+	return formats
+}
+
+func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
+	for path, want := range map[string][2]string{
+		"metallb/v0.16.2/layer2":       {"metallb v0.16.2", "conformant"},
+		"kube-apiserver/v1.28.15/etcd": {"kube-apiserver v1.28.15", "conformant in part"},
+	} {
+		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
+		for _, face := range report.Faces {
+			data, err := face.Render(r)
+			m := statedVerdicts[face.File].FindSubmatch(data)
+			if err != nil || m == nil || strings.ReplaceAll(string(m[1]), "-", " ") != want[1] || !bytes.Contains(data, []byte(want[0])) {
+				t.Errorf("%s, %s: %q, %v; want %q", path, face.File, m, err, want)
+			}
+		}
+	}
+}

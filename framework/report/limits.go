@@ -1,0 +1,86 @@
+package report
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// Limits on a report that is read. Each is at least ten times what a run of all suites writes.
+const (
+	largestReport = 64 << 20
+	maxValues     = 1_500_000 // JSON values
+	maxResults    = 20_000    // entries of a top-level list, such as checks
+	maxListLength = 100_000   // entries of any other list: more than a /16 has addresses
+	maxDepth      = 32
+	maxPerCheck   = 200 // requirements, features or cases of one check
+	maxProblems   = 100
+)
+
+// checkLimits counts the values of a JSON text, or of JSON lines, without allocating them. A few bytes of JSON can
+// decode into a large struct, so the size of the text does not bound memory. Syntax errors are left to the decoder.
+func checkLimits(data []byte) error {
+	if len(data) > largestReport {
+		return fmt.Errorf("the report is larger than %d MiB, the limit", largestReport>>20)
+	}
+	if bytes.Count(data, []byte("\n")) > 2*maxValues {
+		return fmt.Errorf("the report has more than %d lines, the limit", 2*maxValues)
+	}
+	var entries [maxDepth + 1]int
+	depth, values := 0, 0
+	for i := 0; i < len(data); i++ {
+		switch data[i] {
+		case '"':
+			for i++; i < len(data) && data[i] != '"'; i++ {
+				if data[i] == '\\' {
+					i++
+				}
+			}
+			continue
+		case '}', ']':
+			depth = max(0, depth-1)
+			continue
+		case '{', '[':
+			if depth++; depth > maxDepth {
+				return fmt.Errorf("the report is nested more than %d levels deep, the limit", maxDepth)
+			}
+			entries[depth] = 0
+		case ',':
+		case '\n':
+			if depth > 0 {
+				continue
+			}
+		default:
+			continue
+		}
+		limit := maxListLength
+		if depth <= 2 {
+			limit = maxResults
+		}
+		if entries[depth]++; entries[depth] > limit {
+			return fmt.Errorf("the report has a list of more than %d entries, the limit", limit)
+		}
+		if values++; values > maxValues {
+			return fmt.Errorf("the report has more than %d JSON values, the limit", maxValues)
+		}
+	}
+	return nil
+}
+
+// oversized reports whether a result has a list so long that searching it would take quadratic time.
+func (c *CheckVerdict) oversized() bool {
+	n := max(len(c.Requirements), len(c.Uses), len(c.BlockedBy))
+	if f := c.Failure; f != nil {
+		n = max(n, len(f.Violated), len(f.Undecided), len(f.Uses), len(slices.Concat(f.Uses...)), len(f.Cases))
+	}
+	return n > maxPerCheck
+}
+
+// oversized is the same for the lists that are searched once per requirement or check.
+func (r *Report) oversized() bool {
+	n := len(r.Candidate.Capabilities)
+	if s := r.Selection; s != nil {
+		n = max(n, len(s.Features), len(s.Profiles), len(s.ClaimedSuites), len(s.ServiceCIDRs))
+	}
+	return max(n, len(r.Profiles)) > maxPerCheck
+}

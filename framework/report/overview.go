@@ -1,0 +1,214 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/catalogues"
+)
+
+// Overview is what every output format says first about a report. Its text is safe to print.
+type Overview struct {
+	// Subject names the implementation under test. Title adds the components that it ran with.
+	Subject, Title string
+	// Scope names the suites and profiles that the verdict covers. ShortScope abbreviates long lists.
+	Scope, ShortScope string
+	// Core reports whether the scope includes the whole core profile of its suites.
+	Core    bool
+	Verdict check.Verdict
+	// Musts counts the MUST requirements, which decide the verdict.
+	Musts Counts
+	// Catalogue is the catalogue version. Counts are comparable only within one version.
+	Catalogue string
+	// Reference is set for a run of the built-in reference, which certifies no product.
+	Reference bool
+	// Unverified is set if this binary does not know the catalogue, and so could not recompute the verdict.
+	Unverified bool
+}
+
+// Overview derives the subject, scope, verdict and counts of the report.
+func (r *Report) Overview() Overview {
+	o := Overview{
+		Title: r.Title(), Verdict: r.Standing(), Catalogue: catalogues.Name(r.Catalogue),
+		Reference: isReference(&r.Candidate), Unverified: catalogues.Version(r.Catalogue) == 0,
+	}
+	o.Subject, _ = subject(&r.Candidate, r.Submitter)
+	o.Subject = visible(o.Subject)
+	o.Scope, o.ShortScope, o.Core = r.scope()
+	for _, v := range r.Requirements {
+		if v.Level == spec.Must {
+			o.Musts.add(v.Verdict, v.KnownDeviation)
+		}
+	}
+	for _, id := range r.unasked(r.catalogue()) {
+		if r.catalogue().Get(id).Level == spec.Must {
+			o.Musts.NotJudged++
+		}
+	}
+	return o
+}
+
+// Title names the implementation under test and the components that it ran with.
+func (r *Report) Title() string { return TitleOf(&r.Candidate, r.Submitter) }
+
+// TitleOf is Title for a run that has no report yet. The submitter may be nil.
+func TitleOf(c *candidate.Description, s *Submitter) string {
+	name, environment := subject(c, s)
+	if len(c.Faults) > 0 {
+		environment += " with fault " + strings.Join(c.Faults, ", ")
+	}
+	return visible(name + environment)
+}
+
+const referenceName = "reference"
+
+func isReference(c *candidate.Description) bool {
+	return c.Tier == referenceName || c.Implementation == referenceName
+}
+
+// subject returns the submitted project, or else the components, and the rest of the title. The reference never takes
+// the name of a submitted project.
+func subject(c *candidate.Description, s *Submitter) (name, environment string) {
+	if s != nil && isReference(c) {
+		return strings.TrimSpace(referenceName + " " + c.Version), ""
+	}
+	controlPlane := strings.TrimSpace(c.Implementation + " " + c.Version)
+	proxy, mode := "", ""
+	if c.DataPlane.Name != "" && c.DataPlane.Name != c.Implementation {
+		proxy = " with " + c.DataPlane.String()
+	}
+	if c.ProxyMode != "" {
+		mode = " in " + c.ProxyMode + " mode"
+	}
+	if s == nil {
+		return cmp.Or(controlPlane, "unidentified implementation") + proxy + mode, ""
+	}
+	submitted := func(name, version string) bool {
+		return name == s.Project && (version == "" || strings.TrimPrefix(version, "v") == strings.TrimPrefix(s.Version, "v"))
+	}
+	name = strings.TrimSpace(s.Project + " " + s.Version)
+	variant := s.Variant
+	if submitted(c.DataPlane.Name, c.DataPlane.Version) && (variant == "" || strings.Contains(variant, c.ProxyMode)) {
+		variant, proxy, mode = cmp.Or(variant, c.ProxyMode), "", ""
+	}
+	if variant == "" && c.Components["storage"] != "" {
+		variant = "custom storage"
+	}
+	if variant != "" {
+		name += " (" + variant + ")"
+	}
+	if controlPlane != "" && !submitted(c.Implementation, c.Version) {
+		environment = " on " + controlPlane
+	}
+	return name, environment + proxy + mode
+}
+
+// shortScopeNames is how many profiles a short scope names.
+const shortScopeNames = 3
+
+// scope describes the claim by the profiles that have results: a claimed profile of which nothing applied is left out.
+func (r *Report) scope() (full, short string, core bool) {
+	s := cmp.Or(r.Selection, &Selection{})
+	suites := "all suites: "
+	if len(s.ClaimedSuites) > 0 {
+		suites = visible(strings.Join(s.ClaimedSuites, ", ")) + ": "
+	}
+	if s.Partial() {
+		suites = "selected checks of " + suites
+	}
+	if len(s.Features)+len(s.Profiles) == 0 && (r.Candidate.Admission == nil || len(r.Candidate.Admission.Refused) == 0) {
+		return suites + "all profiles", suites + "all profiles", true
+	}
+	partial, catalogue := map[spec.Profile]bool{}, r.catalogue()
+	for _, v := range r.Requirements {
+		if q := catalogue.Get(v.ID); q != nil && len(s.Features) > 0 && !slices.Contains(s.Features, q.Feature) {
+			partial[q.Profile] = true
+		}
+	}
+	var names []string
+	for _, p := range r.Profiles {
+		name := string(p.Profile)
+		if partial[p.Profile] {
+			name = "part of " + name
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return suites + "no profiles", suites + "no profiles", false
+	}
+	core = slices.Contains(names, string(spec.ProfileCore))
+	if !core {
+		suites += "only "
+	}
+	return suites + strings.Join(names, ", "), suites + shortList(names, shortScopeNames), core
+}
+
+// label is a verdict as people read it. Formats for programs keep the stored value.
+func label[V ~string](v V) string { return words.Named(string(v)).String() }
+
+// caveats are the sentences that limit what the verdict means.
+func (o *Overview) caveats() (all []words.Phrase) {
+	if o.Reference {
+		all = append(all, words.Say("reference-caveat"))
+	}
+	if o.Unverified {
+		all = append(all, words.Say("unverified-caveat"))
+	}
+	return all
+}
+
+// Sentence states the verdict and its scope in plain language.
+func (r *Report) Sentence() string {
+	var texts []string
+	for _, p := range r.sentences() {
+		texts = append(texts, p.String())
+	}
+	return strings.Join(texts, " ")
+}
+
+// sentences is Sentence in every language.
+func (r *Report) sentences() []words.Phrase {
+	o := r.Overview()
+	all := append(o.caveats(), r.verdictSentence(&o))
+	if n := r.Summary.Requirements.Unexcused() - o.Musts.Unexcused(); n > 0 {
+		all = append(all, words.Count("others-not-met", n))
+	}
+	if n := r.Summary.Requirements.KnownDeviations; n > 0 {
+		all = append(all, words.Count("are-known", n))
+	}
+	if r.SchemaVersion < tellsNotJudged {
+		all = append(all, words.Say("old-schema"))
+	}
+	return append(all, words.Say("scope-is", o.Scope))
+}
+
+func (r *Report) verdictSentence(o *Overview) words.Phrase {
+	name, n := o.Subject, o.Musts
+	tested := n.Decided() + n.Undecided()
+	switch {
+	case o.Verdict == check.Conformant && n.KnownDeviations > 0:
+		return words.Say("does-except", name, n.Conformant, tested)
+	case o.Verdict == check.Conformant:
+		return words.Say("does", name, tested)
+	case o.Verdict == InPart:
+		return words.Say("does-in-part", name, r.judgedPhrase())
+	case o.Verdict == AsExpected:
+		return words.Say("does-not-as-expected", name)
+	case o.Verdict == Unlisted:
+		return words.Say("does-unexpectedly", name)
+	case o.Verdict == check.NonConformant && n.Blocked > 0:
+		return words.Say("does-not-and-blocks", name, n.Unexcused(), tested, n.Blocked)
+	case o.Verdict == check.NonConformant:
+		return words.Say("does-not", name, n.Unexcused(), tested)
+	case r.Interrupted:
+		return words.Say("nothing-interrupted", name, r.CutOff())
+	case tested == 0:
+		return words.Say("nothing-judged", name)
+	}
+	return words.Say("nothing-as-a-whole", name, n.Unknown, tested)
+}

@@ -1,0 +1,169 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
+)
+
+var (
+	checkVerdicts = []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable}
+	runVerdicts   = append([]check.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
+)
+
+// lastUnreachedUnknown is the last catalogue version whose reports may call a requirement unknown, not untested, when its
+// check stopped earlier at a known deviation.
+const lastUnreachedUnknown = 9
+
+// catalogue returns the requirements that the report was written with, or this binary's if those are not known.
+func (r *Report) catalogue() *spec.Catalogue {
+	return cmp.Or(catalogues.Requirements(r.Catalogue), spec.Default())
+}
+
+// Problems returns the inconsistencies of a report, one line each: malformed results, and verdicts or counts that do not
+// follow from the results under the report's own catalogue and rules. With an unknown catalogue nothing can be
+// recomputed, and Overview marks the report as unverified. A report from Build has no problems.
+func (r *Report) Problems() (problems []error) {
+	bad := func(format string, args ...any) {
+		if len(problems) < maxProblems {
+			problems = append(problems, errors.New(visible(fmt.Sprintf(format, args...))))
+		}
+	}
+	if r.oversized() {
+		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, the limit", maxPerCheck)
+	}
+	catalogue, version := r.catalogue(), catalogues.Version(r.Catalogue)
+	seen := map[[3]string]bool{}
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		key := [3]string{c.Suite, c.Check, c.ServiceCIDR}
+		if err := c.malformed(catalogue, r.SuiteVersion); err != nil {
+			bad("check %q %v", visible(c.DisplayName()), err)
+		} else if seen[key] {
+			bad("check %q appears twice", visible(c.DisplayName()))
+		}
+		seen[key] = true
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	if version == 0 {
+		return r.invalidNames(catalogue)
+	}
+	problems = r.differences(r.recomputed(false))
+	if len(problems) > 0 && version <= lastUnreachedUnknown && len(r.differences(r.recomputed(true))) == 0 {
+		return nil
+	}
+	return problems
+}
+
+// malformed returns what is wrong with a result, as the rest of a sentence that starts with its name.
+func (c *CheckVerdict) malformed(catalogue *spec.Catalogue, suiteVersion string) error {
+	for _, id := range c.Requirements {
+		if catalogue.Get(id) == nil {
+			return fmt.Errorf("tests the unknown requirement %q: use conformance %s or later", id, suiteVersion)
+		}
+	}
+	switch {
+	case len(c.Requirements) == 0:
+		return errors.New("has no requirement")
+	case c.oversized():
+		return fmt.Errorf("lists more than %d requirements, features or cases, the limit", maxPerCheck)
+	case !slices.Contains(checkVerdicts, c.Verdict):
+		return fmt.Errorf("has the invalid verdict %q", c.Verdict)
+	case (c.found().Verdict == check.NonConformant) != (c.Failure != nil):
+		return fmt.Errorf("is %s, which does not follow from its failure field", c.Verdict)
+	case c.Failure != nil && c.Failure.Message == "":
+		return errors.New("failed without a message")
+	case slices.Contains([]check.Verdict{check.Unknown, check.NotJudged, check.NotApplicable}, c.Verdict) && c.Reason == "":
+		return fmt.Errorf("is %s without a reason", label(c.Verdict))
+	case c.Verdict == check.Conformant && c.Reason != "":
+		return fmt.Errorf("is conformant, but has a reason for not passing: %s", oneLine(c.Reason))
+	case c.KnownDeviation != nil && c.Verdict == check.Conformant:
+		return errors.New("is both conformant and a known deviation")
+	case c.Seconds < 0:
+		return fmt.Errorf("has a negative duration, %v s", c.Seconds)
+	}
+	if err := c.contradicted(); err != nil {
+		return fmt.Errorf("contradicts its evidence: %w", err)
+	}
+	return nil
+}
+
+// invalidNames checks the IDs, levels and verdicts that output formats print as they are, where they cannot be recomputed.
+func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
+	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.Profiles()
+	seen := map[spec.ID]bool{}
+	for _, v := range r.Requirements {
+		valid = valid && catalogue.Get(v.ID) != nil && !seen[v.ID] && slices.Contains(checkVerdicts, v.Verdict) && (levelWeight[v.Level] > 0 || v.Level == spec.Info)
+		seen[v.ID] = true
+	}
+	for _, p := range r.Profiles {
+		valid = valid && slices.Contains(profiles, p.Profile) && slices.Contains(runVerdicts, p.Verdict)
+	}
+	for _, root := range r.Roots {
+		valid = valid && seen[root.Requirement]
+	}
+	if !valid {
+		return []error{fmt.Errorf("the report has an unknown verdict, level, profile or requirement: use conformance %s or later", visible(r.SuiteVersion))}
+	}
+	return nil
+}
+
+// recomputed returns a copy of the report with everything derived again from the check results.
+func (r *Report) recomputed(unreachedUnknown bool) *Report {
+	fresh := *r
+	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots, fresh.TimeToConsistency = Summary{}, nil, nil, nil, nil
+	fresh.Checks = slices.Clone(r.Checks)
+	results := make([]check.Result, len(r.Checks))
+	for i := range fresh.Checks {
+		c := &fresh.Checks[i]
+		c.Result, c.BlockedBy, c.unreachedUnknown = *c.found(), nil, unreachedUnknown
+		results[i] = c.Result
+	}
+	fresh.conclude(r.catalogue(), results)
+	return &fresh
+}
+
+// differences compares the derived fields with those of the recomputed report.
+func (r *Report) differences(want *Report) (problems []error) {
+	for _, field := range []struct {
+		name      string
+		got, want any
+	}{
+		{"verdict", r.Verdict, want.Verdict}, {"requirements", r.Requirements, want.Requirements}, {"summary", r.Summary, want.Summary},
+		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", blocks(r), blocks(want)},
+		{"timeToConsistency", r.TimeToConsistency, want.TimeToConsistency},
+	} {
+		if got, want := asJSON(field.got), asJSON(field.want); !bytes.Equal(got, want) {
+			problems = append(problems, fmt.Errorf("field %s does not follow from the check results: found %s, expected %s", field.name, shown(got, want), shown(want, got)))
+		}
+	}
+	return problems
+}
+
+// blocks lists the blocked checks and what blocks them.
+func blocks(r *Report) (all []any) {
+	for _, c := range r.Checks {
+		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 {
+			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.BlockedBy})
+		}
+	}
+	return all
+}
+
+func asJSON(v any) []byte {
+	if v := reflect.ValueOf(v); (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0 {
+		return []byte("null")
+	}
+	data, _ := json.Marshal(v)
+	return data
+}
