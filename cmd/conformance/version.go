@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
 )
 
 func newVersion() *cobra.Command {
@@ -18,6 +19,7 @@ func newVersion() *cobra.Command {
 		Run: func(cmd *cobra.Command, _ []string) {
 			fmt.Fprintf(cmd.OutOrStdout(), "conformance %s %s %s/%s\n", check.BuildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 			fmt.Fprintf(cmd.OutOrStdout(), "catalogue %s\n", spec.Digest())
+			fmt.Fprintf(cmd.OutOrStdout(), "catalogue version %s\n", catalogues.Name(spec.Digest()))
 		},
 	}
 }

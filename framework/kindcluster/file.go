@@ -58,6 +58,9 @@ func ReadFile(path string) (c File, err error) {
 	if err := yamlfile.Unmarshal(path, data, &c); err != nil {
 		return c, err
 	}
+	if cidrs, err := spec.ParseServiceCIDRs(c.ServiceCIDR); err == nil {
+		c.ServiceCIDR = cidrs.String() // without spaces
+	}
 	var problems []error
 	if c.ServiceCIDR == "" {
 		problems = append(problems, errors.New("serviceCIDR: a cluster needs a Service CIDR"))
