@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -104,6 +105,9 @@ func (v *verifier) verify(path string) (r *report.Report, findings, notes []stri
 		}
 		r, findings, notes = bundle.Verify(files, v.suite)
 	} else if r, err = report.Open(path); err != nil {
+		if filepath.Ext(reportIn(path)) != ".json" { // nothing suggests that it was ever a report
+			return nil, nil, nil, err
+		}
 		findings = []string{strings.TrimPrefix(err.Error(), path+": ")}
 	} else {
 		findings, notes = bundle.VerifyResults(r, v.suite)

@@ -80,7 +80,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 	if said, code := verify(dir); code != report.ExitConformant || !strings.Contains(said, "verify the signature with --key") {
 		t.Errorf("without a key: exit code %d: %s", code, said)
 	}
-	if said, code := verify(dir, "--key", other); code != report.ExitNonConformant || !strings.Contains(said, "the signature is not of this key") {
+	if said, code := verify(dir, "--key", other); code != report.ExitNonConformant || !strings.Contains(said, "the signature does not match this key") {
 		t.Errorf("with another key: exit code %d: %s", code, said)
 	}
 	if said, code := verify(certified(t, "unsigned"), "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "it is not signed") {
@@ -99,7 +99,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 	if err := bundle.Sum(dir); err != nil {
 		t.Fatal(err)
 	}
-	if said, code := verify(dir, "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "or of other digests") {
+	if said, code := verify(dir, "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "or these checksums") {
 		t.Errorf("changed: exit code %d: %s", code, said)
 	}
 }

@@ -19,7 +19,7 @@ func TestCoverageTellsWhatEachReportJudgedAndWhyNot(t *testing.T) {
 	}}
 	text := CoverageMarkdown([]Covered{{"lab", lab}, {"kind", kind}})
 	for _, want := range []string{
-		"| checks tested | 2 | 1 |", "| checks that are not tested | 0 | 1 |", "| checks not applicable | 1 | 0 |", "| checks not selected | 0 | 1 |",
+		"| checks tested | 2 | 1 |", "| checks not tested | 0 | 1 |", "| checks not applicable | 1 | 0 |", "| checks not selected | 0 | 1 |",
 		"| a: fills | tested | tested |", "| b: asks | tested | 1 |", "| c: waits | (2) | – |", "1. no data plane (needs --agent-image)\n2. no feature\n",
 	} {
 		if !strings.Contains(text, want) {

@@ -74,7 +74,7 @@ func TestFailuresAreListedWithTheCommandThatRunsThemAgain(t *testing.T) {
 	var out strings.Builder
 	r.WriteFailures(&out, Palette{}, func(ids []string) string { return "run " + strings.Join(ids, ",") })
 	want := "non-conformant:\n" +
-		"  " + string(must) + ": a\n      expected a observed \x00b (allocation/x.go:1)\n" +
+		"  " + string(must) + ": a\n      expected a observed \uFFFDb (allocation/x.go:1)\n" +
 		"  " + string(must) + ": b\n      after this: x: pod c d refused dropped (allocation/x.go:1)\n" +
 		"rerun: run " + string(must) + "\n"
 	if out.String() != want {

@@ -47,7 +47,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	e := &execution{
-		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette},
+		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown},
 		progress: runner.NewProgress(p.Out, p.Terminal, p.Checks),
 	}
 	o := runner.Options{
@@ -104,7 +104,7 @@ func (p *Plan) announce(run *report.Run) {
 
 // Title names an implementation and its tier.
 func Title(what *candidate.Description, submitter *report.Submitter) string {
-	return fmt.Sprintf("%s (tier %s)", (&report.Report{Candidate: *what, Submitter: submitter}).Title(), what.Tier)
+	return fmt.Sprintf("%s (tier %s)", report.TitleOf(what, submitter), what.Tier)
 }
 
 // workers returns the number of worker processes.

@@ -45,7 +45,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 		declared = check.Declarations()
 	}
 	if a.index = catalogues.Lookup(r.Catalogue, declared); a.index == nil {
-		a.find("cannot be verified: this binary does not know catalogue %s; use conformance %s, or repeat the run with a release", r.Catalogue, r.SuiteVersion)
+		a.find("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)
 		return a.findings, nil
 	}
 	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
