@@ -99,7 +99,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 	if err := bundle.Sum(dir); err != nil {
 		t.Fatal(err)
 	}
-	if said, code := verify(dir, "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "or these checksums") {
+	if said, code := verify(dir, "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "and these checksums") {
 		t.Errorf("changed: exit code %d: %s", code, said)
 	}
 }
@@ -115,8 +115,8 @@ func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 		"no password":    {nil, encrypted, "put its password into " + passwordVariable},
 		"wrong password": {[]string{passwordVariable + "=shut"}, encrypted, "decrypt the key"},
 		"no file":        {nil, plain + ".gone", "read the key"},
-		"no secret key":  {nil, public, "read the key"},
-		"not a key":      {nil, "implementation.yaml", "read the key"},
+		"no secret key":  {nil, public, "not a minisign secret key"},
+		"not a key":      {nil, "implementation.yaml", "not a minisign secret key"},
 	} {
 		dir, stderr, code := signed(t, c.env, c.secret)
 		if code != report.ExitUsage || !strings.Contains(stderr, c.says) {

@@ -66,8 +66,14 @@ func newReason(holds func(skip) bool, formats ...string) reason {
 	})}
 }
 
+// maxReason bounds the text that the patterns are run on.
+const maxReason = 16 << 10
+
 // justified reports whether the reason of a result that is not applicable is true of this check and this claim.
 func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
+	if len(c.Reason) > maxReason {
+		return false
+	}
 	for _, r := range reasons {
 		for _, pattern := range r.patterns() {
 			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
