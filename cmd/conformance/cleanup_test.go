@@ -34,7 +34,7 @@ func TestCleanupOfABrokenServerIsNoWrongUsage(t *testing.T) {
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	writeKubeconfig(t, kubeconfig, server.URL)
 	stdout, stderr, code := conformance(t, t.TempDir(), "cleanup", "--kubeconfig", kubeconfig)
-	if code != report.ExitHarness || stdout != "" || !strings.Contains(stderr, "list the namespaces of runs") {
+	if code != report.ExitHarness || stdout != "" || !strings.Contains(stderr, "list the test namespaces") {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
 }

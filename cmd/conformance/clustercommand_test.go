@@ -133,7 +133,7 @@ func TestACommandMayChooseTheServiceRange(t *testing.T) {
 	m := newMadeByCommands(t)
 	m.create = strings.ReplaceAll(m.create, "{service-cidr}", "10.98.0.0/24")
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--allow-disruptive")
-	if code != report.ExitConformant || !strings.Contains(stdout, "with Service range 10.98.0.0/24") || strings.Contains(stdout, "10.96") {
+	if code != report.ExitConformant || !strings.Contains(stdout, "with Service CIDR 10.98.0.0/24") || strings.Contains(stdout, "10.96") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	if m.report().Candidate.Careful {
@@ -148,7 +148,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 		want   string
 	}{
 		"it fails":      {func(string) string { return "echo no quota >&2; exit 3" }, "cluster command: exit status 3: no quota; its logs are in "},
-		"another range": {func(s string) string { return strings.ReplaceAll(s, "{service-cidr}", "10.99.0.0/16") }, "the cluster's Service ranges are [10.99.0.0/16], not [10.96.0.0/24]"},
+		"another range": {func(s string) string { return strings.ReplaceAll(s, "{service-cidr}", "10.99.0.0/16") }, "the cluster has [10.99.0.0/16], not [10.96.0.0/24]"},
 		"no kubeconfig": {func(string) string { return "echo done" }, `it printed something else, which begins with "done"`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -243,7 +243,7 @@ func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
 	m := newMadeByCommands(t)
 	m.teardown = `test -e "$D/free" || { echo the cloud is busy >&2; exit 1; }; ` + m.teardown
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24")
-	if code != report.ExitConformant || !strings.Contains(stderr, "the cloud is busy") || !strings.Contains(stderr, "`conformance cleanup` calls the teardown command again") {
+	if code != report.ExitConformant || !strings.Contains(stderr, "the cloud is busy") || !strings.Contains(stderr, "`conformance cleanup` retries the teardown command") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	if _, stderr, code := conformanceWith(t, m.dir, m.env(), "cleanup"); code != report.ExitHarness || !strings.Contains(stderr, "the cloud is busy") {

@@ -20,9 +20,9 @@ func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 		services, ports   int // of others; ports a Service
 		want              string
 	}{
-		{"few addresses", "10.96.0.0/24", "alloc-concurrent-dynamic", 100, 0, "free addresses, and this check takes 64 at a time"},
-		{"few node ports", "10.96.0.0/24", "alloc-node-port-concurrent-dynamic", 20, 135, "free node ports, and this check takes 32 at a time"},
-		{"no address", "10.96.0.0/27", "alloc-static-exact", 28, 0, "the range has no room for this check"},
+		{"few addresses", "10.96.0.0/24", "alloc-concurrent-dynamic", 100, 0, "free addresses, but the check needs 64 at once"},
+		{"few node ports", "10.96.0.0/24", "alloc-node-port-concurrent-dynamic", 20, 135, "free ports, but the check needs 32 at once"},
+		{"no address", "10.96.0.0/27", "alloc-static-exact", 28, 0, "the Service CIDR is too full for this check"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := startStandIn(t, standInOptions{cidrs: c.cidr})

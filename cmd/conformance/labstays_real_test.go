@@ -75,7 +75,7 @@ func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	holds(t, "the end of the proxy is noticed", func() bool { return strings.Contains(up.Died(), "proxy-node-2") })
-	l.expect(t, 0, "proxy-node-2.log: kube-proxy ended", "lab", "list")
+	l.expect(t, 0, "proxy-node-2.log: kube-proxy exited", "lab", "list")
 	l.expect(t, report.ExitUsage, "restart-proxy", judge...)
 	l.expect(t, 0, "the proxy on node-2 is ready", "lab", "restart-proxy", "--name", l.name, "node-2")
 	if died := up.Died(); died != "" {
@@ -147,7 +147,7 @@ func TestStayingLabHasDNS(t *testing.T) {
 		})
 	}
 	out, err := api.CoreV1().RESTClient().Get().Namespace("default").Resource("pods").Name("a").SubResource("log").DoRaw(t.Context())
-	if err == nil || !strings.Contains(string(out), "without containers") {
+	if err == nil || !strings.Contains(string(out), "and no containers") {
 		t.Errorf("logs: %s, %v", out, err)
 	}
 }

@@ -38,10 +38,10 @@ func (a *Admission) Lines() (lines []string) {
 		}
 	}
 	if len(added) > 0 {
-		lines = append(lines, fmt.Sprintf("admission adds to Services: %s; demands on what was sent allow for that", strings.Join(added, ", ")))
+		lines = append(lines, fmt.Sprintf("admission adds to Services: %s; the checks tolerate these additions", strings.Join(added, ", ")))
 	}
 	for _, feature := range slices.Sorted(maps.Keys(a.Refused)) {
-		lines = append(lines, fmt.Sprintf("admission refuses %s, which is not judged: %s", feature, a.Refused[feature]))
+		lines = append(lines, fmt.Sprintf("admission rejects %s, so it is not tested: %s", feature, a.Refused[feature]))
 	}
 	return lines
 }

@@ -32,7 +32,7 @@ type KubeProxyConfiguration struct {
 func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	var p KubeProxyConfiguration
 	if err := yaml.Unmarshal([]byte(text), &p); err != nil {
-		return nil, fmt.Errorf("read the configuration of kube-proxy: %w", err)
+		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	return &p, nil
 }
@@ -47,7 +47,7 @@ var placed = map[string]string{
 func KubeProxyChanges(text string) (map[string]any, error) {
 	var changes map[string]any
 	if err := yaml.Unmarshal([]byte(text), &changes); err != nil {
-		return nil, fmt.Errorf("it is not YAML: %w", err)
+		return nil, fmt.Errorf("invalid YAML: %w", err)
 	}
 	if kind := changes["kind"]; kind != nil && kind != "KubeProxyConfiguration" {
 		return nil, fmt.Errorf("kind is %v, not KubeProxyConfiguration", kind)
@@ -55,14 +55,14 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 	delete(changes, "kind")
 	delete(changes, "apiVersion")
 	if len(changes) == 0 {
-		return nil, errors.New("it changes nothing: write fields of a KubeProxyConfiguration, such as nodePortAddresses: [primary]")
+		return nil, errors.New("it sets no fields; add KubeProxyConfiguration fields, such as nodePortAddresses: [primary]")
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		if flag, decided := placed[name]; decided {
 			if flag != "" {
-				return nil, fmt.Errorf("%s is what %s says: leave it out", name, flag)
+				return nil, fmt.Errorf("%s is set by %s; remove it from the file", name, flag)
 			}
-			return nil, fmt.Errorf("%s is what the nodes of the run decide: leave it out", name)
+			return nil, fmt.Errorf("%s is set automatically for the test nodes; remove it from the file", name)
 		}
 	}
 	return changes, nil

@@ -9,12 +9,12 @@ import (
 func TestChangesOfKubeProxyAreThoseThatAUserMayMake(t *testing.T) {
 	const head = "apiVersion: kubeproxy.config.k8s.io/v1alpha1\nkind: KubeProxyConfiguration\n"
 	for text, want := range map[string]string{
-		"":                                      "it changes nothing",
-		head:                                    "it changes nothing",
-		"- mode":                                "it is not YAML",
+		"":                                      "it sets no fields",
+		head:                                    "it sets no fields",
+		"- mode":                                "invalid YAML",
 		"kind: Service\nspec: {}":               "kind is Service, not KubeProxyConfiguration",
-		head + "mode: ipvs":                     "mode is what --proxy-mode says",
-		"clusterCIDR: 10.0.0.0/8\nipvs: {a: b}": "clusterCIDR is what the nodes of the run decide",
+		head + "mode: ipvs":                     "mode is set by --proxy-mode",
+		"clusterCIDR: 10.0.0.0/8\nipvs: {a: b}": "clusterCIDR is set automatically for the test nodes",
 	} {
 		if _, err := KubeProxyChanges(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

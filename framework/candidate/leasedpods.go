@@ -44,7 +44,7 @@ func (l *LeasedPods[P]) Own(name PodName) (P, error) {
 	defer l.mu.Unlock()
 	pod, found := l.own[name]
 	if !found {
-		return pod, fmt.Errorf("there is no pod %s of this lease", name)
+		return pod, fmt.Errorf("pod %s does not belong to this check", name)
 	}
 	return pod, nil
 }

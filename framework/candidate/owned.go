@@ -47,7 +47,7 @@ func OwnControllers(plane DataPlane) (ControllerOwner, error) {
 	if o, ok := plane.(ControllerOwner); ok {
 		return o, nil
 	}
-	return nil, UnavailableHere("--tier lab or kind", "the controllers are not ones that a check may end")
+	return nil, UnavailableHere("--tier lab or kind", "checks cannot stop these controllers")
 }
 
 // OwnServer returns what ends and starts the API server of a lease. The error is an *UnavailableError if nothing does.
@@ -55,7 +55,7 @@ func OwnServer(lease ControlPlane) (ServerOwner, error) {
 	if o, ok := lease.(ServerOwner); ok {
 		return o, nil
 	}
-	return nil, UnavailableHere("--tier lab", "the API server is not one that a check may end or start")
+	return nil, UnavailableHere("--tier lab", "checks cannot stop or start this API server")
 }
 
 // OwnNodes returns what adds nodes to a data plane. The error is an *UnavailableError if nothing does.
@@ -63,5 +63,5 @@ func OwnNodes(plane DataPlane) (NodeOwner, error) {
 	if o, ok := plane.(NodeOwner); ok {
 		return o, nil
 	}
-	return nil, Unavailable("the nodes, and their proxies, are not a check's")
+	return nil, Unavailable("checks cannot modify these nodes or reconfigure their proxies")
 }

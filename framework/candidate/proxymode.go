@@ -26,7 +26,7 @@ func CheckProxyMode(mode string) error {
 		return nil
 	}
 	last := len(ProxyModes) - 1
-	return fmt.Errorf("unknown proxy mode %q; there are %s and %s", mode, strings.Join(ProxyModes[:last], ", "), ProxyModes[last])
+	return fmt.Errorf("unknown proxy mode %q; use %s or %s", mode, strings.Join(ProxyModes[:last], ", "), ProxyModes[last])
 }
 
 // KubeProxyDeclarations say what kube-proxy in a mode does where the specification leaves room (pkg/proxy of Kubernetes v1.37.1), as it is without configuration.

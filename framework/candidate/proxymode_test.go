@@ -14,7 +14,7 @@ func TestEveryProxyModeIsKnownAndCanBeAskedFor(t *testing.T) {
 	if CheckProxyMode("") != nil || ProxyModes[0] != DefaultProxyMode {
 		t.Error("the default is not the first one")
 	}
-	const want = `unknown proxy mode "ebpf"; there are iptables, nftables and ipvs`
+	const want = `unknown proxy mode "ebpf"; use iptables, nftables or ipvs`
 	if err := CheckProxyMode("ebpf"); err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}

@@ -40,7 +40,7 @@ func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.
 	if object == "" || now == "" || now == object {
 		return false
 	}
-	Record(ip+" was freed and taken again", "IPAddress %s stands for it, not %s", now, object)
+	Record(ip+" was released and reallocated", "its IPAddress object is now %s instead of %s", now, object)
 	return true
 }
 
@@ -55,7 +55,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 		all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		Must(err)
 		g.Expect(slices.ContainsFunc(all.Items, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, ip) })).
-			To(gomega.BeTrue(), "a Service has %s, which was given back and is taken again", ip)
+			To(gomega.BeTrue(), "a Service owns %s, which was released and is allocated again", ip)
 	})
 	if unmet != "" {
 		failLater(unmet, spec.AllocFreedStaysFree)

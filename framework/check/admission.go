@@ -89,7 +89,7 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 				found.Finalizers = union(found.Finalizers, a.Service.Finalizers)
 			}
 		case t.feature == "":
-			return nil, nil, fmt.Errorf("a plain Service is refused: %s", a)
+			return nil, nil, fmt.Errorf("a basic Service was rejected: %s", a)
 		case refusedByAdmission(a) || refusedByPolicy(a):
 			if found.Refused == nil {
 				found.Refused = map[string]string{}

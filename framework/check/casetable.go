@@ -72,11 +72,11 @@ func tableOf(what string, within time.Duration, held int, cases []Case, outcomes
 	var b strings.Builder
 	switch {
 	case held > flaps:
-		fmt.Fprintf(&b, "after this: %s\nthe demand held %d times and each time ceased to hold\n", what, held)
+		fmt.Fprintf(&b, "after: %s\nthe expected state was reached %d times but never remained stable\n", what, held)
 	case within > 0:
-		fmt.Fprintf(&b, "after this: %s\nnot met within %s\n", what, within)
+		fmt.Fprintf(&b, "after: %s\nnot met within %s\n", what, within)
 	default:
-		fmt.Fprintf(&b, "at this time: %s\nnot met\n", what)
+		fmt.Fprintf(&b, "when: %s\nnot met\n", what)
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\tclient\tto\texpected\tobserved")
@@ -95,7 +95,7 @@ func tableOf(what string, within time.Duration, held int, cases []Case, outcomes
 	}
 	w.Flush()
 	if len(rows) > tableRows {
-		fmt.Fprintf(&b, "and %d more lines that are not met, %d that are\n", hidden[false], hidden[true])
+		fmt.Fprintf(&b, "and %d more failing rows, %d passing\n", hidden[false], hidden[true])
 	}
 	return strings.TrimRight(b.String(), "\n")
 }

@@ -20,7 +20,7 @@ func TestATableOfCasesMarksWhatIsUnmet(t *testing.T) {
 	}
 	outcomes := [][]candidate.Outcome{{by("a")}, {by("b")}, {httpCode(503)}}
 	want := strings.Join([]string{
-		"after this: the Service is created",
+		"after: the Service is created",
 		"not met within 30s",
 		"   client                      to                        expected       observed",
 		"✗  outside by node-1           203.0.113.1:30080/UDP     dropped        1× by b on 8080, seen from 10.0.0.1",
@@ -30,11 +30,11 @@ func TestATableOfCasesMarksWhatIsUnmet(t *testing.T) {
 	if got := tableOf("the Service is created", 30*time.Second, 0, cases, outcomes); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	if now := tableOf("a node has gone", 0, 0, cases, outcomes); !strings.HasPrefix(now, "at this time: a node has gone\nnot met\n") {
+	if now := tableOf("a node has gone", 0, 0, cases, outcomes); !strings.HasPrefix(now, "when: a node has gone\nnot met\n") {
 		t.Errorf("got\n%s", now)
 	}
 	flapped := tableOf("a node has gone", time.Second, flaps+1, cases, outcomes)
-	if !strings.HasPrefix(flapped, "after this: a node has gone\nthe demand held 4 times and each time ceased to hold\n") {
+	if !strings.HasPrefix(flapped, "after: a node has gone\nthe expected state was reached 4 times but never remained stable\n") {
 		t.Errorf("got\n%s", flapped)
 	}
 }
@@ -79,7 +79,7 @@ func TestATableOfCasesFitsOnAScreen(t *testing.T) {
 		outcomes = append(outcomes, []candidate.Outcome{o})
 	}
 	clipped := tableOf("the Service is created", time.Second, 0, cases, outcomes)
-	if strings.Count(clipped, "✗") != tableRows || strings.Contains(clipped, "✓") || !strings.HasSuffix(clipped, "\nand 60 more lines that are not met, 0 that are") {
+	if strings.Count(clipped, "✗") != tableRows || strings.Contains(clipped, "✓") || !strings.HasSuffix(clipped, "\nand 60 more failing rows, 0 passing") {
 		t.Errorf("got\n%s", clipped)
 	}
 }

@@ -320,7 +320,7 @@ func (n *Network) withinClaims(cases []Case) (judged []Case, places []int) {
 		ginkgo.Skip(notClaimed(beyond...))
 	}
 	if left := len(cases) - len(judged); left > 0 {
-		Record("left out", "%d of %d cases, for they need %s", left, len(cases), strings.Join(beyond, ", "))
+		Record("left out", "%d of %d cases, because they require %s", left, len(cases), strings.Join(beyond, ", "))
 	}
 	return judged, places
 }

@@ -47,11 +47,11 @@ func (n *Network) controllersPace(ctx context.Context, bound time.Duration) time
 		Must(err)
 		took := watch.elapsed()
 		if listsReady(found.Items, pod) {
-			Record("pace", "the controllers follow a plain pod and Service %.1f s after they were made", took.Seconds())
+			Record("pace", "the controllers reconciled a baseline pod and Service %.1f s after their creation", took.Seconds())
 			return took
 		}
 		if took >= bound {
-			Record("pace", "the controllers do not follow a plain pod and Service either, %.0f s after they were made", took.Seconds())
+			Record("pace", "the controllers did not reconcile a baseline pod and Service within %.0f s either", took.Seconds())
 			return 0
 		}
 		n.pause(ctx, pause)

@@ -49,13 +49,13 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 			defer script.mu.Unlock()
 			return len(script.pods) > 0 // the plain one is there: the demand is met late
 		})
-	}, judged{verdict: Conformant, look: told("follow a plain pod")})
+	}, judged{verdict: Conformant, look: told("reconciled a baseline pod")})
 	it("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
 		slowly(net, 0)
 		holds(net, func() bool { return false })
-	}, judged{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, look: told("follow a plain pod")})
+	}, judged{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, look: told("reconciled a baseline pod")})
 	it("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
 		slowly(net, 1<<30)
 		holds(net, func() bool { return false })
-	}, judged{verdict: NonConformant, message: []string{"a pod is listed"}, look: told("do not follow a plain pod")})
+	}, judged{verdict: NonConformant, message: []string{"a pod is listed"}, look: told("did not reconcile a baseline pod")})
 })

@@ -90,7 +90,7 @@ func (cp *ControlPlane) CIDR() netip.Prefix {
 // CIDRs are the Service ranges, the primary family first, see CIDR.
 func (cp *ControlPlane) CIDRs() []netip.Prefix {
 	if len(cp.further) > 0 {
-		LeaveUnjudged("a cluster without further ServiceCIDR objects", "it names the Service range, and addresses come from %s as well, of further ServiceCIDR objects", strings.Join(cp.further, ", "))
+		LeaveUnjudged("a cluster without additional ServiceCIDR objects", "the check assumes a single Service CIDR, but additional ServiceCIDR objects also provide %s", strings.Join(cp.further, ", "))
 	}
 	return cp.lease.ServiceCIDRs()
 }

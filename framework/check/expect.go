@@ -208,7 +208,7 @@ func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Ca
 	for k, os := range n.Send(ctx, probes...) {
 		again[of[k]] = append(again[of[k]], os...)
 	}
-	Record("lost packets", "%d of %d cases were sent again, with %s for each answer, for a few shots had met silence", sent, len(cases), LossTimeout)
+	Record("lost packets", "retried %d of %d cases with a %s timeout because some requests got no response", sent, len(cases), LossTimeout)
 	return again
 }
 
@@ -364,7 +364,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	for i, os := range outcomes {
 		for _, o := range os {
 			if o.Result == candidate.Broken {
-				Abort("the prober in the %s is broken (to %s/%s): %s", probes[i].From, probes[i].To, probes[i].Protocol, o.Error)
+				Abort("the test client (%s) could not send to %s/%s: %s", probes[i].From, probes[i].To, probes[i].Protocol, o.Error)
 			}
 		}
 	}
@@ -416,7 +416,7 @@ func (n *Network) controlWay(ctx context.Context, unanswered []Case) {
 	}
 	for i, o := range n.send(ctx, probes...) {
 		if o[0].Result != candidate.Refused {
-			Abort("positive control: the client in the %s does not reach its node at %s, an address of its own in the network of external addresses: %s",
+			Abort("positive control: the client (%s) cannot reach its node at %s, the node's address in the external IP network: %s",
 				probes[i].From, probes[i].To, describe(o))
 		}
 	}
@@ -446,13 +446,13 @@ func (n *Network) controlClients(ctx context.Context, cases []Case) {
 	outcomes := n.send(ctx, probes...)
 	for i := 0; i < len(probes); i += 2 {
 		if o := outcomes[i][0]; o.Result != candidate.Answered || o.Pod != pods[i] {
-			Abort("positive control: the client in the %s does not reach pod %s at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describe(outcomes[i]))
+			Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describe(outcomes[i]))
 		}
 		if o := outcomes[i+1][0]; o.Result == candidate.Answered {
-			Abort("negative control: somebody answers the client in the %s at %s, where nobody listens", probes[i].From, probes[i+1].To)
+			Abort("negative control: the client (%s) got a response from %s, where nothing is listening", probes[i].From, probes[i+1].To)
 		}
 	}
-	Record("controls", "%d times a client reached a pod (%s) at its own address and nobody at a closed port", len(probes)/2, pods[0].Name)
+	Record("controls", "in %d attempts, a client reached a pod (%s) at its pod IP and could not connect to a closed port", len(probes)/2, pods[0].Name)
 }
 
 // controlAddress is where a pod answers controls, in the family of the address that they are for.
@@ -464,7 +464,7 @@ func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	}
 	a := AddressOf(pod.Addresses, family)
 	if !a.IsValid() {
-		Abort("no control: pod %s has no address of family %s", pod.Name, family)
+		Abort("cannot test direct connectivity: pod %s has no %s address", pod.Name, family)
 	}
 	return netip.AddrPortFrom(a, BackendPort)
 }
@@ -500,8 +500,7 @@ func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [
 	}
 	for i, o := range n.send(ctx, probes...) {
 		if byStranger(o[0]) {
-			Abort("negative control: somebody answers the client in the %s at %s, an address that nobody has: where the network answers for every address, "+
-				"nothing can be said of the answers of strangers", probes[i].From, probes[i].To)
+			Abort("negative control: the client (%s) got a response from the unassigned address %s; the upstream network responds on any address, so unexpected responses cannot be attributed to the proxy", probes[i].From, probes[i].To)
 		}
 	}
 }
@@ -594,9 +593,9 @@ func describe(outcomes []candidate.Outcome) string {
 		case o.HTTP != nil && o.Pod.Name == "":
 			text = describeHTTP(o.HTTP)
 		case byStranger(o) && o.Result == candidate.Answered:
-			text = "answered by a stranger"
+			text = "answered by an unexpected responder"
 		case byStranger(o):
-			text = "accepted by a stranger, then " + text
+			text = "accepted by an unexpected responder, then " + text
 		case o.Result == candidate.Answered:
 			text = fmt.Sprintf("by %s on %d, seen from %s", o.Pod.Name, o.PodPort, o.Source.Addr())
 		}
@@ -608,7 +607,7 @@ func describe(outcomes []candidate.Outcome) string {
 	var parts []string
 	for i, text := range order {
 		if i == 6 {
-			parts = append(parts, fmt.Sprintf("%d more kinds", len(order)-i))
+			parts = append(parts, fmt.Sprintf("%d more outcomes", len(order)-i))
 			break
 		}
 		parts = append(parts, fmt.Sprintf("%d× %s", count[text], text))

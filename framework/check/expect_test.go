@@ -37,7 +37,7 @@ func TestDescribeSumsOutcomesUp(t *testing.T) {
 			Code: 200, Header: http.Header{"X-Load-Balancing-Endpoint-Weight": {"4"}}, Body: "{\"localEndpoints\":\n 4}\n"}}},
 		"1× HTTP 404": {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: 404, Body: strings.Repeat("x", shortBody+1)}}},
 		"1× by a on 8080, seen from 10.0.0.1, 1× by b on 8080, seen from 10.0.0.1, 1× by c on 8080, seen from 10.0.0.1, " +
-			"1× by d on 8080, seen from 10.0.0.1, 1× refused, 1× dropped, 2 more kinds": kinds,
+			"1× by d on 8080, seen from 10.0.0.1, 1× refused, 1× dropped, 2 more outcomes": kinds,
 	} {
 		if got := describe(os); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
@@ -294,11 +294,11 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("that is silent is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
 		net.Expect(ctx, "nothing", silence)
-	}, judged{verdict: Unknown, reason: "positive control: the client in the host of node-0 does not reach pod control-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
 	it("that is silent and must hold at once is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Refused) }
 		net.ExpectNow(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: Unanswered()})
-	}, judged{verdict: Unknown, reason: "positive control: the client in the outside by node-1 does not reach pod control-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (outside by node-1) cannot reach pod control-"})
 	it("that is silent is not proven where the wrong pod answers the control", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
@@ -317,7 +317,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return script.honest(p)
 		}
 		net.Expect(ctx, "nothing", silence)
-	}, judged{verdict: Unknown, reason: "negative control: somebody answers the client in the host of node-0 at 10.1.0.1:9"})
+	}, judged{verdict: Unknown, reason: "negative control: the client (host of node-0) got a response from 10.1.0.1:9"})
 	it("that is silent and unmet is no violation for a client that reaches nothing", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
@@ -360,7 +360,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return script.honest(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "positive control: the client in the pod node-0-client-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (pod node-0-client-"})
 	it("that is silent is not proven by a client that reaches itself alone", func(ctx context.Context, net *Network) {
 		self := net.ClientPod(ctx, "node-1")
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
@@ -370,7 +370,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return script.honest(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: self, To: vip, Want: Dropped()})
-	}, judged{verdict: Unknown, reason: "positive control: the client in the pod node-1-client-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (pod node-1-client-"})
 	lossy := func(every int, patient bool) func(candidate.Probe, int) candidate.Outcome {
 		sent := 0
 		return func(p candidate.Probe, _ int) candidate.Outcome {
@@ -438,7 +438,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return candidate.Outcome{Result: candidate.Reset, Stranger: true}
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "negative control: somebody answers the client in the pod node-0-client-"})
+	}, judged{verdict: Unknown, reason: "negative control: the client (pod node-0-client-"})
 	it("is violated where a stranger accepts what somebody has", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
@@ -447,7 +447,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return script.honest(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"accepted by a stranger, then reset"}})
+	}, judged{verdict: NonConformant, message: []string{"accepted by an unexpected responder, then reset"}})
 	it("is violated by packets that are lost again", func(ctx context.Context, net *Network) {
 		script.shots = lossy(24, false)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
@@ -478,12 +478,12 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("is undecided for a client outside that does not reach a pod either", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "positive control: the client in the outside by node-1 does not reach pod control-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (outside by node-1) cannot reach pod control-"})
 	external := netip.MustParseAddrPort("198.19.0.1:80")
 	for _, witnesses := range []bool{false, true} {
 		want := judged{verdict: NonConformant, message: []string{"dropped"}}
 		if witnesses {
-			want = judged{verdict: Unknown, reason: "positive control: the client in the outside by node-1 does not reach its node at 198.19.255.254:9"}
+			want = judged{verdict: Unknown, reason: "positive control: the client (outside by node-1) cannot reach its node at 198.19.255.254:9"}
 		}
 		it(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
 			net.what.Witnesses = witnesses
@@ -521,7 +521,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return by("a")
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "the prober in the host of node-2 is broken (to 10.96.0.7:80/TCP): too many open files"})
+	}, judged{verdict: Unknown, reason: "the test client (host of node-2) could not send to 10.96.0.7:80/TCP: too many open files"})
 	it("is about a virtual IP that no further Service of the check gets", func(ctx context.Context, net *Network) {
 		script.virtualIPs = []string{"10.96.0.7", "10.96.0.7", "10.96.0.7", "10.96.0.8"}
 		net.Expose(ctx, Service("first"))
@@ -548,7 +548,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slower/pods", "", nil)
 			g.Expect("this").To(gomega.Equal("that"))
 		})
-	}, judged{verdict: Unknown, reason: "reads that the API server gave up meanwhile: 1; "})
+	}, judged{verdict: Unknown, reason: "the API server failed to complete 1 read requests during the wait; "})
 	it("is violated where time ran out after the server gave up reads of earlier", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) { g.Expect("this").To(gomega.Equal("that")) })
 	}, judged{verdict: NonConformant, message: []string{"that"}})
@@ -566,7 +566,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("is undecided where the network answers for every address", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Answered) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "negative control: somebody answers the client in the outside by node-2 at 203.0.113.113:80, an address that nobody has"})
+	}, judged{verdict: Unknown, reason: "negative control: the client (outside by node-2) got a response from the unassigned address 203.0.113.113:80"})
 	it("that a stranger answers is a violation where nobody answers for every address", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
@@ -575,10 +575,10 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return met(candidate.Dropped)
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"answered by a stranger"}})
+	}, judged{verdict: NonConformant, message: []string{"answered by an unexpected responder"}})
 	it("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
 		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"at this time: a node has gone\nnot met\n", "✗"}, look: func(t *testing.T, f finding) {
+	}, judged{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, look: func(t *testing.T, f finding) {
 		if f.looks != 2 || f.spent != 0 { // and at the controls
 			t.Errorf("looked %d times in %s", f.looks, f.spent)
 		}
@@ -613,7 +613,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return by("a")
 		}
 		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"after this: a node has gone\nthe demand held 4 times and each time ceased to hold\n", "✗", "3× refused"}})
+	}, judged{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached 4 times but never remained stable\n", "✗", "3× refused"}})
 	it("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
 		pods := []candidate.Pod{podNamed("p0"), podNamed("p1")}
 		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
@@ -644,7 +644,7 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 	}, judged{
 		verdict: NonConformant,
 		message: []string{
-			"after this: the Service is created\nnot met within 30s\n", "✗  host of node-0  10.96.0.7:80/TCP", "answered by backend", "3× dropped",
+			"after: the Service is created\nnot met within 30s\n", "✗  host of node-0  10.96.0.7:80/TCP", "answered by backend", "3× dropped",
 			"✓  host of node-0  10.1.0.1:8080/TCP",
 		},
 		look: func(t *testing.T, f finding) {

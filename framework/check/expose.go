@@ -32,7 +32,7 @@ func (n *Network) ExposeApart(ctx context.Context, service func() *corev1.Servic
 			return n.noted(svc)
 		}
 	}
-	Abort("%d Services in a row got a virtual IP that the check has given up", triesApart)
+	Abort("%d consecutive Services were allocated a cluster IP that the check had just released", triesApart)
 	return nil
 }
 
@@ -135,7 +135,7 @@ func (n *Network) insist(ctx context.Context, method, path, contentType string, 
 func arranged(a Response) Response {
 	ginkgo.GinkgoHelper()
 	if !a.Accepted() {
-		Abort("the arrangement of the check was not accepted: %s", a)
+		Abort("a setup request of the check was rejected: %s", a)
 	}
 	return a
 }

@@ -100,7 +100,7 @@ func (e *entry) command() string {
 	if len(e.body) > 0 {
 		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, quote(e.body))
 	}
-	return command + " # beside: kubectl proxy"
+	return command + " # requires a running kubectl proxy"
 }
 
 // proxied is where `kubectl proxy` serves the API.
@@ -177,7 +177,7 @@ const longestBody = 16 << 10
 func quote(body []byte) string {
 	cut := ""
 	if n := len(body); n > longestBody {
-		body, cut = body[:longestBody], fmt.Sprintf(" # cut: %d bytes in all", n)
+		body, cut = body[:longestBody], fmt.Sprintf(" # truncated: %d bytes in total", n)
 	}
 	return "'" + strings.ReplaceAll(string(body), "'", `'\''`) + "'" + cut
 }

@@ -13,14 +13,14 @@ func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {
 	}{
 		{http.MethodPost, services, "application/json", `{"a":"it's"}`, `kubectl create -n ns -f - <<<'{"a":"it'\''s"}'`},
 		{http.MethodPost, services + "?dryRun=All&fieldValidation=Strict", "application/json", "{}", `kubectl create -n ns --dry-run=server --validate=strict -f - <<<'{}'`},
-		{http.MethodPost, services, "application/yaml", "a: b", `curl -X POST 'http://localhost:8001` + services + `' -H 'Content-Type: application/yaml' --data-binary 'a: b' # beside: kubectl proxy`},
+		{http.MethodPost, services, "application/yaml", "a: b", `curl -X POST 'http://localhost:8001` + services + `' -H 'Content-Type: application/yaml' --data-binary 'a: b' # requires a running kubectl proxy`},
 		{http.MethodPut, services + "/app/status", "application/json", "{}", "kubectl replace -n ns --subresource=status -f - <<<'{}'"},
 		{http.MethodGet, services + "/app", "", "", "kubectl get service -n ns app -o yaml"},
 		{http.MethodGet, services, "", "", "kubectl get services -n ns -o yaml"},
 		{http.MethodGet, services + "?watch=1", "", "", "kubectl get --raw '" + services + "?watch=1'"},
 		{http.MethodGet, services + "/app/proxy/healthz", "", "", "kubectl get --raw '" + services + "/app/proxy/healthz'"},
 		{http.MethodDelete, services + "/app", "", "", "kubectl delete service -n ns app"},
-		{http.MethodDelete, services + "/app", "application/json", "{}", `curl -X DELETE 'http://localhost:8001` + services + `/app' -H 'Content-Type: application/json' --data-binary '{}' # beside: kubectl proxy`},
+		{http.MethodDelete, services + "/app", "application/json", "{}", `curl -X DELETE 'http://localhost:8001` + services + `/app' -H 'Content-Type: application/json' --data-binary '{}' # requires a running kubectl proxy`},
 		{http.MethodDelete, services + "?labelSelector=a", "", "", "kubectl delete --raw '" + services + "?labelSelector=a'"},
 		{http.MethodDelete, "/apis/networking.k8s.io/v1/servicecidrs/more", "", "", "kubectl delete --raw '/apis/networking.k8s.io/v1/servicecidrs/more'"},
 		{http.MethodPost, "/apis/networking.k8s.io/v1/servicecidrs", "application/json", "{}", "kubectl create --raw '/apis/networking.k8s.io/v1/servicecidrs' -f - <<<'{}'"},
@@ -30,7 +30,7 @@ func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {
 		{http.MethodPut, endpointSlices + "/app", "", "{}", "kubectl replace -n ns -f - <<<'{}'"},
 		{http.MethodDelete, endpointSlices + "/app", "", "", "kubectl delete endpointslice -n ns app"},
 		{http.MethodGet, "/apis/discovery.k8s.io/v1/endpointslices", "", "", "kubectl get --raw '/apis/discovery.k8s.io/v1/endpointslices'"},
-		{http.MethodPatch, services + "/app", "text/plain", "x", `curl -X PATCH 'http://localhost:8001` + services + `/app' -H 'Content-Type: text/plain' --data-binary 'x' # beside: kubectl proxy`},
+		{http.MethodPatch, services + "/app", "text/plain", "x", `curl -X PATCH 'http://localhost:8001` + services + `/app' -H 'Content-Type: text/plain' --data-binary 'x' # requires a running kubectl proxy`},
 	} {
 		e := entry{method: c.method, target: c.target, contentType: c.contentType, body: []byte(c.body)}
 		if got := e.command(); got != c.want {

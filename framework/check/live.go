@@ -26,7 +26,7 @@ func (n *Network) PodsLive(ctx context.Context) {
 	pods := slices.Clone(n.pods)
 	n.mu.Unlock()
 	if p, ended := firstEnded(list.Items, pods, n.Namespace()); ended {
-		Abort("pod %s has ended, and not by the check: look at the kubelet of node %s", p.Name, p.Node)
+		Abort("pod %s stopped unexpectedly; check the kubelet on node %s", p.Name, p.Node)
 	}
 }
 

@@ -179,7 +179,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		}
 		if !met && passed >= within && held <= flaps {
 			if more := bounded(within+n.Patiently(kept.expire())) - within; more > 0 {
-				Record("cache", "a cache answers: what it said may be kept for %.0f s more", more.Seconds())
+				Record("cache", "the response came from a cache and may stay cached for another %.0f s", more.Seconds())
 				within += more
 				continue
 			}
@@ -205,7 +205,7 @@ func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Res
 		questions[i] = l.Question
 	}
 	said, err := n.plane.Resolve(ctx, questions)
-	mustOffer(err, "ask the DNS of the cluster")
+	mustOffer(err, "query the cluster DNS")
 	return said
 }
 
@@ -239,11 +239,11 @@ func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, said []candi
 	}
 	switch {
 	case isMute(answer):
-		Abort("control: the DNS of the cluster does not answer %s: %s", control.Question, describeAnswer(answer))
+		Abort("control: the cluster DNS does not respond to %s: %s", control.Question, describeAnswer(answer))
 	case absent && answer.Said != candidate.Found:
-		Abort("control: the DNS of the cluster does not know %s: %s", control.Question, describeAnswer(answer))
+		Abort("control: the cluster DNS cannot resolve %s: %s", control.Question, describeAnswer(answer))
 	default:
-		Record("controls", "%s is answered: %s", control.Question, describeAnswer(answer))
+		Record("controls", "%s resolves: %s", control.Question, describeAnswer(answer))
 	}
 }
 
@@ -269,8 +269,8 @@ func isMute(said candidate.Resolution) bool {
 // answersOf describes what was demanded and answered, one line for each question, the unmet ones marked.
 func answersOf(what string, within time.Duration, held int, lookups []Lookup, said []candidate.Resolution) string {
 	var b strings.Builder
-	if fmt.Fprintf(&b, "after this: %s\n", what); held > flaps {
-		fmt.Fprintf(&b, "the demand held %d times and each time ceased to hold\n", held)
+	if fmt.Fprintf(&b, "after: %s\n", what); held > flaps {
+		fmt.Fprintf(&b, "the expected state was reached %d times but never remained stable\n", held)
 	} else {
 		fmt.Fprintf(&b, "not met within %s\n", within)
 	}

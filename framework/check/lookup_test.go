@@ -174,19 +174,19 @@ var _ = ginkgo.Describe("records", func() {
 	}, askApp), judged{verdict: NonConformant, message: []string{"not met within 30s\n"}})
 	it("that are others are a violation", expecting(func(q candidate.Question) candidate.Resolution { return found(q.Name, "10.96.0.8") }, askApp),
 		judged{verdict: NonConformant, message: []string{
-			"after this: the Service is created\nnot met within 30s\n", "✗  app.ns.svc  A", "10.96.0.7", "10.96.0.8",
+			"after: the Service is created\nnot met within 30s\n", "✗  app.ns.svc  A", "10.96.0.7", "10.96.0.8",
 		}})
 	it("that cease to be are a violation", expecting(func(q candidate.Question) candidate.Resolution {
 		if script.looks%2 == 0 {
 			return nothing(candidate.NoName)
 		}
 		return found(q.Name, "10.96.0.7")
-	}, askApp), judged{verdict: NonConformant, message: []string{"the demand held 4 times and each time ceased to hold\n", "✗", "no such name"}})
+	}, askApp), judged{verdict: NonConformant, message: []string{"the expected state was reached 4 times but never remained stable\n", "✗", "no such name"}})
 	it("that a server withholds which answers others are a violation", expecting(knowing(nothing(candidate.Unanswered)), askApp),
 		judged{verdict: NonConformant, message: []string{"✗  app.ns.svc", "no answer"}})
 	it("of a server that answers nothing are unknown",
 		expecting(func(candidate.Question) candidate.Resolution { return nothing(candidate.Unanswered) }, askApp),
-		judged{verdict: Unknown, reason: "control: the DNS of the cluster does not answer kubernetes.default.svc A: no answer"})
+		judged{verdict: Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
 	it("that are not there are absent beside a control", expecting(knowing(nothing(candidate.NoName)), askGone),
 		judged{verdict: Conformant, look: func(t *testing.T, f finding) {
 			if !hasControls(f.Result) {
@@ -195,7 +195,7 @@ var _ = ginkgo.Describe("records", func() {
 		}})
 	it("of a server that knows nothing are not absent but unknown",
 		expecting(func(candidate.Question) candidate.Resolution { return nothing(candidate.NoName) }, askGone),
-		judged{verdict: Unknown, reason: "control: the DNS of the cluster does not know"})
+		judged{verdict: Unknown, reason: "control: the cluster DNS cannot resolve"})
 	it("that are there are not absent", expecting(knowing(found("gone.ns.svc", "10.96.0.9")), askGone),
 		judged{verdict: NonConformant, message: []string{"✗  gone.ns.svc", "no records", "10.96.0.9"}})
 })

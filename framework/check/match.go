@@ -33,7 +33,7 @@ func onResponse(wanted string, meets func(Response) bool) types.GomegaMatcher {
 	return &matcher{wanted: wanted, meets: func(actual any) (bool, string, error) {
 		a, ok := actual.(Response)
 		if !ok {
-			return false, "", fmt.Errorf("the demand is on a check.Response, not on a %T", actual)
+			return false, "", fmt.Errorf("this matcher expects a check.Response, not a %T", actual)
 		}
 		return meets(a), a.String(), nil
 	}}
@@ -46,14 +46,14 @@ func BeAccepted() types.GomegaMatcher {
 
 // BeRefused demands that the server refused the request as the client's fault: a code from 400 to 499 with a Status.
 func BeRefused() types.GomegaMatcher {
-	return onResponse("the request to be refused (4xx)", func(a Response) bool {
+	return onResponse("the request to be rejected (4xx)", func(a Response) bool {
 		return a.Code >= 400 && a.Code < 500 && a.Status != nil
 	})
 }
 
 // BeRefusedWith demands a refusal with exactly this code and reason.
 func BeRefusedWith(code int, reason metav1.StatusReason) types.GomegaMatcher {
-	return onResponse(fmt.Sprintf("the request to be refused with %d %s", code, reason), func(a Response) bool {
+	return onResponse(fmt.Sprintf("the request to be rejected with %d %s", code, reason), func(a Response) bool {
 		return a.Code == code && a.Status != nil && a.Status.Reason == reason
 	})
 }
@@ -61,7 +61,7 @@ func BeRefusedWith(code int, reason metav1.StatusReason) types.GomegaMatcher {
 // BeInvalid demands a refusal with 422 Invalid that names one of the fields as a cause. "spec.ports" does not stand for
 // "spec.ports[0]"; no field at all accepts any cause.
 func BeInvalid(fields ...string) types.GomegaMatcher {
-	wanted := "the request to be refused with 422 Invalid"
+	wanted := "the request to be rejected with 422 Invalid"
 	if len(fields) > 0 {
 		wanted += " at " + strings.Join(fields, " or ")
 	}
@@ -73,7 +73,7 @@ func BeInvalid(fields ...string) types.GomegaMatcher {
 
 // BeExhausted demands the response of a server whose range is full: a refusal (4xx or 500 InternalError) that is a Status.
 func BeExhausted() types.GomegaMatcher {
-	return onResponse("the request to be refused because the range is full", func(a Response) bool {
+	return onResponse("the request to be rejected because the range is full", func(a Response) bool {
 		return a.Code >= 400 && a.Code <= 500 && a.Status != nil && a.Status.Status == metav1.StatusFailure
 	})
 }

@@ -41,7 +41,7 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 			t.Errorf("got\n%s\nwant\n%s", got, c.want)
 		}
 	}
-	for _, other := range []string{"", "Expected", "Expected\n    a", "Unexpected error:\n    x", "after this: a change\nnot met within 30s"} {
+	for _, other := range []string{"", "Expected", "Expected\n    a", "Unexpected error:\n    x", "after: a change\nnot met within 30s"} {
 		if plain := plainMessage(other); plain != other {
 			t.Errorf("%q became %q", other, plain)
 		}

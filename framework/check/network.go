@@ -70,7 +70,7 @@ func (n *Network) Plane() candidate.DataPlane { return n.plane }
 func (n *Network) OwnNodes() candidate.NodeOwner {
 	ginkgo.GinkgoHelper()
 	own, err := candidate.OwnNodes(n.plane)
-	mustOffer(err, "have nodes of its own")
+	mustOffer(err, "get dedicated nodes")
 	return own
 }
 
@@ -114,13 +114,13 @@ func (n *Network) ExternalAddress() netip.Addr { return n.ExternalAddressOf(n.Pr
 func (n *Network) ExternalAddressOf(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	if len(n.plane.ExternalAddresses()) == 0 {
-		LeaveUnjudged(ByOutside, "the candidate has no external addresses")
+		LeaveUnjudged(ByOutside, "no external IPs are available for testing")
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	a := AddressOf(n.addresses, family)
 	if !a.IsValid() {
-		Abort("the candidate has no further external address of family %s", family)
+		Abort("no more external %s addresses are available for testing", family)
 	}
 	n.addresses = slices.DeleteFunc(n.addresses, func(b netip.Addr) bool { return a == b })
 	return a
@@ -199,7 +199,7 @@ func (n *Network) shares(node string) bool {
 func (n *Network) borrow(ctx context.Context, node string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	lent, err := n.plane.LendPod(ctx, node, defaultPorts)
-	mustOffer(err, "lend a pod on %s", node)
+	mustOffer(err, "get a shared pod on %s", node)
 	n.mu.Lock()
 	n.pods, n.lent[lent.PodName] = append(n.pods, lent), true
 	n.mu.Unlock()
@@ -213,7 +213,7 @@ func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	ending := n.ending[pod.PodName]
 	n.mu.Unlock()
 	if pod.AnyName && ending {
-		Abort("the check sets the readiness of pod %s, which terminates and may be lent: start it under a name", pod.PodName)
+		Abort("the check sets the readiness of terminating pod %s, which may come from the shared pool; start the pod with an explicit name", pod.PodName)
 	}
 	n.shots.changing()
 	mustOffer(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
@@ -222,7 +222,7 @@ func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 // AnswerReadiness lets the pod pass its readiness probe from now on, or fail it, and does not wait for what follows.
 func (n *Network) AnswerReadiness(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
-	mustOffer(n.plane.AnswerReadiness(ctx, pod.PodName, ready), "answer the readiness probe of pod %s", pod.PodName)
+	mustOffer(n.plane.AnswerReadiness(ctx, pod.PodName, ready), "set the readiness probe result of pod %s", pod.PodName)
 }
 
 // Environment returns the environment variables of the pod's process, by name.
@@ -277,7 +277,7 @@ func (n *Network) AddNode(ctx context.Context, proxy candidate.ProxyConfiguratio
 	added := len(n.nodes)
 	n.mu.Unlock()
 	if added >= n.ownNodes {
-		Abort("the check adds more nodes than it says: declare check.OwnNodes(%d)", added+1)
+		Abort("the check adds more nodes than it declares; use check.OwnNodes(%d)", added+1)
 	}
 	node, err := n.OwnNodes().AddNode(ctx, candidate.Node{Name: n.Namespace() + "-" + n.Name("node"), Zone: n.plane.Nodes()[0].Zone}, proxy)
 	mustOffer(err, "add a node")
@@ -322,7 +322,7 @@ func ServiceAddress(svc *corev1.Service, port int32) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	a, err := netip.ParseAddr(svc.Spec.ClusterIP)
 	if err != nil {
-		Abort("Service %s has no virtual IP: %v", svc.Name, err)
+		Abort("Service %s has no cluster IP: %v", svc.Name, err)
 	}
 	return netip.AddrPortFrom(a, uint16(port))
 }

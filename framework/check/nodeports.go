@@ -36,9 +36,9 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	}
 	used := cp.NodePortsInUse(ctx)
 	if len(free) == 0 && slices.ContainsFunc(tried, func(p int32) bool { return !used[p] }) {
-		ginkgo.Fail("no node port of the lower band can be named: " + refusal.String())
+		ginkgo.Fail("every request for a specific node port in the static band was rejected: " + refusal.String())
 	}
-	Abort("%d node ports of %d-%d are needed, and only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), crowded())
+	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), crowded())
 	return nil
 }
 
@@ -48,7 +48,7 @@ func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 	own, used := cp.ownNodePorts(), cp.NodePortsInUse(ctx)
 	i := slices.IndexFunc(own, func(p int32) bool { return !used[p] })
 	if i < 0 {
-		Abort("a node port of %d-%d is needed, and none is free%s", slices.Min(own), slices.Max(own), crowded())
+		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), crowded())
 	}
 	return own[i]
 }
@@ -67,7 +67,7 @@ func (cp *ControlPlane) ownNodePorts() (own []int32) {
 		}
 	}
 	if len(own) == 0 {
-		Abort("no node port of %d-%d is left%s", first, first+band-1, crowded())
+		Abort("no node port in %d-%d is left%s", first, first+band-1, crowded())
 	}
 	return own
 }
@@ -94,7 +94,7 @@ func crowded() string {
 	if setup.Beside.Of == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" for this process of shard %s: name fewer shards, or fewer processes (--parallel)", setup.Beside)
+	return fmt.Sprintf(" for this worker of shard %s; use fewer shards or lower --parallel", setup.Beside)
 }
 
 // NodePortsInUse are the node ports of all Services, of whomever, those of health checks among them.

@@ -44,7 +44,7 @@ func (n *Network) controlPace(ctx context.Context, within time.Duration, cases [
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	address, err := netip.ParseAddr(svc.Spec.ClusterIP)
 	if err != nil {
-		Abort("no control of the pace: the Service %s has the address %q", name, svc.Spec.ClusterIP)
+		Abort("cannot measure baseline programming latency: Service %s has cluster IP %q", name, svc.Spec.ClusterIP)
 	}
 	for {
 		probes := make([]candidate.Probe, len(behind))
@@ -60,10 +60,10 @@ func (n *Network) controlPace(ctx context.Context, within time.Duration, cases [
 		took := watch.elapsed()
 		switch {
 		case len(still) == 0:
-			Record("pace", "the nodes where the demand was not met serve a plain Service %.1f s after it was created: %s", took.Seconds(), strings.Join(behind, ", "))
+			Record("pace", "the failing nodes served a baseline Service %.1f s after its creation: %s", took.Seconds(), strings.Join(behind, ", "))
 			return took
 		case took >= bound && elsewhere:
-			Abort("the nodes %s do not serve a plain Service %.0f s after it was created either, while other nodes meet the demand: their proxies are starved or not at work",
+			Abort("nodes %s did not serve a baseline Service within %.0f s either, while other nodes passed; their proxies are overloaded or not running",
 				strings.Join(still, ", "), took.Seconds())
 		case took >= bound:
 			return 0

@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 	it("makes a demand unknown that one node does not meet, where that node follows nothing else either", func(ctx context.Context, net *Network) {
 		served(net, "node-2", func(node string) bool { return node != "node-2" }, never)
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-1", "node-2")...)
-	}, judged{verdict: Unknown, reason: "the nodes node-2 do not serve a plain Service"})
+	}, judged{verdict: Unknown, reason: "nodes node-2 did not serve a baseline Service"})
 	it("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", everywhere, never)
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-2")...)

@@ -148,7 +148,7 @@ func (r *recorder) sending() func(probes []candidate.Probe, outcomes [][]candida
 // add records the outcomes of a probe that was asked for at a time, after a mark. Where the clock is real, they belong to the mark that their own time follows.
 func (r *recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked time.Time, mark int) {
 	if len(r.marks) == 0 {
-		r.marks = []markSeen{{at: asked, what: "the first shots are sent"}}
+		r.marks = []markSeen{{at: asked, what: "the first requests are sent"}}
 	}
 	start, last := outcomes[0].Start, outcomes[len(outcomes)-1]
 	end := last.Start.Add(last.Duration)

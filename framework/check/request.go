@@ -146,7 +146,7 @@ func (cp *ControlPlane) List(ctx context.Context, options ...RequestOption) []co
 	a := cp.Do(ctx, http.MethodGet, cp.Path(""), "", nil, options...)
 	var list corev1.ServiceList
 	if err := json.Unmarshal(a.Body, &list); err != nil || !a.Accepted() {
-		Abort("%s: no list: %v", a, err)
+		Abort("%s: the response is not a list: %v", a, err)
 	}
 	for i := range list.Items {
 		withoutAdditions(&list.Items[i])
@@ -159,7 +159,7 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, svc)
 	if !a.Accepted() {
-		ginkgo.Fail(fmt.Sprintf("a Service that the check builds upon was refused: %s", a))
+		ginkgo.Fail(fmt.Sprintf("a Service that the check depends on was rejected: %s", a))
 	}
 	return a.Service
 }
@@ -178,7 +178,7 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
 	ginkgo.GinkgoHelper()
 	if cp.careful && makesLoadBalancer(body, options) {
-		LeaveUnjudged(ByDisruptive, "it would have the cluster make a load balancer, which others could feel and somebody pays for")
+		LeaveUnjudged(ByDisruptive, "it provisions a load balancer, which may cost money and affect other workloads")
 	}
 	if method != http.MethodGet {
 		needClaimed(featuresOf(contentType, body, options))
@@ -191,12 +191,12 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 		// A client without that right learns nothing of the candidate. A refusal of the object itself has causes.
 		if a.Code == http.StatusForbidden && !NoResponse(a.Code, a.message()) && (a.Status == nil || a.Status.Details == nil || len(a.Status.Details.Causes) == 0) {
 			if !refusedByAdmission(a) {
-				Abort("%s (fixtures/rbac.yaml has the rights that a run needs)", a)
+				Abort("%s (fixtures/rbac.yaml lists the required RBAC permissions)", a)
 			}
-			Abort("%s (the admission of this API server is configured to refuse that)", a)
+			Abort("%s (rejected by an admission plugin of this API server)", a)
 		}
 		if refusedByPolicy(a) {
-			Abort("%s (an admission policy of this cluster refuses that, not its API server)", a)
+			Abort("%s (rejected by an admission policy of this cluster, not by API validation)", a)
 		}
 		if answersOfBackend(path) {
 			return a, nil

@@ -51,7 +51,7 @@ func RunInTurn(t ginkgo.GinkgoTestingT, runs []Setup, suite types.SuiteConfig, r
 }
 
 // ErrRunTwice says why a second Run fails.
-var ErrRunTwice = errors.New("the checks have run in this process, and Ginkgo runs its tree once: judge another candidate in a test binary of its own, which is a package of its own")
+var ErrRunTwice = errors.New("the checks have already run in this process, and Ginkgo can run them only once; test each implementation in a separate package")
 
 var hasRun bool
 
@@ -466,7 +466,7 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 		polling = max(polling, reluctantPolling)
 		if left = bound - watch.elapsed(); left <= 0 || ctx.Err() != nil {
 			if n := readsGivenUp.Load() - givenUp; n > 0 {
-				Abort("reads that the API server gave up meanwhile: %d; %s", n, plainMessage(unmet))
+				Abort("the API server failed to complete %d read requests during the wait; %s", n, plainMessage(unmet))
 			}
 			if more != nil && ctx.Err() == nil {
 				left, more = more(), nil

@@ -41,5 +41,5 @@ func (m *memoryMeter) shortage() string {
 	if !m.known || !known || stalled < time.Duration(stallShare*float64(passed)) {
 		return ""
 	}
-	return fmt.Sprintf("this machine was short of memory: processes waited for memory in %.0f of %.0f s", stalled.Seconds(), passed.Seconds())
+	return fmt.Sprintf("this machine was short of memory: processes stalled on memory for %.0f of %.0f s", stalled.Seconds(), passed.Seconds())
 }

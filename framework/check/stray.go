@@ -30,7 +30,7 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 		object := &list.Items[i]
 		if object.Labels[candidate.RunLabel] != "" {
 			if err := addresses.Delete(ctx, object.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-				errs = append(errs, fmt.Errorf("delete IPAddress %s, which a killed check has reserved: %w", object.Name, err))
+				errs = append(errs, fmt.Errorf("delete IPAddress %s, reserved by a check that was killed: %w", object.Name, err))
 			}
 			continue
 		}
@@ -43,9 +43,9 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 		}
 		err := addresses.Delete(ctx, object.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &object.UID}})
 		if err == nil {
-			Record("stray IPAddress "+object.Name+" removed", "it stood for Service %s/%s of an earlier check, which is gone", parent.Namespace, parent.Name)
+			Record("orphaned IPAddress "+object.Name+" removed", "it belonged to the deleted Service %s/%s of an earlier check", parent.Namespace, parent.Name)
 		} else if !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-			errs = append(errs, fmt.Errorf("delete IPAddress %s, which stands for a Service that is gone: %w", object.Name, err))
+			errs = append(errs, fmt.Errorf("delete orphaned IPAddress %s: %w", object.Name, err))
 		}
 	}
 	return errors.Join(errs...)

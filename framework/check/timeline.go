@@ -60,7 +60,7 @@ func (s *Segment) Shots() (n int) {
 
 // words say how much there is of it. shots counts all, also those of lanes that are left out.
 func (t *Timeline) words(shots int) string {
-	return fmt.Sprintf("%d shots of %d pairs of a client and a destination, %d changes or waits", shots, len(t.Lanes)+t.LanesLeftOut, len(t.Marks)+t.MarksLeftOut)
+	return fmt.Sprintf("%d requests across %d client-destination pairs, %d changes or waits", shots, len(t.Lanes)+t.LanesLeftOut, len(t.Marks)+t.MarksLeftOut)
 }
 
 // Bounds of what is kept, so that a report stays small and a picture can be read.
@@ -84,10 +84,10 @@ func (t *Timeline) Sound() error {
 		segments += len(l.Segments)
 	}
 	if len(t.Lanes) > believedLanes || len(t.Marks) > believedMarks || segments > believedSegments {
-		return fmt.Errorf("its timeline has %d lanes, %d marks and %d segments, more than there can be", len(t.Lanes), len(t.Marks), segments)
+		return fmt.Errorf("its timeline exceeds the size limit with %d lanes, %d marks and %d segments", len(t.Lanes), len(t.Marks), segments)
 	}
 	if t.LanesLeftOut < 0 || t.MarksLeftOut < 0 {
-		return errors.New("its timeline leaves out less than nothing")
+		return errors.New("its timeline has a negative count of omitted entries")
 	}
 	if !slices.IsSortedFunc(t.Marks, func(x, y Mark) int { return sign(x.At - y.At) }) || len(t.Marks) > 0 && t.Marks[0].At < 0 {
 		return errors.New("the marks of its timeline are not in order")
@@ -101,7 +101,7 @@ func (t *Timeline) Sound() error {
 			case s.From < last.From || s.To < s.From:
 				return errors.New("the segments of its timeline are not in order")
 			case !counted(s.Answered) || !counted(s.Otherwise) || len(s.Answered)+len(s.Otherwise) == 0:
-				return errors.New("a segment of its timeline has no shots")
+				return errors.New("a segment of its timeline has no requests")
 			}
 			last = s
 		}

@@ -211,7 +211,7 @@ func TestAShotThatWasDroppedAtFirstIsToldSo(t *testing.T) {
 	p, o := probeOf(Host("node-0")), []candidate.Outcome{answer("a", 0), answer("a", time.Second)}
 	r.sending()([]candidate.Probe{p}, [][]candidate.Outcome{o})
 	r.lost(&p, &o[1])
-	if timeline, _ := r.timeline(); told(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first shots are sent" {
+	if timeline, _ := r.timeline(); told(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first requests are sent" {
 		t.Errorf("%+v", timeline)
 	}
 }
@@ -225,13 +225,13 @@ func TestUnsoundTimelinesAreFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, spoil := range map[string]func(*Timeline){
-		"more than there can be":       func(x *Timeline) { x.Lanes = make([]Lane, believedLanes+1) },
+		"exceeds the size limit":       func(x *Timeline) { x.Lanes = make([]Lane, believedLanes+1) },
 		"follows mark 6 of 2":          func(x *Timeline) { x.Lanes[0].Segments[1].After = 5 },
 		"follows mark 1 of 2":          func(x *Timeline) { slices.Reverse(x.Lanes[0].Segments) },
 		"segments of its timeline are": func(x *Timeline) { x.Lanes[0].Segments[0].To = 0 },
-		"has no shots":                 func(x *Timeline) { x.Lanes[0].Segments[0].Answered["a"] = -1 },
+		"has no requests":              func(x *Timeline) { x.Lanes[0].Segments[0].Answered["a"] = -1 },
 		"marks of its timeline":        func(x *Timeline) { x.Marks[0].At = 9 },
-		"less than nothing":            func(x *Timeline) { x.LanesLeftOut = -1 },
+		"negative count":               func(x *Timeline) { x.LanesLeftOut = -1 },
 	} {
 		x := sound()
 		spoil(x)
@@ -244,7 +244,7 @@ func TestUnsoundTimelinesAreFound(t *testing.T) {
 var _ = ginkgo.Describe("a check with a timeline", func() {
 	const id = "proxy-clusterip-reachable"
 	text := "keeps who answered whom, and not what its controls met"
-	judgements[id+": "+text] = judged{verdict: NonConformant, message: []string{"after this: the pod is replaced"}, look: func(t *testing.T, f finding) {
+	judgements[id+": "+text] = judged{verdict: NonConformant, message: []string{"after: the pod is replaced"}, look: func(t *testing.T, f finding) {
 		i := slices.IndexFunc(f.Evidence, func(e Evidence) bool { return e.Timeline != nil })
 		if i < 0 {
 			t.Fatalf("no timeline among %+v", f.Evidence)

@@ -43,7 +43,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	if len(a.CA) > 0 {
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(a.CA) {
-			return nil, errors.New("the control plane's CA bundle holds no certificate")
+			return nil, errors.New("the control plane's CA bundle contains no certificate")
 		}
 	}
 	shared, _ := transports.LoadOrStore(a.URL, t)

@@ -103,7 +103,7 @@ func shared(pods []candidate.Pod, within float64) Want {
 // by chance with a probability below FalseAlarm.
 func AlwaysBySame(pods ...candidate.Pod) Want {
 	return stillItself(Want{
-		Text: "always answered by the same of " + names(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
+		Text: "always answered by the same pod among " + names(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
 		Met: func(os []candidate.Outcome) bool {
 			return every(os, answeredBy(pods)) && every(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })
 		},

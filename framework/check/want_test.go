@@ -87,7 +87,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 			[]outcomes{{by("a"), by("b")}},
 			[]outcomes{{by("a"), by("a")}, {by("a"), by("a"), by("a"), by("a"), by("b")}, {by("a"), by("b"), by("c")}, {by("a"), by("b"), dropped}},
 		}, {
-			AlwaysBySame(a, b), "always answered by the same of a, b", false,
+			AlwaysBySame(a, b), "always answered by the same pod among a, b", false,
 			[]outcomes{{by("a"), by("a")}, {by("b"), by("b")}},
 			[]outcomes{{by("a"), by("b")}, {by("c"), by("c")}, {by("a"), dropped}, {by("a"), stranger}},
 		}, {

@@ -79,7 +79,7 @@ func (c *Cluster) takeNamespace(ctx context.Context) (string, error) {
 	defer cancel()
 	ns := c.trafficNamespace(name)
 	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil {
-		return "", fmt.Errorf("create a namespace to lend: %w", err)
+		return "", fmt.Errorf("create a namespace for shared pods: %w", err)
 	}
 	return name, nil
 }

@@ -42,7 +42,7 @@ func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
 func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duration) (removed []string, err error) {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil {
-		return nil, fmt.Errorf("list the namespaces of runs: %w", err)
+		return nil, fmt.Errorf("list the test namespaces: %w", err)
 	}
 	errs := make([]error, len(left.Items))
 	var gone sync.WaitGroup
@@ -55,7 +55,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	for i, ns := range left.Items {
 		switch {
 		case errs[i] != nil:
-			errs[i] = fmt.Errorf("namespace %s is left: %w%s", ns.Name, errs[i], hindrances(&ns))
+			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], hindrances(&ns))
 		case time.Since(ns.CreationTimestamp.Time) >= older:
 			removed = append(removed, ns.Name)
 		}
@@ -101,12 +101,12 @@ func removeNamespace(ctx context.Context, client apiclient.Interface, ns *corev1
 		case apierrors.IsNotFound(err):
 			return nil
 		case err != nil:
-			return fmt.Errorf("look whether it is gone: %w", err)
+			return fmt.Errorf("check whether it was deleted: %w", err)
 		}
 		*ns = *now
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait until it is gone: %w", context.Cause(ctx))
+			return fmt.Errorf("wait for its deletion: %w", context.Cause(ctx))
 		case <-time.After(500 * time.Millisecond):
 		}
 	}
@@ -148,7 +148,7 @@ func releaseService(ctx context.Context, client apiclient.Interface, s *corev1.S
 		return nil
 	}
 	if _, err := client.CoreV1().Services(s.Namespace).Update(ctx, s, metav1.UpdateOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("take the finalizers from its Service %s: %w", s.Name, err)
+		return fmt.Errorf("remove the finalizers from its Service %s: %w", s.Name, err)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func TestCleanupSaysWhatIsLeft(t *testing.T) {
 	if !slices.Equal(removed, []string{"gone"}) {
 		t.Errorf("removed %v", removed)
 	}
-	if want := "namespace stuck is left: wait until it is gone: the time is over; NamespaceContentRemaining: pods. has 1 resource instances"; err == nil || err.Error() != want {
+	if want := "namespace stuck was not deleted: wait for its deletion: the time is over; NamespaceContentRemaining: pods. has 1 resource instances"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -286,17 +286,17 @@ func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (
 	case c.options.SetupErrors[spec.ChosenServiceCIDR] != "":
 		return nil, errors.New(candidate.SetupFailed + c.options.SetupErrors[spec.ChosenServiceCIDR])
 	case request.OwnServer:
-		return nil, candidate.UnavailableHere("--tier lab or kind", "the API server is not one that a check may end or start")
+		return nil, candidate.UnavailableHere("--tier lab or kind", "checks cannot stop or start this API server")
 	case !ranges && len(request.ServiceCIDRs) > 0:
-		return nil, candidate.UnavailableHere("--tier lab or kind, or a cluster of the range "+spec.ServiceCIDRs(request.ServiceCIDRs).String(), "the cluster's Service range is %s", spec.ServiceCIDRs(c.cidrs))
+		return nil, candidate.UnavailableHere("--tier lab or kind, or a cluster with Service CIDR "+spec.ServiceCIDRs(request.ServiceCIDRs).String(), "the cluster's Service CIDR is %s", spec.ServiceCIDRs(c.cidrs))
 	case !ranges && request.SingleStack:
-		return nil, candidate.UnavailableHere("a cluster of one family, such as --service-cidr 10.96.0.0/16", "the cluster is dual-stack")
+		return nil, candidate.UnavailableHere("a single-stack cluster, such as --service-cidr 10.96.0.0/16", "the cluster is dual-stack")
 	case !ranges:
-		return nil, candidate.UnavailableHere("a cluster of both families, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
+		return nil, candidate.UnavailableHere("a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
 	case !ports:
-		return nil, candidate.UnavailableHere("--tier lab or kind", "the node-port range of the cluster is %s", c.nodePorts)
+		return nil, candidate.UnavailableHere("--tier lab or kind", "the cluster's node port range is %s", c.nodePorts)
 	}
-	return nil, candidate.UnavailableHere("--disposable for a test cluster", "a cluster in use has no range that a check may have for itself")
+	return nil, candidate.UnavailableHere("--disposable for a test cluster", "the check needs exclusive use of the range, which is not possible on a cluster in use")
 }
 
 // controlPlane is a lease of the cluster's own.

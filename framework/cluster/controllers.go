@@ -20,7 +20,7 @@ var _ candidate.ControllerOwner = (*dataPlane)(nil)
 func (d *dataPlane) StopControllers(ctx context.Context) error {
 	c := d.cluster.options.Controllers
 	if c == nil {
-		return candidate.UnavailableHere("--tier lab or kind", "the controllers are not ones that a check may end")
+		return candidate.UnavailableHere("--tier lab or kind", "checks cannot stop these controllers")
 	}
 	d.controllersStopped.Store(true)
 	return c.Stop(ctx)

@@ -27,9 +27,9 @@ const nodesNeeded = 3
 func (c *Cluster) withoutDataPlane() error {
 	switch {
 	case c.options.AgentImage == "":
-		return candidate.UnavailableHere("--agent-image", "there is no image for the pods of checks: push one (conformance image push)")
+		return candidate.UnavailableHere("--agent-image", "no image is set for the test pods; push one with `conformance image push`")
 	case len(c.nodes) < nodesNeeded:
-		return candidate.UnavailableHere(fmt.Sprintf("a cluster of %d nodes", nodesNeeded), "the cluster has %d nodes that are ready and schedulable, and checks of traffic need %d", len(c.nodes), nodesNeeded)
+		return candidate.UnavailableHere(fmt.Sprintf("a cluster of %d nodes", nodesNeeded), "the cluster has %d ready, schedulable nodes, but traffic checks need %d", len(c.nodes), nodesNeeded)
 	}
 	return nil
 }
@@ -41,7 +41,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		return nil, err
 	}
 	if request.DualStack && len(c.cidrs) < 2 {
-		return nil, candidate.UnavailableHere("a cluster of both families, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
+		return nil, candidate.UnavailableHere("a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
 	}
 	if why := c.options.SetupErrors[spec.OwnNodes]; why != "" && request.OwnNodes > 0 {
 		return nil, errors.New(candidate.SetupFailed + why)
@@ -149,10 +149,10 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 	}
 	answers, err := client.Probe(ctx, d.id, batch)
 	if err != nil {
-		return nil, fmt.Errorf("probe from the %s: %w", from, err)
+		return nil, fmt.Errorf("probe from %s: %w", from, err)
 	}
 	if len(answers) != len(batch) {
-		return nil, fmt.Errorf("probe from the %s: the agent answered %d of %d probes", from, len(answers), len(batch))
+		return nil, fmt.Errorf("probe from %s: the agent returned results for %d of %d probes", from, len(answers), len(batch))
 	}
 	return answers, nil
 }

@@ -85,7 +85,7 @@ func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
 	defer cancel()
 	ns := c.trafficNamespace(c.hostNamespace())
 	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create the namespace of agents: %w", err)
+		return fmt.Errorf("create the agent namespace: %w", err)
 	}
 	c.hosts.created = true
 	return nil

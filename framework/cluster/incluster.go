@@ -19,7 +19,7 @@ func loadServiceAccount() (*rest.Config, error) {
 		err = rest.LoadTLSFiles(config)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("service account of this pod: %w; mount its token (automountServiceAccountToken), or name a kubeconfig with --kubeconfig", err)
+		return nil, fmt.Errorf("service account of this pod: %w; mount its token (automountServiceAccountToken) or pass --kubeconfig", err)
 	}
 	return config, nil
 }

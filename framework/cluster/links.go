@@ -18,10 +18,10 @@ type Links interface {
 func (d *dataPlane) narrow(ctx context.Context, p *pod) error {
 	links := d.cluster.options.Links
 	if links == nil {
-		return candidate.UnavailableHere("--tier lab or kind", "the cluster's links cannot be made narrow")
+		return candidate.UnavailableHere("--tier lab or kind", "checks cannot lower link MTUs in this cluster")
 	}
 	if err := links.Narrow(ctx, p.Node, p.Addresses, candidate.NarrowMTU); err != nil {
-		return fmt.Errorf("make the link of pod %s narrow: %w", p.PodName, err)
+		return fmt.Errorf("lower the link MTU of pod %s: %w", p.PodName, err)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ type Outside struct {
 func ReadOutside(file string) (*Outside, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("read the file of the agent outside of the cluster: %w", err)
+		return nil, fmt.Errorf("read the external agent file: %w", err)
 	}
 	var o Outside
 	if err := yamlfile.Unmarshal(file, data, &o); err != nil {
@@ -46,10 +46,10 @@ func ReadOutside(file string) (*Outside, error) {
 		return &o, nil
 	}
 	if u, err := url.Parse(o.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("%s: url %q is not that of an agent, such as http://192.0.2.1:9599", file, o.URL)
+		return nil, fmt.Errorf("%s: invalid agent url %q; use the form http://192.0.2.1:9599", file, o.URL)
 	}
 	if o.Token == "" || len(o.Gateways) == 0 {
-		return nil, fmt.Errorf("%s: the token of the agent and the nodes that are gateways are needed", file)
+		return nil, fmt.Errorf("%s: the agent's token and at least one gateway node are required", file)
 	}
 	return &o, nil
 }
@@ -60,7 +60,7 @@ func (c *Cluster) withoutOutside(gateway string) error {
 	case c.withoutAgentOutside() != nil:
 		return c.withoutAgentOutside()
 	case !slices.Contains(o.Gateways, gateway):
-		return candidate.UnavailableHere("--outside", "the client outside of the cluster has the gateways %s, and not %s", strings.Join(o.Gateways, ", "), gateway)
+		return candidate.UnavailableHere("--outside", "the external client's gateways (%s) do not include %s", strings.Join(o.Gateways, ", "), gateway)
 	}
 	return nil
 }
@@ -69,9 +69,9 @@ func (c *Cluster) withoutOutside(gateway string) error {
 func (c *Cluster) withoutAgentOutside() error {
 	switch o := c.options.Outside; {
 	case o == nil:
-		return candidate.UnavailableHere("--outside", "there is no client outside of the cluster: start an agent there")
+		return candidate.UnavailableHere("--outside", "there is no external client; start an agent outside the cluster")
 	case o.Failed != "":
-		return fmt.Errorf("no client outside of the cluster could be started: %s", o.Failed)
+		return fmt.Errorf("could not start an external client: %s", o.Failed)
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (o *Outside) agent() *agent.Client {
 		request.Header.Set(agent.TokenHeader, o.Token)
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
-			return nil, fmt.Errorf("agent outside of the cluster: %w", err)
+			return nil, fmt.Errorf("external agent: %w", err)
 		}
 		defer response.Body.Close()
 		answer, err := io.ReadAll(response.Body)

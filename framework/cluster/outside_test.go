@@ -21,10 +21,10 @@ func TestReadOutsideSaysWhatIsMissing(t *testing.T) {
 	for text, want := range map[string]string{
 		"{":                               "converting YAML",
 		"url: x\ntokens: a":               "unknown field",
-		"token: a\ngateways: [n]":         `url "" is not that of an agent`,
-		"url: ftp://h\ntoken: a":          `url "ftp://h" is not that of an agent`,
-		"url: http://h:1\ngateways: [n]":  "the token of the agent and the nodes that are gateways are needed",
-		"url: http://h:1\ntoken: a":       "the token of the agent and the nodes that are gateways are needed",
+		"token: a\ngateways: [n]":         `invalid agent url ""`,
+		"url: ftp://h\ntoken: a":          `invalid agent url "ftp://h"`,
+		"url: http://h:1\ngateways: [n]":  "the agent's token and at least one gateway node are required",
+		"url: http://h:1\ntoken: a":       "the agent's token and at least one gateway node are required",
 		`{"url":"http://h:1","token":"a"`: "converting YAML",
 	} {
 		file := filepath.Join(t.TempDir(), "outside.yaml")

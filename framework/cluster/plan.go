@@ -18,7 +18,7 @@ func (c *Cluster) Plan(traffic bool) string {
 	fmt.Fprintf(&text, "cluster at %s\n", c.access.URL)
 	further := ""
 	if len(c.description.FurtherServiceCIDRs) > 0 {
-		further = "; addresses come from " + strings.Join(c.description.FurtherServiceCIDRs, ", ") + " as well: checks that name the range do not apply"
+		further = "; addresses come from " + strings.Join(c.description.FurtherServiceCIDRs, ", ") + " as well, so checks that assume a single Service CIDR are skipped"
 	}
 	line("Service CIDRs", "%s%s", families(c.cidrs), further)
 	switch err := c.withoutDataPlane(); {

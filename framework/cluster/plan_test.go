@@ -23,10 +23,10 @@ func TestPlanSaysWhatTheRunWillDo(t *testing.T) {
 			true, []string{"fd00::/112 and 10.96.0.0/16: dual stack, IPv6 first", "pods on 5 nodes, some in the host network", "kube-proxy: nftables", "yes: checks provision"},
 		},
 		"another proxy": {
-			&Cluster{cidrs: []netip.Prefix{four}, nodes: make([]candidate.Node, 3), options: Options{AgentImage: "agent:1"}, otherProxy: "no pod of it is ready on node-1"},
-			true, []string{"kube-proxy: not detected (no pod of it is ready on node-1)"},
+			&Cluster{cidrs: []netip.Prefix{four}, nodes: make([]candidate.Node, 3), options: Options{AgentImage: "agent:1"}, otherProxy: "it has no ready pod on node-1"},
+			true, []string{"kube-proxy: not detected (it has no ready pod on node-1)"},
 		},
-		"without an image": {&Cluster{cidrs: []netip.Prefix{four}}, true, []string{"10.96.0.0/16: single stack, IPv4", "none: there is no image", "no: only ordinary objects"}},
+		"without an image": {&Cluster{cidrs: []netip.Prefix{four}}, true, []string{"10.96.0.0/16: single stack, IPv4", "none: no image is set", "no: only ordinary objects"}},
 		"no such check":    {&Cluster{cidrs: []netip.Prefix{four}, nodes: make([]candidate.Node, 3), options: Options{AgentImage: "agent:1"}}, false, []string{"none: no selected check"}},
 		"in any case":      {&Cluster{cidrs: []netip.Prefix{four}}, false, []string{"labeled service-conformance/run", "`conformance cleanup`"}},
 	} {

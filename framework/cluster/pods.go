@@ -169,7 +169,7 @@ func (p *pod) create(ctx context.Context) error {
 	for _, ip := range started.Status.PodIPs {
 		a, err := netip.ParseAddr(ip.IP)
 		if err != nil {
-			return fmt.Errorf("pod %s has the address %q: %w", p.PodName, ip.IP, err)
+			return fmt.Errorf("pod %s has an invalid IP %q: %w", p.PodName, ip.IP, err)
 		}
 		p.Addresses = append(p.Addresses, a)
 	}
@@ -213,13 +213,13 @@ func (p *pod) wait(ctx context.Context, what string, demanded func(*corev1.Pod) 
 			return false, nil
 		}
 		if e.Type == watch.Deleted {
-			return false, errors.New("somebody deleted it")
+			return false, errors.New("it was deleted unexpectedly")
 		}
 		last = o
 		return demanded(o)
 	})
 	if err != nil {
-		state := "the API server shows nothing of it"
+		state := "the API server has not reported its status"
 		if last != nil {
 			state = fmt.Sprintf("it is %s, ready %t", last.Status.Phase, isReady(last))
 		}

@@ -28,15 +28,15 @@ func (c *Cluster) startProxy(ctx context.Context, node string) error {
 	pods := c.client.CoreV1().Pods(metav1.NamespaceSystem)
 	there, err := pods.List(ctx, metav1.ListOptions{LabelSelector: kubeProxyPods, FieldSelector: "spec.nodeName=" + node})
 	if err != nil {
-		return fmt.Errorf("list the pods of kube-proxy: %w", err)
+		return fmt.Errorf("list the kube-proxy pods: %w", err)
 	}
 	if len(there.Items) == 0 {
-		return fmt.Errorf("node %s has no pod of kube-proxy", node)
+		return fmt.Errorf("node %s has no kube-proxy pod", node)
 	}
 	second := int64(1)
 	for _, p := range there.Items {
 		if err := pods.Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: &second}); err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("delete the pod %s of kube-proxy: %w", p.Name, err)
+			return fmt.Errorf("delete kube-proxy pod %s: %w", p.Name, err)
 		}
 	}
 	return nil
@@ -52,7 +52,7 @@ var _ candidate.NodeOwner = (*dataPlane)(nil)
 
 // notOurs says why the nodes are as they are.
 func notOurs() error {
-	return candidate.UnavailableHere("--tier lab or kind", "the nodes, and how their proxies are configured, are not a check's")
+	return candidate.UnavailableHere("--tier lab or kind", "checks cannot modify these nodes or reconfigure their proxies")
 }
 
 // StopProxy implements candidate.NodeOwner: for a node that was lent, and one that checks share (capability proxy-stops).

@@ -37,7 +37,7 @@ func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*c
 		return nil, nil //nolint:nilerr // the proxy is then tested like any other
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the configuration of kube-proxy: %w", err)
+		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	configuration, _ := candidate.ParseKubeProxyConfiguration(stored.Data[key]) // nil if it is malformed
 	return configuration, nil

@@ -36,10 +36,10 @@ func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface
 		}
 		c.cidrs, c.description.FurtherServiceCIDRs = told, further
 	case err != nil && !apierrors.IsNotFound(err):
-		return fmt.Errorf("read the Service ranges: %w", err)
+		return fmt.Errorf("read the Service CIDRs: %w", err)
 	default: // before Kubernetes 1.33
 		if told, err = refusedRanges(ctx, client); err != nil {
-			return fmt.Errorf("ask for the Service ranges: %w", err)
+			return fmt.Errorf("discover the Service CIDRs: %w", err)
 		}
 		switch {
 		case len(c.cidrs) == 0:
@@ -150,7 +150,7 @@ func refusedNodePorts(ctx context.Context, client apiclient.Interface) (spec.Por
 		return spec.DefaultNodePorts, services.Delete(ctx, stored.Name, metav1.DeleteOptions{})
 	}
 	if !refused(err) {
-		return spec.DefaultNodePorts, fmt.Errorf("ask for the node-port range: %w", err)
+		return spec.DefaultNodePorts, fmt.Errorf("discover the node port range: %w", err)
 	}
 	if found := validPorts.FindStringSubmatch(err.Error()); found != nil {
 		if ports, err := spec.ParsePortRange(found[1]); err == nil {

@@ -95,7 +95,7 @@ func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName,
 		return err
 	}
 	if p.readyBy != readyByProbe {
-		return fmt.Errorf("pod %s was lent: the kubelet does not probe it", name)
+		return fmt.Errorf("pod %s comes from the shared pool and has no readiness probe", name)
 	}
 	return p.agent.Ready(ctx, ready)
 }

@@ -45,7 +45,7 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 	}
 	switch _, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, aside, metav1.GetOptions{}); {
 	case err == nil:
-		r.Left = append(r.Left, fmt.Sprintf("ConfigMap %s/%s, with the Service of the DNS", metav1.NamespaceSystem, aside))
+		r.Left = append(r.Left, fmt.Sprintf("ConfigMap %s/%s, a backup of the DNS Service", metav1.NamespaceSystem, aside))
 		fallthrough
 	case apierrors.IsNotFound(err):
 		r.Looked = append(r.Looked, "ConfigMaps")

@@ -21,9 +21,9 @@ func (c *Cluster) runsKubeProxy(ctx context.Context) (one *corev1.Pod, because s
 		list, err := c.client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: selector})
 		if err != nil {
 			if refused(err) {
-				return nil, "its pods in kube-system may not be listed", nil
+				return nil, "no permission to list its pods in kube-system", nil
 			}
-			return nil, "", fmt.Errorf("list the pods of kube-proxy: %w", err)
+			return nil, "", fmt.Errorf("list the kube-proxy pods: %w", err)
 		}
 		for _, p := range list.Items {
 			if p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -37,11 +37,11 @@ func (c *Cluster) runsKubeProxy(ctx context.Context) (one *corev1.Pod, because s
 	for _, n := range c.nodes {
 		if !running[n.Name] {
 			without++
-			because = fmt.Sprintf("no pod of it is ready on %s", n.Name)
+			because = fmt.Sprintf("it has no ready pod on %s", n.Name)
 		}
 	}
 	if without > 1 {
-		because = fmt.Sprintf("no pod of it is ready on %d of %d nodes", without, len(c.nodes))
+		because = fmt.Sprintf("it has no ready pod on %d of %d nodes", without, len(c.nodes))
 	}
 	return one, because, nil
 }

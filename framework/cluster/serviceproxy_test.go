@@ -38,11 +38,11 @@ func TestKubeProxyIsRecognisedByWhatRuns(t *testing.T) {
 	}{
 		"a DaemonSet":              {objects: []runtime.Object{pod("a", "k8s-app", "True"), pod("b", "k8s-app", "True"), pod("elsewhere", "k8s-app", "False")}},
 		"static pods":              {objects: []runtime.Object{pod("a", "component", "True"), pod("b", "component", "True")}},
-		"a ConfigMap alone":        {because: "no pod of it is ready on 2 of 2 nodes"},
+		"a ConfigMap alone":        {because: "it has no ready pod on 2 of 2 nodes"},
 		"another proxy's pods":     {objects: []runtime.Object{pod("a", "app", "True"), pod("b", "app", "True")}, because: "2 of 2 nodes"},
-		"not on every node":        {objects: []runtime.Object{pod("a", "k8s-app", "True")}, because: "no pod of it is ready on b"},
-		"not ready":                {objects: []runtime.Object{pod("a", "k8s-app", "False"), pod("b", "k8s-app", "True")}, because: "no pod of it is ready on a"},
-		"pods that nobody may see": {denied: true, because: "may not be listed"},
+		"not on every node":        {objects: []runtime.Object{pod("a", "k8s-app", "True")}, because: "it has no ready pod on b"},
+		"not ready":                {objects: []runtime.Object{pod("a", "k8s-app", "False"), pod("b", "k8s-app", "True")}, because: "it has no ready pod on a"},
+		"pods that nobody may see": {denied: true, because: "no permission to list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := fake.NewClientset(append(test.objects, configured)...)

@@ -122,7 +122,7 @@ func (l *lentNodes) next() (name string, err error) {
 			return name, nil
 		}
 	}
-	return "", candidate.UnavailableHere("--tier lab", "the cluster has %d nodes for checks alone", len(l.spares.objects))
+	return "", candidate.UnavailableHere("--tier lab", "the cluster has only %d dedicated test nodes", len(l.spares.objects))
 }
 
 // has reports whether the lease uses the node.

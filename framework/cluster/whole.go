@@ -103,10 +103,10 @@ func (c *Cluster) setAside(ctx context.Context) error {
 	}
 	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: aside}, Data: map[string]string{dnsService: string(text)}}
 	if _, err := kept.Create(ctx, object, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("keep the Service %s aside: %w", dnsService, err)
+		return fmt.Errorf("back up Service %s: %w", dnsService, err)
 	}
 	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("set the Service %s aside: %w", dnsService, err)
+		return fmt.Errorf("temporarily delete Service %s: %w", dnsService, err)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (c *Cluster) putBack(ctx context.Context) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("look for what was set aside: %w", err)
+		return fmt.Errorf("look for a Service backup: %w", err)
 	}
 	var svc corev1.Service
 	if err := json.Unmarshal([]byte(object.Data[dnsService]), &svc); err != nil {
@@ -134,7 +134,7 @@ func (c *Cluster) putBack(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("put the Service %s back, which is kept in the ConfigMap %s/%s: %w", dnsService, metav1.NamespaceSystem, aside, err)
+			return fmt.Errorf("restore Service %s from its backup in ConfigMap %s/%s: %w", dnsService, metav1.NamespaceSystem, aside, err)
 		case <-time.After(200 * time.Millisecond): // a check may still have its address
 		}
 	}
@@ -166,13 +166,13 @@ func (c *Cluster) onlyKubernetes(ctx context.Context) error {
 		slices.Sort(of)
 		switch {
 		case len(of) > 0:
-			return candidate.UnavailableHere("a cluster without further Services", "the range is not for a check alone: %d Services of others have addresses of it, such as %s", len(of), of[0])
+			return candidate.UnavailableHere("a cluster without other Services", "the check needs exclusive use of the Service CIDR, but %d other Services use it, such as %s", len(of), of[0])
 		case len(ours) == 0:
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the Service %s of an earlier check stays: %w", ours[0], context.Cause(ctx))
+			return fmt.Errorf("Service %s of an earlier check still exists: %w", ours[0], context.Cause(ctx))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -96,7 +96,7 @@ func TestWhatAClusterCannotOfferIsNotJudgedAndSaysWhatWould(t *testing.T) {
 	}{
 		"the whole range":         {candidate.Request{Exclusive: true}, "--disposable"},
 		"another range":           {candidate.Request{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/20")}}, "10.96.0.0/20"},
-		"both families":           {candidate.Request{DualStack: true}, "both families"},
+		"both families":           {candidate.Request{DualStack: true}, "dual-stack"},
 		"another node-port range": {candidate.Request{NodePorts: "30000-30063", Exclusive: true}, "--tier lab or kind"},
 		"a server that may end":   {candidate.Request{OwnServer: true, Exclusive: true}, "--tier lab or kind"},
 	} {

@@ -35,7 +35,7 @@ func (c *Command) WithName(name string) support.E2EClusterProvider {
 
 // WithVersion has Create fail: the command says itself which version it makes.
 func (c *Command) WithVersion(version string) support.E2EClusterProvider {
-	c.refused = errors.New("a cluster command says itself which version of Kubernetes it makes, and " + version + " is asked for")
+	c.refused = errors.New("cannot request Kubernetes " + version + ": the cluster command chooses the version; remove WithVersion")
 	return c
 }
 
@@ -73,7 +73,7 @@ func (c *Command) Create(ctx context.Context, args ...string) (string, error) {
 // CreateWithConfig is Create. A file is an error: the command says it all.
 func (c *Command) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if file != "" {
-		return "", errors.New("a cluster command takes no file, and " + file + " is given")
+		return "", errors.New("a cluster command does not accept a configuration file (got " + file + "); use Create")
 	}
 	return c.Create(ctx)
 }

@@ -57,7 +57,7 @@ func TestCommandMakesAndRemovesACluster(t *testing.T) {
 	if c := provider.KubernetesRestConfig(); c == nil || c.BearerToken != "secret" || provider.GetKubectlContext() == "" {
 		t.Errorf("configuration %v, context %q", c, provider.GetKubectlContext())
 	}
-	if _, err := provider.Create(t.Context()); err == nil || !strings.Contains(err.Error(), "is there already") {
+	if _, err := provider.Create(t.Context()); err == nil || !strings.Contains(err.Error(), "already exists") {
 		t.Errorf("a second one: %v", err)
 	}
 	logs := filepath.Join(t.TempDir(), "logs")
@@ -85,19 +85,19 @@ func TestCommandTellsWhatItCannotDo(t *testing.T) {
 		"no name": {func() (string, error) { return e2e.NewCommand(kindcluster.Command{}).Create(t.Context()) }, "WithName"},
 		"a version": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a"}).WithVersion("v1.37.1").Create(t.Context())
-		}, "v1.37.1 is asked for"},
+		}, "cannot request Kubernetes v1.37.1"},
 		"arguments": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a"}).Create(t.Context(), "--wait")
 		}, "takes no arguments"},
 		"a file": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a"}).CreateWithConfig(t.Context(), "kind.yaml")
-		}, "takes no file"},
+		}, "does not accept a configuration file"},
 		"it fails": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a", Create: "echo no quota >&2; exit 3"}).Create(t.Context())
 		}, "exit status 3: no quota; its logs are in "},
 		"another range": {func() (string, error) {
 			return e2e.NewCommand(kindcluster.Command{Name: "a", ServiceCIDR: "10.97.0.0/24", Create: "cat " + reference, Teardown: "true"}).Create(t.Context())
-		}, "Service ranges are [10.96.0.0/24], not [10.97.0.0/24]"},
+		}, "the cluster has [10.96.0.0/24], not [10.97.0.0/24]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := temporary(t)

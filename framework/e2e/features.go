@@ -137,7 +137,7 @@ func (r *run) judge(ctx context.Context, t *testing.T, config *envconf.Config) (
 	}
 	defer func() {
 		if closing := c.Close(context.WithoutCancel(ctx)); closing != nil {
-			err = errors.Join(err, fmt.Errorf("remove what the checks have left: %w", closing))
+			err = errors.Join(err, fmt.Errorf("clean up after the checks: %w", closing))
 		}
 	}()
 	if len(o.ServiceCIDRs) == 0 {
@@ -153,7 +153,7 @@ func (r *run) judge(ctx context.Context, t *testing.T, config *envconf.Config) (
 	if judged != nil {
 		var end strings.Builder
 		judged.WriteSummary(&end, report.Palette{})
-		t.Logf("the checks of all features:\n%s", strings.TrimRight(end.String(), "\n"))
+		t.Logf("results for all features:\n%s", strings.TrimRight(end.String(), "\n"))
 	}
 	return judged, err
 }

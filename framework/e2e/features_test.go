@@ -96,9 +96,9 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	for _, want := range []string{
 		"Processing Feature: All ports of a Service have different names.",
 		"not met (MUST)", "requirement api-port-names-unique (MUST): ", "last requests:",
-		"this known deviation has gone, so correct the list: A node port on a Service of type ExternalName",
+		"an expected failure passed; update the list of known deviations: A node port on a Service of type ExternalName",
 		"not judged: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
-		"the checks of all features:",
+		"results for all features:",
 	} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("it does not say %q", want)

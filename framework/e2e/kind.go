@@ -88,7 +88,7 @@ func (k *Kind) SetDefaults() support.E2EClusterProvider {
 // Create makes the cluster, and returns the path of its kubeconfig when every node, the proxy and the DNS are ready. If it fails, or ctx ends, nothing of the cluster is
 // left, and the error says where its logs are. Arguments, which are for kind's own program, are an error, as is a cluster of that name that exists.
 func (k *Kind) Create(ctx context.Context, args ...string) (string, error) {
-	if err := noArguments("a cluster of kind", args); err != nil {
+	if err := noArguments("creating a kind cluster", args); err != nil {
 		return "", err
 	}
 	k.SetDefaults()
@@ -111,7 +111,7 @@ func (k *Kind) from(ctx context.Context, file string) (string, error) {
 
 // LoadImageArchive puts the images of an archive, as `docker save` writes it, on all nodes. Arguments are an error.
 func (k *Kind) LoadImageArchive(ctx context.Context, archive string, args ...string) error {
-	if err := noArguments("the loading of an archive", args); err != nil {
+	if err := noArguments("loading an archive", args); err != nil {
 		return err
 	}
 	if err := k.there(); err != nil {
@@ -125,7 +125,7 @@ var engines = []string{"docker", "nerdctl", "podman"}
 
 // LoadImage puts an image of this machine's engine on all nodes. The engine's program (docker, nerdctl or podman, whichever is found first) saves it. Arguments are an error.
 func (k *Kind) LoadImage(ctx context.Context, image string, args ...string) error {
-	if err := noArguments("the loading of an image", args); err != nil {
+	if err := noArguments("loading an image", args); err != nil {
 		return err
 	}
 	if err := k.there(); err != nil {

@@ -35,16 +35,16 @@ func (p *provided) create(bring func(dir, logs string) (made, string, error)) (s
 	case p.name == "":
 		return "", errors.New("a cluster needs a name: call WithName")
 	case p.cluster != nil:
-		return "", fmt.Errorf("cluster %s is there already: destroy it first", p.name)
+		return "", fmt.Errorf("cluster %s already exists; destroy it first", p.name)
 	}
 	folder, err := kindcluster.NewFolder()
 	if err != nil {
-		return "", fmt.Errorf("make a folder for the files of cluster %s: %w", p.name, err)
+		return "", fmt.Errorf("create a directory for cluster %s: %w", p.name, err)
 	}
 	logs, err := os.MkdirTemp("", "conformance-"+p.name+"-logs-")
 	if err != nil {
 		folder.Remove()
-		return "", fmt.Errorf("make a folder for the logs of cluster %s: %w", p.name, err)
+		return "", fmt.Errorf("create a log directory for cluster %s: %w", p.name, err)
 	}
 	c, kubeconfig, err := bring(folder.Path, logs)
 	_ = os.Remove(logs) // if nothing was written to it
@@ -62,7 +62,7 @@ func (p *provided) create(bring func(dir, logs string) (made, string, error)) (s
 // there returns an error if there is no cluster.
 func (p *provided) there() error {
 	if p.cluster == nil {
-		return fmt.Errorf("there is no cluster %q: create it first", p.name)
+		return fmt.Errorf("cluster %q does not exist; create it first", p.name)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (p *provided) Destroy(ctx context.Context) error {
 // noArguments returns an error if there are arguments, which the framework passes on to a provider's own program.
 func noArguments(to string, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%s takes no arguments, and %q are given", to, args)
+		return fmt.Errorf("%s takes no arguments, got %q", to, args)
 	}
 	return nil
 }

@@ -43,16 +43,16 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 	}
 	for _, x := range r.UnexpectedPasses {
 		if judged && x.Requirement == id && (x.Check == "" || spec.Glob(x.Check)(name)) {
-			t.Errorf("this known deviation has gone, so correct the list: %s", x.Reason)
+			t.Errorf("an expected failure passed; update the list of known deviations: %s", x.Reason)
 		}
 	}
 	switch {
 	case results == 0 && r.Interrupted:
 		t.Errorf("unknown: the run was interrupted before this check")
 	case results == 0:
-		t.Errorf("unknown: the run has no result of this check")
+		t.Errorf("unknown: the run has no result for this check")
 	case len(skipped) > 0 && judged:
-		t.Logf("on another Service range %s", strings.Join(skipped, "\n"))
+		t.Logf("on another Service CIDR %s", strings.Join(skipped, "\n"))
 	case len(skipped) > 0:
 		t.Skipf("%s", strings.Join(skipped, "\n"))
 	}
@@ -74,13 +74,13 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("not met (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
 	case on == check.Blocked:
-		fail("not decided (%s): %s: it builds on what is not met: %s", level, c.DisplayName(), joined(c.BlockedBy[id]))
+		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.DisplayName(), joined(c.BlockedBy[id]))
 	case c.Failure != nil:
-		fail("not decided (%s): %s: the check ended before, at a demand that is not met: %s", level, c.DisplayName(), c.Line())
+		fail("not verified (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.DisplayName(), c.Line())
 	case c.Reason == check.Interrupted:
 		t.Errorf("unknown: %s: the run was interrupted", c.DisplayName())
 	default:
-		t.Errorf("unknown: %s: the environment is at fault, and nothing is said of the implementation: %s", c.DisplayName(), c.Reason)
+		t.Errorf("unknown: %s: inconclusive because of a problem in the test environment: %s", c.DisplayName(), c.Reason)
 	}
 }
 

@@ -42,12 +42,12 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 		"a MUST is not met":   {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, failed: true, want: "expected 1, observed 2"},
 		"a SHOULD is not met": {id: should, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, want: "not met (SHOULD)"},
 		"known deviation":     {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
-		"it has gone":         {id: must, result: check.Result{Verdict: check.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "correct the list: it never did"},
+		"it has gone":         {id: must, result: check.Result{Verdict: check.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "update the list of known deviations: it never did"},
 		"not judged":          {id: must, result: check.Result{Verdict: check.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not judged: it takes long (needs --slow)"},
 		"not applicable":      {id: must, result: check.Result{Verdict: check.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
-		"unknown":             {id: must, result: check.Result{Verdict: check.Unknown, Reason: "connection refused"}, failed: true, want: "the environment is at fault, and nothing is said of the implementation: connection refused"},
+		"unknown":             {id: must, result: check.Result{Verdict: check.Unknown, Reason: "connection refused"}, failed: true, want: "inconclusive because of a problem in the test environment: connection refused"},
 		"interrupted":         {id: must, result: check.Result{Verdict: check.Unknown, Reason: check.Interrupted}, failed: true, want: "the run was interrupted"},
-		"undecided":           {id: must, result: check.Result{Verdict: check.NonConformant, Requirements: []spec.ID{should}, Failure: &check.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check ended before, at a demand that is not met: no"},
+		"undecided":           {id: must, result: check.Result{Verdict: check.NonConformant, Requirements: []spec.ID{should}, Failure: &check.Failure{Message: "no", Violated: []spec.ID{should}, Undecided: []spec.ID{must}}}, failed: true, want: "the check stopped at an earlier failed assertion: no"},
 		"it did not run":      {id: must, result: check.Result{Check: "another", Verdict: check.Conformant}, failed: true, want: "the run has no result"},
 		"it no longer ran":    {id: must, result: check.Result{Check: "another", Verdict: check.Conformant}, run: report.Run{Interrupted: true}, failed: true, want: "interrupted before this check"},
 	} {
@@ -77,7 +77,7 @@ func TestAnAssessmentTellsWhatBlocksIt(t *testing.T) {
 		{Check: "above", Requirements: []spec.ID{id}, Verdict: check.NonConformant, Failure: unmet},
 	})
 	var o told
-	if tell(&o, r, id, "above"); !o.is(true, false) || !strings.Contains(o.text.String(), "it builds on what is not met: "+string(roots[0])) {
+	if tell(&o, r, id, "above"); !o.is(true, false) || !strings.Contains(o.text.String(), "it depends on a failed requirement: "+string(roots[0])) {
 		t.Errorf("failed %v, skipped %v:\n%s", o.failed, o.skipped, &o.text)
 	}
 }

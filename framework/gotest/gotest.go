@@ -71,7 +71,7 @@ func (o *Options) Checks() (selected []check.Declaration, err error) {
 		return nil, err
 	}
 	if planned == 0 {
-		return nil, errors.New("no check matches the selection: import the suites that are to judge, such as suites/allocation")
+		return nil, errors.New("no check matches the selection; import the suites to run, such as suites/allocation")
 	}
 	for _, d := range check.Declarations() {
 		if d.Runs > 0 {

@@ -24,7 +24,7 @@ func runParallel(ctx context.Context, o Options, again []string) error {
 	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round},
 		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
 	if err != nil {
-		return fmt.Errorf("serve the candidate to the workers: %w", err)
+		return fmt.Errorf("start the server for parallel workers: %w", err)
 	}
 	defer func() {
 		// The run continues after a crash, and needs what the stopped workers still held.
@@ -65,7 +65,7 @@ func linkSelf(dir string) (string, error) {
 	}
 	link := filepath.Join(dir, name)
 	if err := os.Symlink(self, link); err != nil {
-		return "", fmt.Errorf("link the worker: %w; --parallel 1 needs none", err)
+		return "", fmt.Errorf("create a link to the worker binary: %w; use --parallel 1 to run without workers", err)
 	}
 	return link, nil
 }

@@ -141,17 +141,17 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 	}
 	for _, name := range slices.Concat(s.Suites, s.ClaimedSuites) {
 		if !suites[name] {
-			problems = append(problems, fmt.Errorf("unknown suite %q; there are %s", name, sortedKeys(suites)))
+			problems = append(problems, fmt.Errorf("unknown suite %q; valid suites: %s", name, sortedKeys(suites)))
 		}
 	}
 	for _, name := range s.Features {
 		if !features[name] {
-			problems = append(problems, fmt.Errorf("unknown feature %q; there are %s", name, sortedKeys(features)))
+			problems = append(problems, fmt.Errorf("unknown feature %q; valid features: %s", name, sortedKeys(features)))
 		}
 	}
 	for _, name := range s.Profiles {
 		if all := spec.Default().Profiles(); !slices.Contains(all, name) {
-			problems = append(problems, fmt.Errorf("unknown profile %q; there are %s", name, joined(all)))
+			problems = append(problems, fmt.Errorf("unknown profile %q; valid profiles: %s", name, joined(all)))
 		}
 	}
 	for _, f := range slices.Concat(s.Focus, s.Skip) {
@@ -164,7 +164,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 	}
 	if len(problems) == 0 && s.Shard.Of > 0 {
 		if n := s.Divided(declarations); s.Shard.Of > n {
-			problems = append(problems, fmt.Errorf("shard %s: each shard needs a check, and the selection has %d", s.Shard, n))
+			problems = append(problems, fmt.Errorf("shard %s: there are more shards than selected checks (%d); use fewer shards", s.Shard, n))
 		}
 	}
 	return errors.Join(problems...)

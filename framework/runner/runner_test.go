@@ -17,7 +17,7 @@ func TestSelectionNamesWhatIsUnknown(t *testing.T) {
 		selection Selection
 		want      string
 	}{
-		"suite":       {Selection{Suites: []string{"alloc"}}, `unknown suite "alloc"; there are allocation`},
+		"suite":       {Selection{Suites: []string{"alloc"}}, `unknown suite "alloc"; valid suites: allocation`},
 		"feature":     {Selection{Features: []string{"Teleport"}}, `unknown feature "Teleport"`},
 		"requirement": {Selection{Focus: []string{"alloc-no-such"}}, `no requirement and no check matches "alloc-no-such"; `},
 		"nearly":      {Selection{Focus: []string{known[:len(known)-1]}}, "did you mean " + known},

@@ -31,7 +31,7 @@ func NewClient(a candidate.Access) (*Client, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(a.CA) {
-		return nil, errors.New("no certificate in the authority of the server")
+		return nil, errors.New("the server's CA bundle contains no certificate")
 	}
 	transport := &http.Transport{
 		TLSClientConfig:     &tls.Config{RootCAs: roots},

@@ -54,7 +54,7 @@ type member struct {
 }
 
 // ErrClosed says that a pool was closed while something was asked of it.
-var ErrClosed = errors.New("the control planes are closed")
+var ErrClosed = errors.New("the control plane pool is closed")
 
 // NewPool makes a pool of at most max servers, which start starts.
 func NewPool(max int, start func(context.Context, Ranges) (Server, error)) *Pool {

@@ -75,7 +75,7 @@ func ParseRanges(q candidate.Request, v Version) (Ranges, error) {
 // checkServiceCIDR reports what kube-apiserver would refuse or could not allocate from.
 func checkServiceCIDR(p netip.Prefix, primary bool, v Version) error {
 	if !p.IsValid() {
-		return fmt.Errorf("an invalid Service CIDR was asked for")
+		return fmt.Errorf("the requested Service CIDR is invalid")
 	}
 	hostBits := p.Addr().BitLen() - p.Bits()
 	switch {

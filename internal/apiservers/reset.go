@@ -29,7 +29,7 @@ const resetWorkers = 8
 // itself. It returns once both storage and the server's own view of it are clean, and the server can allocate. The
 // server makes its own ServiceCIDR again where a check has deleted it.
 func (c *Client) Reset(ctx context.Context, serviceCIDRAPI bool) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, resetTimeout, fmt.Errorf("not clean after %s", resetTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, resetTimeout, fmt.Errorf("cleanup did not finish within %s", resetTimeout))
 	defer cancel()
 	for {
 		left, err := c.leftovers(ctx, "", serviceCIDRAPI)
@@ -57,7 +57,7 @@ func (c *Client) Reset(ctx context.Context, serviceCIDRAPI bool) error {
 			if len(left) == 0 {
 				return fmt.Errorf("try to allocate: %w: %w", context.Cause(ctx), err)
 			}
-			return fmt.Errorf("%d objects such as %s stay: %w", len(left), left[0].path, context.Cause(ctx))
+			return fmt.Errorf("%d objects, such as %s, were not deleted: %w", len(left), left[0].path, context.Cause(ctx))
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
@@ -88,7 +88,7 @@ func (c *Client) leftovers(ctx context.Context, query string, serviceCIDRAPI boo
 		return left, nil
 	}
 	if len(own) == 0 {
-		return nil, errors.New(`the "kubernetes" Service is gone`)
+		return nil, errors.New(`the "kubernetes" Service is missing`)
 	}
 	if len(left) > 0 {
 		return left, nil

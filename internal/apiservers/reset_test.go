@@ -144,7 +144,7 @@ func TestResetGivesUp(t *testing.T) {
 	}{
 		"too many objects":        {many, "1001 objects"},
 		"deletion refused":        {refusing, "403"},
-		"without its own Service": {headless, "gone"},
+		"without its own Service": {headless, "is missing"},
 	} {
 		err := c.server.serve(t).Reset(t.Context(), true)
 		if err == nil || !strings.Contains(err.Error(), c.want) {

@@ -65,7 +65,7 @@ func (c *Client) DefaultRangeHeld(ctx context.Context) error {
 		return err
 	}
 	if len(cidr.Metadata.Finalizers) == 0 {
-		return errors.New(`nothing holds the ServiceCIDR "kubernetes"`)
+		return errors.New(`the ServiceCIDR "kubernetes" has no finalizer`)
 	}
 	return nil
 }

@@ -32,9 +32,9 @@ func (r *Run) createByCommand(ctx context.Context, i int, command kindcluster.Co
 	start := time.Now()
 	with := ""
 	if !r.ask {
-		with = " with Service range " + r.cidrs[i]
+		with = " with Service CIDR " + r.cidrs[i]
 	}
-	fmt.Fprintf(r.Out, "creating cluster %s%s by --cluster-command\n", command.Name, with)
+	fmt.Fprintf(r.Out, "creating cluster %s%s using --cluster-command\n", command.Name, with)
 	c, err := kindcluster.CreateByCommand(ctx, command, r.logsDir(i), func(ctx context.Context, kubeconfig string) (err error) {
 		if r.ask {
 			r.cidrs[i], err = serviceCIDROf(ctx, kubeconfig)

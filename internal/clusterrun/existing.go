@@ -32,7 +32,7 @@ func (r *Run) takeExisting(ctx context.Context, name string) error {
 		return &BrokenError{err}
 	}
 	end, err := kindcluster.TakeTurn(ctx, name, func() {
-		fmt.Fprintf(r.Out, "waiting for the run that judges cluster %s: one run at a time prepares its nodes\n", name)
+		fmt.Fprintf(r.Out, "waiting for another run on cluster %s to finish: only one run at a time can prepare its nodes\n", name)
 	})
 	if err != nil {
 		return err

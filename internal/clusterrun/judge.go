@@ -29,10 +29,10 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 				on = c.Name
 			}
 		}
-		fmt.Fprintf(r.Out, "\nno checks on %s: %v\n", on, err)
+		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
 		return report.Undecided(r.Checks, "no cluster: "+err.Error())
 	}
-	fmt.Fprintf(r.Out, "\ncluster %s with Service range %s", c.Name, r.cidrs[i])
+	fmt.Fprintf(r.Out, "\ncluster %s with Service CIDR %s", c.Name, r.cidrs[i])
 	if c.took > 0 {
 		fmt.Fprintf(r.Out, ", ready after %.0f s", c.took.Seconds())
 	}
@@ -59,7 +59,7 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 	case ctx.Err() != nil:
 		return report.Undecided(r.Checks, check.Interrupted)
 	case err != nil:
-		return report.Undecided(r.Checks, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be judged: %w", c.Name, err)).Error())
+		return report.Undecided(r.Checks, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be tested: %w", c.Name, err)).Error())
 	case result.ExitCode() != report.ExitConformant:
 		fmt.Fprintln(r.Out, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s: %s", c.Name, result.VerdictLine())))
 	}

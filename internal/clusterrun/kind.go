@@ -91,7 +91,7 @@ func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*ma
 	if r.Terminal {
 		over = "\r\x1b[K" // the progress of the cluster that is judged
 	}
-	fmt.Fprintf(r.Out, "%screating cluster %s with Service range %s\n", over, o.Name, r.cidrs[i])
+	fmt.Fprintf(r.Out, "%screating cluster %s with Service CIDR %s\n", over, o.Name, r.cidrs[i])
 	c, err := kindcluster.Create(ctx, o, r.folder.Path, r.logsDir(i))
 	if err != nil {
 		return nil, err

@@ -18,6 +18,6 @@ func fitting(asked, workers int, available int64) (alive int, why string) {
 		return asked, ""
 	}
 	alive = max(1, int(available/need))
-	return alive, fmt.Sprintf("--kind-parallel %d instead of %d: %.1f GiB of memory are available, and one takes up to %.1f GiB (a rough bound)",
+	return alive, fmt.Sprintf("using --kind-parallel %d instead of %d: %.1f GiB of memory is available, and each cluster needs up to about %.1f GiB",
 		alive, asked, float64(available)/(1<<30), float64(need)/(1<<30))
 }

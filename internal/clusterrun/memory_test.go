@@ -24,7 +24,7 @@ func TestMemoryBoundsKindClusters(t *testing.T) {
 		if got != c.want || (why != "") != (got != c.asked) {
 			t.Errorf("%d clusters of %d workers with %d MiB: %d (%q), want %d", c.asked, c.workers, c.available>>20, got, why, c.want)
 		}
-		if why != "" && !strings.Contains(why, "rough bound") {
+		if why != "" && !strings.Contains(why, "needs up to about") {
 			t.Errorf("it is not said what it follows from: %q", why)
 		}
 	}

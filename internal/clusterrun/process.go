@@ -62,7 +62,7 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 		code = cmd.ProcessState.ExitCode()
 	}
 	if stays && ctx.Err() != nil && code < 0 {
-		fmt.Fprintf(r.Err, "conformance: there was no time to clean up the cluster with Service range %s: `conformance cleanup` removes what checks have left in it\n", r.cidrs[i])
+		fmt.Fprintf(r.Err, "conformance: ran out of time cleaning up the cluster with Service CIDR %s; run `conformance cleanup` to remove leftover test resources\n", r.cidrs[i])
 	}
 	result, err := report.Open(r.partDir(i))
 	switch code {

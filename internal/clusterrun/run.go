@@ -185,7 +185,7 @@ func (r *Run) Close() {
 	}
 	names, err := kindcluster.Commands(r.folder.Path)
 	if len(names) > 0 {
-		fmt.Fprintf(r.Err, "conformance: clusters may be left: %s; `conformance cleanup` calls the teardown command again\n", strings.Join(names, ", "))
+		fmt.Fprintf(r.Err, "conformance: clusters may still exist: %s; `conformance cleanup` retries the teardown command\n", strings.Join(names, ", "))
 	}
 	if err == nil && len(names) == 0 {
 		r.folder.Remove()

@@ -30,7 +30,7 @@ func (r *Run) startOutside(ctx context.Context, c *made) (file string, remove fu
 		}
 		told = cluster.Outside{URL: o.URL, Token: o.Token, Gateways: o.Gateways}
 	} else {
-		fmt.Fprintf(r.Out, "no traffic can be sent from outside of the cluster, checks of it are unknown: %v\n", err)
+		fmt.Fprintf(r.Out, "cannot send traffic from outside the cluster, so checks of external traffic are inconclusive: %v\n", err)
 		told = cluster.Outside{Failed: err.Error()}
 	}
 	text, err := yaml.Marshal(told)
@@ -39,7 +39,7 @@ func (r *Run) startOutside(ctx context.Context, c *made) (file string, remove fu
 		err = os.WriteFile(file, text, 0o600)
 	}
 	if err != nil {
-		r.broken = errors.Join(r.broken, fmt.Errorf("tell where the client outside of cluster %s is: %w", c.Name, err))
+		r.broken = errors.Join(r.broken, fmt.Errorf("write the external agent file for cluster %s: %w", c.Name, err))
 		return "", remove
 	}
 	return file, remove
@@ -53,7 +53,7 @@ func (r *Run) fence(ctx context.Context, i int, c *made) (remove func()) {
 		f, err = c.Fence(ctx, ranges)
 	}
 	if err != nil {
-		fmt.Fprintf(r.Out, "what is sent to addresses that nobody has may leave the cluster: %v\n", err)
+		fmt.Fprintf(r.Out, "test traffic to unassigned addresses may leave the cluster: %v\n", err)
 	}
 	if f == nil || err != nil {
 		return func() {}
@@ -61,7 +61,7 @@ func (r *Run) fence(ctx context.Context, i int, c *made) (remove func()) {
 	return func() {
 		left, err := f.Remove(context.WithoutCancel(ctx))
 		if left > 0 {
-			fmt.Fprintf(r.Out, "%d packets to addresses that nobody has left the cluster\n", left)
+			fmt.Fprintf(r.Out, "%d packets to unassigned addresses left the cluster\n", left)
 		}
 		if err != nil {
 			r.notRemoved(err)

@@ -169,28 +169,28 @@ func (c *Case) complete() error {
 	}
 	switch {
 	case !classPattern.MatchString(c.Class):
-		return fmt.Errorf("class %q is no letter with a number, such as W1", c.Class)
+		return fmt.Errorf("class %q must be a letter followed by a number, such as W1", c.Class)
 	case !slices.Contains(decisions, c.Decided):
-		return fmt.Errorf("decided is %q: there are %q", c.Decided, decisions)
+		return fmt.Errorf("decided is %q, but must be one of %q", c.Decided, decisions)
 	case c.Requirement != "" && spec.Default().Get(c.Requirement) == nil:
-		return fmt.Errorf("there is no requirement %s", c.Requirement)
+		return fmt.Errorf("unknown requirement %s", c.Requirement)
 	case c.Decided == Deviation && c.Requirement == "":
-		return errors.New("a deviation names its requirement")
+		return errors.New("a deviation must specify its requirement")
 	case len(c.Steps) == 0:
 		return errors.New("there are no steps")
 	}
 	differs := false
 	for i, s := range c.Steps {
 		if method, path, ok := strings.Cut(s.Request, " "); !ok || method == "" || !strings.HasPrefix(path, "/") {
-			return fmt.Errorf("request %d is no method with a path: %q", i+1, s.Request)
+			return fmt.Errorf("request %d must be a method and a path, got %q", i+1, s.Request)
 		}
 		if s.Kubernetes.Code == 0 || s.Reference != nil && s.Reference.Code == 0 {
-			return fmt.Errorf("request %d has an answer without a code", i+1)
+			return fmt.Errorf("the response to request %d has no status code", i+1)
 		}
 		differs = differs || s.Reference != nil
 	}
 	if differs == (c.Decided == Corrected) && c.Now == "" {
-		return fmt.Errorf("decided is %s, and the answers say otherwise", c.Decided)
+		return fmt.Errorf("decided is %s, which contradicts the recorded responses", c.Decided)
 	}
 	return nil
 }

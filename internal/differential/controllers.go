@@ -35,7 +35,7 @@ func (p *Pair) Nodes(ctx context.Context) error {
 				return err
 			}
 			if a.code != http.StatusCreated {
-				return fmt.Errorf("make Node %s: %d %s", name, a.code, a.text)
+				return fmt.Errorf("create Node %s: %d %s", name, a.code, a.text)
 			}
 			ready := `{"status":{"conditions":[{"type":"Ready","status":"True"}],"allocatable":{"cpu":"4"}}}`
 			if _, err := server.send(ctx, "PATCH /api/v1/nodes/"+name+"/status", mergePatch, "", []byte(ready)); err != nil {

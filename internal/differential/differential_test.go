@@ -107,13 +107,13 @@ func TestABadCaseIsNamed(t *testing.T) {
 		{"steps:", "steps: [", "case.yaml:"},
 		{sound, "", "case.yaml: there is no case"},
 		{"why: w", "", "case.yaml: why is missing"},
-		{"class: W1", "class: one", `case.yaml: class "one" is no letter with a number`},
+		{"class: W1", "class: one", `case.yaml: class "one" must be a letter followed by a number`},
 		{"reference-corrected", "maybe", `case.yaml: decided is "maybe"`},
-		{"reference-corrected", "deviation", "case.yaml: a deviation names its requirement"},
-		{"reference-corrected", "tolerated", "case.yaml: decided is tolerated, and the answers say otherwise"},
-		{"why: w", "why: w\nrequirement: api-nonsense", "case.yaml: there is no requirement api-nonsense"},
-		{"GET /api", "GET", "case.yaml: request 1 is no method with a path"},
-		{"{code: 200}", "{reason: x}", "case.yaml: request 1 has an answer without a code"},
+		{"reference-corrected", "deviation", "case.yaml: a deviation must specify its requirement"},
+		{"reference-corrected", "tolerated", "case.yaml: decided is tolerated, which contradicts the recorded responses"},
+		{"why: w", "why: w\nrequirement: api-nonsense", "case.yaml: unknown requirement api-nonsense"},
+		{"GET /api", "GET", "case.yaml: request 1 must be a method and a path"},
+		{"{code: 200}", "{reason: x}", "case.yaml: the response to request 1 has no status code"},
 	} {
 		_, err := Parse("case.yaml", []byte(strings.Replace(sound, bad.from, bad.to, 1)))
 		if err == nil || !strings.HasPrefix(err.Error(), bad.want) || strings.Contains(err.Error(), "\n") {

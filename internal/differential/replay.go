@@ -49,7 +49,7 @@ func Replay(ctx context.Context, server Server, c Case) (differences []Differenc
 	}
 	namespace, _ := at(made.object, "metadata.name").(string)
 	if made.code != http.StatusCreated || namespace == "" {
-		return nil, fmt.Errorf("make a namespace: %d %s", made.code, made.text)
+		return nil, fmt.Errorf("create a namespace: %d %s", made.code, made.text)
 	}
 	defer func() {
 		// The caller may have been interrupted: the namespace goes all the same.
@@ -145,7 +145,7 @@ func eventsOf(text []byte) (any, error) {
 		case errors.Is(err, io.EOF):
 			return map[string]any{"events": events}, nil
 		case err != nil:
-			return nil, fmt.Errorf("a watch ends within an event: %w", err)
+			return nil, fmt.Errorf("the watch ended in the middle of an event: %w", err)
 		}
 		events = append(events, event)
 	}
@@ -155,7 +155,7 @@ func eventsOf(text []byte) (any, error) {
 func jsonOf(text []byte) ([]byte, error) {
 	object, kind, err := scheme.Codecs.UniversalDeserializer().Decode(text, nil, nil)
 	if err != nil {
-		return nil, fmt.Errorf("an answer is no object of protobuf: %w", err)
+		return nil, fmt.Errorf("the response is not a protobuf object: %w", err)
 	}
 	object.GetObjectKind().SetGroupVersionKind(*kind)
 	return json.Marshal(object)

@@ -35,11 +35,11 @@ func ParseStory(data []byte) (Story, error) {
 		return s, err
 	}
 	if len(s.Steps) == 0 {
-		return s, errors.New("a story has at least one request")
+		return s, errors.New("the sequence must contain at least one request")
 	}
 	for i, r := range s.Steps {
 		if method, path, ok := strings.Cut(r.Request, " "); !ok || method == "" || !strings.HasPrefix(path, "/") {
-			return s, fmt.Errorf("request %d is no method with a path: %q", i+1, r.Request)
+			return s, fmt.Errorf("request %d must be a method and a path, got %q", i+1, r.Request)
 		}
 	}
 	return s, nil

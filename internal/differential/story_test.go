@@ -157,7 +157,7 @@ func TestARunEndsWithItsContext(t *testing.T) {
 func TestABadStoryIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"steps":[]}`:                       "at least one request",
-		`{"steps":[{"request":"GET"}]}`:      "request 1 is no method with a path",
+		`{"steps":[{"request":"GET"}]}`:      "request 1 must be a method and a path",
 		`{"steps":[{"ask":"GET /"}]}`:        "unknown field",
 		`{`:                                  "unexpected EOF",
 		`{"steps":[{"request":"GET /api"}]}`: "",

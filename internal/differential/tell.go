@@ -112,7 +112,7 @@ func begin(ctx context.Context, server Server, slot int) (*telling, error) {
 	}
 	namespace, _ := at(made.object, "metadata.name").(string)
 	if made.code != http.StatusCreated || namespace == "" {
-		return nil, fmt.Errorf("make a namespace: %d %s", made.code, made.text)
+		return nil, fmt.Errorf("create a namespace: %d %s", made.code, made.text)
 	}
 	t := &telling{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, dynamic: map[string]string{}, asked: map[string]bool{}}
 	t.began, _ = at(made.object, "metadata.resourceVersion").(string)
@@ -216,7 +216,7 @@ func (t *telling) settled(ctx context.Context) error {
 		}), nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return errors.New("the controller of ServiceCIDRs has not followed for 30 s")
+		return errors.New("the ServiceCIDR controller did not reconcile within 30 s")
 	}
 	return err
 }
@@ -429,11 +429,11 @@ func (p *Pair) tell(ctx context.Context, slot int, s Story, before func(*telling
 	defer func() { err = cmp.Or(err, reference.end(ctx)) }()
 	other, err := begin(ctx, p.Real, slot)
 	if err != nil {
-		return nil, fmt.Errorf("the real API server gives no answer: %w", err)
+		return nil, fmt.Errorf("the real API server did not respond: %w", err)
 	}
 	defer func() {
 		if ended := other.end(ctx); err == nil && ended != nil {
-			err = fmt.Errorf("the real API server gives no answer: %w", ended)
+			err = fmt.Errorf("the real API server did not respond: %w", ended)
 		}
 	}()
 	for i, r := range s.Steps {
@@ -449,7 +449,7 @@ func (p *Pair) tell(ctx context.Context, slot int, s Story, before func(*telling
 		}
 		got, err := other.tell(ctx, r)
 		if err != nil {
-			return found, fmt.Errorf("request %d: the real API server gives no answer: %w", i+1, err)
+			return found, fmt.Errorf("request %d: the real API server did not respond: %w", i+1, err)
 		}
 		differences, ends, err := after(&both{reference, other, r, want, got})
 		if err != nil {

@@ -110,7 +110,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 		return nil, err
 	}
 	if err := process.SweepIn(os.TempDir()); err != nil {
-		return nil, fmt.Errorf("remove what an earlier run left: %w", err)
+		return nil, fmt.Errorf("clean up after an earlier run: %w", err)
 	}
 	o.Proxy.Mode = cmp.Or(o.Proxy.Mode, candidate.DefaultProxyMode)
 	surroundings, err := network.ParseSurroundings(o.Surroundings)
@@ -122,7 +122,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	case !o.DataPlane:
 		l.withoutDataPlane = errors.New("the lab was started without nodes")
 	case !isolation.Isolated():
-		l.withoutDataPlane = errors.New("the lab does not run in network namespaces of its own")
+		l.withoutDataPlane = errors.New("the lab is not running in its own network namespaces")
 	default:
 		l.withoutDataPlane = dataplane.CheckPrograms(o.Proxy)
 	}
@@ -266,7 +266,7 @@ func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 			return nil, err
 		}
 		if l.Dir, err = process.NewRunDir(os.TempDir()); err != nil {
-			return nil, fmt.Errorf("make a folder for the lab: %w", err)
+			return nil, fmt.Errorf("create the lab directory: %w", err)
 		}
 		l.Dir.Ended = l.tellEnd
 	}

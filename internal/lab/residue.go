@@ -37,7 +37,7 @@ func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue,
 	}
 	marked, looked := process.Marked(dir.Path)
 	for _, i := range marked {
-		r.Left = append(r.Left, fmt.Sprintf("process %d of a command", i.PID))
+		r.Left = append(r.Left, fmt.Sprintf("process %d, started by a custom command", i.PID))
 	}
 	if _, err := os.Lstat(dir.Path); !errors.Is(err, fs.ErrNotExist) {
 		r.Left = append(r.Left, "folder "+dir.Path)

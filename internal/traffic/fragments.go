@@ -37,11 +37,11 @@ func openRaw(in Namespace, connected syscall.RawConn) (*os.File, error) {
 		fd, err = unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW)
 		return err
 	}); err != nil {
-		return nil, fmt.Errorf("make a socket for packets: %w", err)
+		return nil, fmt.Errorf("create a raw socket: %w", err)
 	}
 	if err := unix.Bind(fd, sockaddr(netip.AddrPortFrom(from.Addr(), 0))); err != nil {
 		unix.Close(fd)
-		return nil, fmt.Errorf("bind a socket for packets to %s: %w", from.Addr(), err)
+		return nil, fmt.Errorf("bind a raw socket to %s: %w", from.Addr(), err)
 	}
 	return os.NewFile(uintptr(fd), "packets"), nil
 }

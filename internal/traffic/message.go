@@ -68,7 +68,7 @@ func content(text string, n int) []byte {
 }
 
 // errAltered says that content came otherwise than it was sent.
-var errAltered = errors.New("the content came altered")
+var errAltered = errors.New("the payload was corrupted")
 
 // sizedHead is the first line of a request with content.
 func sizedHead(token string, n int) string { return fmt.Sprintf("%s%s %d\n", sized, token, n) }
@@ -93,7 +93,7 @@ func sizedDatagram(token string, n int) []byte {
 func backwards(token string) string { return token + " back" }
 
 // errStranger says that somebody answered who is no Server.
-var errStranger = errors.New("the answer is none of a backend")
+var errStranger = errors.New("the response is not from a test backend")
 
 // parseAnswer reads an answer line. It fails if that is none of a Server's.
 func parseAnswer(line []byte) (answer, error) {

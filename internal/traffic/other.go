@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-var errNoLinux = errors.New("packets can be sent and answered on Linux only, for the namespaces, SCTP and the ICMP errors of its sockets")
+var errNoLinux = errors.New("test traffic requires Linux, for network namespaces, SCTP and ICMP socket errors")
 
 // Server answers on the ports of a pod; on Linux only.
 type Server struct{}

@@ -127,15 +127,15 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !probe.To.IsValid() || probe.To.Port() == 0:
-		return fmt.Errorf("%s is no address and port to send to", probe.To)
+		return fmt.Errorf("invalid destination address and port %s", probe.To)
 	case probe.SourcePort < 0 || probe.SourcePort > 65535:
-		return fmt.Errorf("%d is no source port", probe.SourcePort)
+		return fmt.Errorf("invalid source port %d", probe.SourcePort)
 	case probe.Payload < 0 || probe.Payload > candidate.MaxPayload || probe.Protocol == corev1.ProtocolUDP && probe.Payload > candidate.MaxDatagram || probe.Payload > 0 && probe.Path != "":
-		return fmt.Errorf("no shot carries %d bytes of content by %s", probe.Payload, probe.Protocol)
+		return fmt.Errorf("unsupported payload size of %d bytes for %s", probe.Payload, probe.Protocol)
 	case probe.Reversed && (probe.Protocol != corev1.ProtocolUDP || probe.Payload == 0):
-		return fmt.Errorf("a shot of %d bytes by %s has no packets whose order could be reversed", probe.Payload, probe.Protocol)
+		return fmt.Errorf("cannot reverse the fragment order of a %d-byte %s request", probe.Payload, probe.Protocol)
 	case probe.Rate < 0 || probe.Rate > candidate.MaxRate || probe.Rate > 0 && (probe.Protocol != corev1.ProtocolUDP || probe.Connection == ""):
-		return fmt.Errorf("no shot has %d datagrams a second beside it by %s, on connection %q", probe.Rate, probe.Protocol, probe.Connection)
+		return fmt.Errorf("cannot send %d background datagrams per second over %s on connection %q; this requires UDP, a named connection and a rate up to candidate.MaxRate", probe.Rate, probe.Protocol, probe.Connection)
 	case probe.Path != "" && (probe.Protocol != corev1.ProtocolTCP || !strings.HasPrefix(probe.Path, "/")):
 		return fmt.Errorf("HTTP needs the protocol TCP and a path that begins with a slash, not %s and %q", probe.Protocol, probe.Path)
 	}
@@ -318,7 +318,7 @@ func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) erro
 // spoil notes that the connection stands in the midst of an answer. One that was broken says so itself.
 func (c *connection) spoil(err error) {
 	if classify(err) != candidate.Reset {
-		c.broken = fmt.Errorf("the connection is of no use: an earlier answer was not complete: %s", err.Error()) // its kind is that of the earlier shot
+		c.broken = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // its kind is that of the earlier shot
 	}
 }
 
@@ -327,7 +327,7 @@ func token() string { return strconv.FormatUint(rand.Uint64(), 36) }
 
 func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error {
 	if c.owed > 0 {
-		return errors.New("the connection still owes an answer of HTTP")
+		return errors.New("an HTTP response is still pending on the connection")
 	}
 	request := token()
 	message := []byte(request + "\n")
@@ -497,7 +497,7 @@ func (c *connection) response(r *http.Request) (*candidate.HTTPAnswer, error) {
 	}
 	if len(body) > maxBody {
 		body = body[:maxBody]
-		c.broken = fmt.Errorf("the connection is of no use after an answer of more than %d bytes", maxBody)
+		c.broken = fmt.Errorf("the connection is unusable after a response of more than %d bytes", maxBody)
 	}
 	return &candidate.HTTPAnswer{Code: response.StatusCode, Header: response.Header, Body: string(body)}, nil
 }
@@ -505,7 +505,7 @@ func (c *connection) response(r *http.Request) (*candidate.HTTPAnswer, error) {
 // Read reads from the socket until the budget of an answer is spent.
 func (c *connection) Read(p []byte) (int, error) {
 	if c.budget <= 0 {
-		return 0, fmt.Errorf("an answer of more than %d bytes", maxResponse)
+		return 0, fmt.Errorf("the response exceeds %d bytes", maxResponse)
 	}
 	n, err := c.socket.Read(p[:min(len(p), c.budget)])
 	c.budget -= n

@@ -663,9 +663,9 @@ func TestBroken(t *testing.T) {
 		"address of another":      {probe: candidate.Probe{To: here, Protocol: tcp}, local: netip.MustParseAddr("192.0.2.1"), text: "bind to 192.0.2.1:"},
 		"address of other family": {probe: candidate.Probe{To: here, Protocol: tcp}, local: loopback6, text: "bind to [::1]:"},
 		"port that listens":       {probe: candidate.Probe{To: here, Protocol: tcp, SourcePort: ports[0]}, text: "address already in use"},
-		"no address":              {probe: candidate.Probe{Protocol: tcp}, text: "no address"},
-		"no port":                 {probe: candidate.Probe{To: here, Protocol: tcp, SourcePort: 65536}, text: "no source port"},
-		"no protocol":             {probe: candidate.Probe{To: here, Protocol: "ICMP"}, text: "none of TCP, UDP and SCTP"},
+		"no address":              {probe: candidate.Probe{Protocol: tcp}, text: "invalid destination address"},
+		"no port":                 {probe: candidate.Probe{To: here, Protocol: tcp, SourcePort: 65536}, text: "invalid source port"},
+		"no protocol":             {probe: candidate.Probe{To: here, Protocol: "ICMP"}, text: "use TCP, UDP or SCTP"},
 		"no path":                 {probe: candidate.Probe{To: here, Protocol: tcp, Path: "x"}, text: "begins with a slash"},
 		"HTTP over UDP":           {probe: candidate.Probe{To: to(loopback4, ports[1]), Protocol: udp, Path: "/"}, text: "protocol TCP"},
 	} {

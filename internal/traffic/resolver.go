@@ -34,12 +34,12 @@ func Ask(ctx context.Context, server, domain string, q candidate.Question) (cand
 	id := uint16(rand.Uint32())
 	query, err := packQuestion(id, domain, q)
 	if err != nil {
-		return candidate.Resolution{}, fmt.Errorf("ask for %s: %w", q, err)
+		return candidate.Resolution{}, fmt.Errorf("query %s: %w", q, err)
 	}
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, "udp", server)
 	if err != nil {
-		return candidate.Resolution{}, fmt.Errorf("ask for %s: %w", q, err)
+		return candidate.Resolution{}, fmt.Errorf("query %s: %w", q, err)
 	}
 	defer conn.Close()
 	deadline := time.Now().Add(answerTimeout)
@@ -74,7 +74,7 @@ func Ask(ctx context.Context, server, domain string, q candidate.Question) (cand
 func packQuestion(id uint16, domain string, q candidate.Question) ([]byte, error) {
 	t, ok := recordTypes[q.Type]
 	if !ok {
-		return nil, fmt.Errorf("type %q is not known", q.Type)
+		return nil, fmt.Errorf("unknown record type %q", q.Type)
 	}
 	full := q.Name
 	if !strings.HasSuffix(full, ".") {

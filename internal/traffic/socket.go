@@ -31,7 +31,7 @@ func transport(protocol corev1.Protocol) (kind, number int, err error) {
 	case corev1.ProtocolUDP:
 		return unix.SOCK_DGRAM, unix.IPPROTO_UDP, nil
 	}
-	return 0, 0, fmt.Errorf("protocol %q is none of TCP, UDP and SCTP", protocol)
+	return 0, 0, fmt.Errorf("unsupported protocol %q; use TCP, UDP or SCTP", protocol)
 }
 
 func newSocket(family int, protocol corev1.Protocol) (int, error) {
@@ -41,7 +41,7 @@ func newSocket(family int, protocol corev1.Protocol) (int, error) {
 	}
 	fd, err := unix.Socket(family, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, number)
 	if err != nil {
-		return -1, fmt.Errorf("make a socket of %s: %w", protocol, err)
+		return -1, fmt.Errorf("create %s socket: %w", protocol, err)
 	}
 	return fd, nil
 }
@@ -50,7 +50,7 @@ func newSocket(family int, protocol corev1.Protocol) (int, error) {
 func set(fd int, options ...[3]int) error {
 	for _, o := range options {
 		if err := unix.SetsockoptInt(fd, o[0], o[1], o[2]); err != nil {
-			return fmt.Errorf("set option %d of a socket: %w", o[1], err)
+			return fmt.Errorf("set socket option %d: %w", o[1], err)
 		}
 	}
 	return nil

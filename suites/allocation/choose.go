@@ -16,7 +16,7 @@ import (
 // primaryRange is the Service range of the control plane. A check that has to name addresses is not judged where it is not known.
 func primaryRange(cp *check.ControlPlane) netip.Prefix {
 	if !cp.CIDR().IsValid() {
-		check.LeaveUnjudged("--service-cidr, with the range of the cluster", "the Service range is not known")
+		check.LeaveUnjudged("--service-cidr set to the cluster's Service CIDR", "the Service CIDR is unknown")
 	}
 	return cp.CIDR()
 }
@@ -54,7 +54,7 @@ func createOnChosen(ctx context.Context, cp *check.ControlPlane, cidr netip.Pref
 	}
 	used := cp.AddressesInUse(ctx, cidr)
 	if !slices.ContainsFunc(tried, func(ip netip.Addr) bool { return !used[ip] }) {
-		check.Abort("%d addresses of %s chosen at random are all in use: the range has no room for this check", attempts, cidr)
+		check.Abort("all %d randomly chosen addresses in %s are in use; the Service CIDR is too full for this check", attempts, cidr)
 	}
 	ginkgo.Fail(fmt.Sprintf("none of %d addresses of %s chosen at random could be named: %s", attempts, cidr, last))
 	return nil
@@ -77,7 +77,7 @@ func freeAddressOf(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 			return ip.String()
 		}
 	}
-	check.Abort("%d addresses of %s chosen at random are all in use: the range has no room for this check", attempts, cidr)
+	check.Abort("all %d randomly chosen addresses in %s are in use; the Service CIDR is too full for this check", attempts, cidr)
 	return ""
 }
 

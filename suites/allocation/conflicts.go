@@ -224,7 +224,7 @@ func nextAdded(ctx context.Context, events watch.Interface, created <-chan check
 				return svc
 			}
 		case <-ctx.Done():
-			check.Abort("no event of a Service that was created: %v", ctx.Err())
+			check.Abort("no watch event arrived for a newly created Service: %v", ctx.Err())
 		}
 	}
 }

@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			func(ctx context.Context, cp *check.ControlPlane) {
 				a := cp.Create(ctx, check.Service("typed", check.OfType(t)))
 				if !a.Accepted() { // that there is the type is another requirement
-					check.Abort("a Service of type %s was refused, so that it could be given no address: %s", t, a)
+					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
 				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %s has an address: %s", t, a)
 			})

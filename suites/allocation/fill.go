@@ -48,9 +48,9 @@ func fillRange(ctx context.Context, cp *check.ControlPlane) *fill {
 	f := &fill{cidr: cp.CIDR(), bands: check.BandsOf(cp.CIDR()), before: cp.AddressesInUse(ctx, cp.CIDR())}
 	switch {
 	case f.bands.Usable.Cmp(big.NewInt(largestFill)) > 0:
-		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /20", "the range %s is too large to be filled", f.cidr)
+		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
 	case f.bands.Usable.Cmp(big.NewInt(quickFill)) > 0 && !check.SlowAsked():
-		check.LeaveUnjudged(check.BySlow+", or "+check.ByAnotherRange+" of at most a /20", "to fill the range %s takes minutes on a real server", f.cidr)
+		check.LeaveUnjudged(check.BySlow+", or "+check.ByAnotherRange+" of at most a /20", "filling Service CIDR %s takes minutes on a real server", f.cidr)
 	}
 	if f.bands.Usable.Cmp(big.NewInt(quickFill)) > 0 && cp.Has(spec.ManageServiceCIDRs) {
 		f.reserveInside(ctx, cp)
@@ -84,7 +84,7 @@ func (f *fill) beAlone(ctx context.Context, cp *check.ControlPlane) {
 	}
 	for addr, owner := range cp.AddressOwners(ctx, f.cidr) {
 		if !own[addr] && !f.before[addr] && !strings.HasPrefix(owner, cp.Namespace()+"/") {
-			check.Abort("the Service %s, which is not of this check, has taken %s while the range %s was filled", owner, addr, f.cidr)
+			check.Abort("unrelated Service %s was allocated %s while the check was filling %s", owner, addr, f.cidr)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (s *story) decide(h *history.History) {
 		ginkgo.Fail(tellUnexplained(unexplained) + s.tellHolders(unexplained))
 	}
 	if len(undecided) > 0 {
-		check.Abort("no order of the requests on %s was found within %s, and it is not known whether there is one", strings.Join(undecided, ", "), storyDecided)
+		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), storyDecided)
 	}
 }
 

@@ -35,7 +35,7 @@ func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 		}
 	}
 	if len(taken) == 0 {
-		check.Abort("no Service gets a node port of its range")
+		check.Abort("no Service is allocated a node port within the node port range")
 	}
 	return taken
 }

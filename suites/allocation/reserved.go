@@ -87,7 +87,7 @@ func removeReserved(ctx context.Context, cp *check.ControlPlane, selector string
 func (f *fill) respectReserved() {
 	ginkgo.GinkgoHelper()
 	if i := slices.IndexFunc(f.all(), func(addr netip.Addr) bool { return f.reserved[addr] }); i >= 0 {
-		check.Abort("%s was handed out although an IPAddress object reserves it (%s), so the numbers of a range that is reserved in part mean nothing", f.all()[i], spec.AllocIPAddressReserves)
+		check.Abort("%s was allocated although an IPAddress object reserves it (%s), so counts for a partly reserved Service CIDR would be unreliable", f.all()[i], spec.AllocIPAddressReserves)
 	}
 }
 

@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			free := freeAddresses(ctx, cp, cidr)
 			n := free.sampleSize()
 			if n > quickSample && cp.Has(spec.ExhaustibleRange) && !check.SlowAsked() {
-				check.LeaveUnjudged(check.BySlow, "it takes %d Services; checks that have the range for themselves see its bands by fewer", n)
+				check.LeaveUnjudged(check.BySlow, "it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 			}
 			addrs := comeAndGo(ctx, cp, n, sampleClients, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
 				func(svc *corev1.Service) []netip.Addr { return []netip.Addr{clusterIP(check.Response{Service: svc})} })
@@ -206,7 +206,7 @@ func freeAddresses(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 		check.DoesNotBind("the range %s has no bands", cidr)
 	}
 	if !b.Usable.IsInt64() {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "the range %s is too large for a sample to tell its bands", cidr)
+		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "Service CIDR %s is too large to verify its bands by sampling", cidr)
 	}
 	free := freeNumbers{what: "range " + cidr.String(), lower: b.Offset, upper: int(b.DynamicCount().Int64())}
 	for addr := range cp.AddressesInUse(ctx, cidr) {
@@ -224,7 +224,7 @@ func freeAddresses(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 func (f freeNumbers) haveRoom() {
 	ginkgo.GinkgoHelper()
 	if f.upper < 3*samplePorts {
-		check.LeaveUnjudged(check.ByFreeRange, "%d are free in the upper band of the %s, and this check takes up to %d at a time", max(0, f.upper), f.what, samplePorts)
+		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the dynamic band of the %s, but the check needs up to %d at once", max(0, f.upper), f.what, samplePorts)
 	}
 }
 
@@ -233,11 +233,11 @@ func (f freeNumbers) sampleSize() int {
 	ginkgo.GinkgoHelper()
 	f.haveRoom()
 	if f.lower <= 0 {
-		check.LeaveUnjudged(check.ByFreeRange, "nothing is free in the lower band of the %s", f.what)
+		check.LeaveUnjudged(check.ByFreeRange, "the static band of the %s is full", f.what)
 	}
 	n := check.TrialsUntil(float64(f.lower) / float64(f.lower+f.upper))
 	if n > largestSample {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "the %s has %d free in its lower band and %d in its upper one, so that %d had to be handed out", f.what, f.lower, f.upper, n)
+		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "the %s has %d free values in its static band and %d in its dynamic band, so the sample would need %d allocations", f.what, f.lower, f.upper, n)
 	}
 	return max(n, check.OrderedBy())
 }

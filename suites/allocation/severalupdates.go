@@ -121,6 +121,6 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 	}
 	check.Record("rounds", "%d of %d, in which another Service got %s", decided, tried, r.what)
 	if decided == 0 {
-		check.Abort("no other client got %s in any of %d rounds", r.what, tried)
+		check.Abort("no competing client was allocated %s in any of %d rounds", r.what, tried)
 	}
 }

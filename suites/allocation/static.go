@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the address that is named to type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				if a := cp.Create(ctx, check.Service("unnamed", check.OfType(t))); !a.Accepted() { // that there is the type is another requirement
-					check.Abort("a Service of type %s was refused that names no address: %s", t, a)
+					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
 				}
 				assignExactly(ctx, cp, t)
 			})

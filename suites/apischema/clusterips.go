@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		svc := typeStored(ctx, cp, "a")
 		if len(svc.Spec.IPFamilies) != 2 {
-			check.Abort("a Service that requires dual stack has the families %v, so that it need not list two addresses", svc.Spec.IPFamilies)
+			check.Abort("a RequireDualStack Service has ipFamilies %v, so two cluster IPs cannot be expected", svc.Spec.IPFamilies)
 		}
 		Expect(svc.Spec.ClusterIPs).To(HaveLen(2))
 		Expect(svc.Spec.ClusterIPs[0]).To(Equal(svc.Spec.ClusterIP))

@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("external IPs", func() {
 			Expect(cp.Delete(ctx, fmt.Sprintf("external-%d", i))).To(check.BeAccepted())
 		}
 		if last.Code == 0 {
-			check.Abort("each time the Service with the external IP was given the very address as its cluster IP")
+			check.Abort("in every attempt, the Service was allocated its own external IP as its cluster IP")
 		}
 		Expect(last).To(check.BeAccepted(), "the cluster IP is an external IP of another Service")
 	})

@@ -51,7 +51,7 @@ func balancerRangesRefused(ctx context.Context, cp *check.ControlPlane, values .
 func balancerClears(a check.Response, path string, kind corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if fields := a.Fields(); len(fields) > 0 && !slices.Contains(fields, path) {
-		check.Abort("the change to type %s was refused because of %s: it tells nothing of %s: %s", kind, strings.Join(fields, ", "), path, a)
+		check.Abort("the change to type %s was rejected because of %s, so %s could not be tested: %s", kind, strings.Join(fields, ", "), path, a)
 	}
 	Expect(a).To(check.BeAccepted(), "to type %s", kind)
 }

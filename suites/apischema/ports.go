@@ -32,7 +32,7 @@ func acceptedUnlike(ctx context.Context, cp *check.ControlPlane, option, control
 		return a.Service
 	}
 	if c := cp.Create(ctx, check.Service(cp.Name("control"), control)); !c.Accepted() || sound != nil && !sound(c.Service) {
-		check.Abort("what is looked at is not why the Service was refused (%s): with one that differs in nothing else it went no better (%s)", a, c)
+		check.Abort("the Service was rejected for an unrelated reason (%s): a control Service without the tested value also failed (%s)", a, c)
 	}
 	Expect(a).To(check.BeAccepted())
 	return nil
@@ -192,7 +192,7 @@ var _ = ginkgo.Describe("the name of a port", func() {
 	check.It(spec.APIPortNameOptional, "is needed if there are several ports", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("one", check.WithPorts(portsNamed("a")...)))
 		if !a.Accepted() {
-			check.Abort("a Service is refused whatever the names of its ports: %s", a)
+			check.Abort("the Service is rejected regardless of its port names: %s", a)
 		}
 		svc := a.Service
 		a = cp.Create(ctx, check.Service(cp.Name("two"), check.WithPorts(portsNamed("a", "")...)))

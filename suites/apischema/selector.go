@@ -27,7 +27,7 @@ var _ = ginkgo.Describe("the selector", func() {
 		}
 		a := cp.Create(ctx, check.Service("selecting", some))
 		if !a.Accepted() {
-			check.Abort("there is no Service to update, for one with a selector was refused: %s", a)
+			check.Abort("cannot test the update because a Service with a selector was rejected: %s", a)
 		}
 		svc := a.Service
 		svc.Spec.Selector = nil

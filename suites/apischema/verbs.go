@@ -125,7 +125,7 @@ func verbsTakenByOthers(ctx context.Context, cp *check.ControlPlane, ip string) 
 	all, err := cp.Client().CoreV1().Services("").List(ctx, metav1.ListOptions{FieldSelector: "spec.clusterIP=" + ip})
 	check.Must(err)
 	if len(all.Items) > 0 {
-		check.Abort("the address %s was given to %s/%s in the meantime", ip, all.Items[0].Namespace, all.Items[0].Name)
+		check.Abort("address %s was allocated to %s/%s in the meantime", ip, all.Items[0].Namespace, all.Items[0].Name)
 	}
 }
 

@@ -96,7 +96,7 @@ func shortest(before, after candidate.Outcome) time.Duration {
 func (v *visitors) keep(ctx context.Context, idle, sticky time.Duration) {
 	ginkgo.GinkgoHelper()
 	if !v.keepIfInTime(ctx, idle, sticky) {
-		check.Abort("no client connected again within %s, although only %s were waited", sticky, idle)
+		check.Abort("no client reconnected within %s, although the check waited only %s", sticky, idle)
 	}
 }
 
@@ -142,11 +142,11 @@ func (v *visitors) lose(ctx context.Context, idle, sticky time.Duration) {
 		}
 	}
 	if together(before) && together(now) { // they chose once, not each by itself
-		check.Abort("%d clients have the same pod before and after: clients that are tied together tell too little of the sticky time", len(now))
+		check.Abort("all %d clients shared one pod both before and after; they are not balanced independently, so the session affinity timeout cannot be tested", len(now))
 	}
 	// A client that chooses again has another pod with probability 1-1/n.
 	if needed := check.TrialsUntil(1 - 1./stickyPods); decided < needed {
-		check.Abort("only %d clients were idle for longer than %s, and it takes %d to decide", decided, sticky, needed)
+		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", decided, sticky, needed)
 	}
 	check.Record("after the sticky time", "%d of %d clients that were idle for %s of %s have another pod", moved, decided, idle, sticky)
 	Expect(moved).NotTo(BeZero(), "clients with another pod, out of %d, after being idle for %s, with a sticky time of %s", decided, idle, sticky)
@@ -164,7 +164,7 @@ func onAnyMachine(try func(sticky time.Duration) bool) {
 	ginkgo.GinkgoHelper()
 	const usual, patient = 4 * time.Second, 20 * time.Second
 	if !try(usual) && !try(patient) {
-		check.Abort("the machine is too slow: clients did not come back within a sticky time of %s", patient)
+		check.Abort("the machine is too slow: clients did not reconnect within the session affinity timeout of %s", patient)
 	}
 }
 

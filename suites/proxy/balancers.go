@@ -42,7 +42,7 @@ func needBalancers(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	switch net.Declared(spec.LoadBalancers) {
 	case "":
-		check.LeaveUnjudged(check.ByImplementation, "it is judged where load-balancers is declared, to be %s or another-way", serviceController)
+		check.LeaveUnjudged(check.ByImplementation, "the check requires load-balancers to be declared as %s or another-way", serviceController)
 	case "none":
 		check.DoesNotBind("nobody makes load balancers here (load-balancers)")
 	}
@@ -81,7 +81,7 @@ func balancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, se
 // throughBalancer are calls to the addresses through the load balancer that has them.
 func throughBalancer(addresses []netip.Addr, want check.Want) []check.Case {
 	if len(addresses) == 0 {
-		check.LeaveUnjudged("load balancers with addresses", "the load balancer is known by a host name only, and what it serves is judged by its address")
+		check.LeaveUnjudged("load balancers with IP addresses", "the load balancer has only a hostname, but the check needs its IP address")
 	}
 	var cases []check.Case
 	for _, a := range addresses {
@@ -166,7 +166,7 @@ func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 	})
 	err := excludeNode(ctx, net, node, `""`)
 	if apierrors.IsForbidden(err) {
-		check.LeaveUnjudged("the right to patch nodes", "it labels a node, which the user of this run may not")
+		check.LeaveUnjudged("RBAC permission to patch nodes", "the check labels a node, which the current user is not permitted to do")
 	}
 	check.Must(err)
 }
@@ -317,7 +317,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			asDeclared(net, spec.LoadBalancers, serviceController)
 			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			if !strings.HasPrefix(own.Name, net.Namespace()) {
-				check.LeaveUnjudged("--tier lab", "it deletes a Node, and the node %s is only lent", own.Name)
+				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, ofBalancers("app", externalCluster)) // endpoints see the node that a connection came by

@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 			generated(ctx, net, alone, "one with the annotation alone is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(addressesIn(found)).To(HaveLen(1))
 				if hints(found) > 0 {
-					check.Abort("the annotation alone gives one endpoint a hint: it cannot be told from one that the field gives")
+					check.Abort("the annotation alone adds a hint to a single endpoint, so its hints cannot be distinguished from those of trafficDistribution")
 				}
 			})
 			generated(ctx, net, both, "one with the annotation as well is created, and one endpoint is too few for hints by CPUs", func(g Gomega, found []discoveryv1.EndpointSlice) {

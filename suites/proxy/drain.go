@@ -21,7 +21,7 @@ const drainTaint = `{"spec":{"taints":[{"key":"ToBeDeletedByClusterAutoscaler","
 func deletesNode(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	if !net.Has(spec.PodObjects) { // where pods are objects alone no kubelet runs
-		check.LeaveUnjudged("--tier lab", "the kubelet of a node would not make its Node object again")
+		check.LeaveUnjudged("--tier lab", "the kubelet would not recreate a deleted Node object")
 	}
 }
 

@@ -30,7 +30,7 @@ func atFamily(svc *corev1.Service, family corev1.IPFamily) netip.AddrPort {
 			return exposedAt(a)
 		}
 	}
-	check.Abort("Service %s has no virtual address of family %s: %v", svc.Name, family, svc.Spec.ClusterIPs)
+	check.Abort("Service %s has no %s cluster IP: %v", svc.Name, family, svc.Spec.ClusterIPs)
 	return netip.AddrPort{}
 }
 

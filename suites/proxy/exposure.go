@@ -183,7 +183,7 @@ func ownAddress(ctx context.Context, net *check.Network, client candidate.Client
 	to := netip.AddrPortFrom(check.AddressOf(pod.Addresses, net.PrimaryFamily()), check.BackendPort)
 	o := net.Send(ctx, candidate.Probe{From: client, To: to, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]
 	if o.Result != candidate.Answered {
-		check.Abort("the client in the %s does not reach pod %s at %s: %s", client, pod.Name, to, o.Result)
+		check.Abort("the client (%s) cannot reach pod %s at %s: %s", client, pod.Name, to, o.Result)
 	}
 	return o.Source.Addr().Unmap()
 }
@@ -194,7 +194,7 @@ func asDeclared(net *check.Network, d spec.Declarable, value string) {
 	switch declared := net.Declared(d); declared {
 	case value:
 	case "":
-		check.LeaveUnjudged(check.ByImplementation, "it is judged where %s is declared to be %q; here nothing is declared of it", d, value)
+		check.LeaveUnjudged(check.ByImplementation, "the check requires %s to be declared as %q, but it is not declared", d, value)
 	default:
 		check.DoesNotBind("it is judged where %s is declared to be %q; here it is %q", d, value, declared)
 	}

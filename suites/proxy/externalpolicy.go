@@ -78,7 +78,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 			secondary := check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
 			if !secondary.IsValid() {
-				check.LeaveUnjudged("nodes with two addresses", "nodes have one address only")
+				check.LeaveUnjudged("nodes with two addresses", "the nodes have only one address")
 			}
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: everywhere}))
 			pods := net.Backends(ctx, "app", net.Node(0), node.Name)

@@ -154,6 +154,6 @@ func anotherHealthPort(ctx context.Context, net *check.Network, svc *corev1.Serv
 			return again
 		}
 	}
-	check.Abort("the server hands out the health check node port %d again and again", svc.Spec.HealthCheckNodePort)
+	check.Abort("the API server keeps reallocating health check node port %d", svc.Spec.HealthCheckNodePort)
 	return nil
 }

@@ -77,10 +77,10 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 	check.It(spec.ProxyIPVSDesiredState, "removes a virtual server that somebody has added, once it has synced",
 		func(ctx context.Context, net *check.Network) {
 			if net.PrimaryFamily() != corev1.IPv4Protocol {
-				check.LeaveUnjudged(check.ByAnotherRange+" of IPv4", "the twins of virtual servers are of IPv4")
+				check.LeaveUnjudged(check.ByAnotherRange+" of IPv4", "the check adds IPVS virtual servers for IPv4 only")
 			}
 			if net.Declared(spec.HostAccess) != "served" {
-				check.LeaveUnjudged(check.ByImplementation, "only processes of the node reach the address of a virtual server that somebody adds, and nothing is declared of these (host-access)")
+				check.LeaveUnjudged(check.ByImplementation, "a manually added virtual server is reachable only from host processes, and host-access is not declared")
 			}
 			const tries = 5
 			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{SyncPeriod: interferencePeriod.String()})
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 					break
 				}
 				if try == tries {
-					check.Abort("a virtual server was added %d times at %s, and never served", tries+1, twin)
+					check.Abort("a virtual server was added %d times at %s but never responded", tries+1, twin)
 				}
 			}
 			net.Expect(ctx, "somebody adds a virtual server", append(served, check.Case{From: by, To: twin, Want: turnedAway()})...)

@@ -28,7 +28,7 @@ func syncedWithin(before, after *metrics, period time.Duration) {
 		syncs[family] = n - first[family]
 	}
 	if len(syncs) == 0 {
-		check.Abort("the proxy has no metric %s: how often it synced is not known", syncDuration)
+		check.Abort("the proxy does not expose metric %s, so its syncs cannot be counted", syncDuration)
 	}
 	check.Record("syncs", "%v within %s, with a minSyncPeriod of %s", syncs, took, period)
 	for family, n := range syncs {

@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			free := once(eachWay(netip.AddrPortFrom(a, exposedPort), check.Dropped(), clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))
 			net.Expect(ctx, "no Service has "+a.String(), free...)
 			if allocated(ctx, net)[a.String()] {
-				check.Abort("a Service of somebody else has got %s meanwhile", a)
+				check.Abort("%s was allocated to an unrelated Service in the meantime", a)
 			}
 			svc := net.Expose(ctx, exposed("app", check.WithClusterIP(a.String())))
 			net.Expect(ctx, "a Service gets "+a.String(),

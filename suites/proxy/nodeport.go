@@ -72,9 +72,9 @@ var _ = ginkgo.Describe("a node port", func() {
 			declared := net.Declared(spec.NodePortLoopback)
 			switch {
 			case net.PrimaryFamily() != corev1.IPv4Protocol:
-				check.LeaveUnjudged(check.ByAnotherRange+" of IPv4", "it is about the loopback address in IPv4")
+				check.LeaveUnjudged(check.ByAnotherRange+" of IPv4", "the check uses the IPv4 loopback address")
 			case declared == "":
-				check.LeaveUnjudged(check.ByImplementation, "it is about %s, which is not declared", spec.NodePortLoopback)
+				check.LeaveUnjudged(check.ByImplementation, "the check depends on %s, which is not declared", spec.NodePortLoopback)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))

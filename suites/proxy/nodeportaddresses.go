@@ -22,7 +22,7 @@ func nodePortsOn(ctx context.Context, net *check.Network, onPrimary, onSecondary
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 	primary, secondary := primaryOf(net, node), check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
 	if !secondary.IsValid() {
-		check.LeaveUnjudged("nodes with two addresses", "nodes have one address only")
+		check.LeaveUnjudged("nodes with two addresses", "the nodes have only one address")
 	}
 	check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: choose(primary, secondary)}))
 	app := net.Name("app")
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("nodePortAddresses", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 			primary, secondary := primaryOf(net, node), check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
 			if !secondary.IsValid() {
-				check.LeaveUnjudged("nodes with two addresses", "nodes have one address only")
+				check.LeaveUnjudged("nodes with two addresses", "the nodes have only one address")
 			}
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: []string{alone(secondary).String()}}))
 			net.Backends(ctx, "app", net.Node(0), node.Name)

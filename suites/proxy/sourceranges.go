@@ -37,7 +37,7 @@ func neighbours(ctx context.Context, net *check.Network, gateway string, pod can
 		addresses[i] = ownAddress(ctx, net, clients[i], pod)
 	}
 	if addresses[0] == addresses[1] {
-		check.Abort("two clients outside of the cluster have the same address %s", addresses[0])
+		check.Abort("two external clients have the same address %s", addresses[0])
 	}
 	return clients, addresses
 }

@@ -41,7 +41,7 @@ func newInterfered(ctx context.Context, net *check.Network) *interfered {
 	begun := time.Now()
 	settled(ctx, net, pods[0], check.Host(node.Name))
 	if took := time.Since(begun); took > net.Patiently(repairBound/2) {
-		check.Abort("the machine is too slow: an ordinary change took %s to arrive at %s, and rules are to be back within %s", took, node.Name, net.Patiently(repairBound))
+		check.Abort("the machine is too slow: an ordinary change took %s to reach %s, but rules must be restored within %s", took, node.Name, net.Patiently(repairBound))
 	}
 	// Changes that others make bring the rules back too: nothing of them may reach the node, and what has reached it must be programmed.
 	check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.CutOff))
@@ -65,7 +65,7 @@ func (i *interfered) by(ctx context.Context, what candidate.Interference) {
 		}
 		i.net.Pass(ctx, leftAlone)
 	}
-	check.Abort("%s served whatever was done to it: %s", i.node.Name, what)
+	check.Abort("%s kept serving traffic despite the injected fault (%s), so recovery cannot be tested", i.node.Name, what)
 }
 
 var _ = ginkgo.Describe("syncPeriod", func() {

@@ -38,7 +38,7 @@ func newNeighbourhood(net *check.Network) neighbourhood {
 			return neighbourhood{a.Name, nodes[i+1+k].Name, nodes[far].Name}
 		}
 	}
-	check.LeaveUnjudged(check.ByZones, "there are no three nodes of which two are in the same zone (label topology.kubernetes.io/zone)")
+	check.LeaveUnjudged(check.ByZones, "the check needs three nodes, two of them in the same zone (label topology.kubernetes.io/zone)")
 	return neighbourhood{}
 }
 

@@ -32,7 +32,7 @@ func unallocated(ctx context.Context, net *check.Network, cidr netip.Prefix) net
 	ginkgo.GinkgoHelper()
 	bands, taken := check.BandsOf(cidr), allocated(ctx, net)
 	if bands.Offset == 0 {
-		check.Abort("the Service range %s has no static band", cidr)
+		check.Abort("Service CIDR %s has no static band", cidr)
 	}
 	for range 100 {
 		if a := check.AddressPlus(bands.First, big.NewInt(net.Rand().Int64N(int64(bands.Offset)))); !taken[a.String()] {

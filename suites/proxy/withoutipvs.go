@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
 				state := proxyState(ctx, net, node)
 				if !state.Running {
-					check.Abort("the proxy of %s ends in the mode of other nodes too, so that its end in ipvs mode says nothing; its log ends with %s", node.Name, state.Log)
+					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; its log ends with %s", node.Name, state.Log)
 				}
 				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy of %s runs in the mode of other nodes, and serves nothing; its log ends with %s", node.Name, state.Log)
 			})

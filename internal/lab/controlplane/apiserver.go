@@ -259,7 +259,7 @@ func (s *APIServer) wait(ctx context.Context, reached func(context.Context) erro
 			if !p.Alive() {
 				return p.StartError()
 			}
-			return fmt.Errorf("wait for kube-apiserver: %w (last answer: %w; its log ends with: %s)", context.Cause(ctx), last, process.LogTail(p.Log, 3))
+			return fmt.Errorf("wait for kube-apiserver: %w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, process.LogTail(p.Log, 3))
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

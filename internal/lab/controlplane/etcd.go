@@ -93,7 +93,7 @@ func tryEtcd(ctx context.Context, b *programs.Binaries, d *process.RunDir, detac
 		return nil, err
 	}
 
-	ctx, cancel := context.WithTimeoutCause(ctx, StartTimeout, fmt.Errorf("etcd does not listen after %s", StartTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, StartTimeout, fmt.Errorf("etcd is not listening after %s", StartTimeout))
 	defer cancel()
 	for {
 		var dialer net.Dialer

@@ -40,7 +40,7 @@ func (c *ControlPlane) NodePorts() (first, last int) {
 // Restart implements candidate.ServerOwner. It needs an exclusive lease: others would see their requests fail.
 func (c *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if !c.Exclusive {
-		return errors.New("restart of a control plane that is not leased exclusively")
+		return errors.New("cannot restart a control plane that is not leased exclusively")
 	}
 	if len(serviceCIDRs) > 0 {
 		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: c.Ranges.NodePorts.String()}, c.Server.Version)
@@ -55,7 +55,7 @@ func (c *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix
 // AnotherServer implements candidate.ServerOwner.
 func (c *ControlPlane) AnotherServer(ctx context.Context, gates map[string]bool) (candidate.Access, error) {
 	if !c.Exclusive {
-		return candidate.Access{}, errors.New("another server for a control plane that is not leased exclusively")
+		return candidate.Access{}, errors.New("cannot add an API server to a control plane that is not leased exclusively")
 	}
 	s, err := c.Server.another(ctx, gates)
 	if err != nil {

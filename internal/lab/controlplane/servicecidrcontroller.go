@@ -31,7 +31,7 @@ func (s *APIServer) StartServiceCIDRController(ctx context.Context) (*process.Pr
 	if err != nil {
 		p.Kill()
 		s.dir.Forget(p)
-		return nil, fmt.Errorf("start the controller of ServiceCIDRs: %w", err)
+		return nil, fmt.Errorf("start the ServiceCIDR controller: %w", err)
 	}
 	return p, nil
 }

@@ -44,7 +44,7 @@ func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question)
 // ensureDNS starts CoreDNS unless it runs.
 func (w *World) ensureDNS(ctx context.Context) error {
 	if w.parts.CoreDNS == "" {
-		return candidate.Unavailable("the folder %s has no program %s", w.parts.Binaries.Dir, programs.CoreDNS)
+		return candidate.Unavailable("directory %s has no %s binary", w.parts.Binaries.Dir, programs.CoreDNS)
 	}
 	s := &w.dns
 	s.mu.Lock()

@@ -209,7 +209,7 @@ func (w *World) forgetOutside(n *Node) {
 // Lease lends the cluster to one user more.
 func (w *World) Lease(q candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if q.DualStack && !w.Server.Ranges.Secondary.IsValid() {
-		return nil, candidate.Unavailable("the lab that is up has the one Service range %s", w.Server.Ranges)
+		return nil, candidate.Unavailable("the running lab is single-stack, with Service CIDR %s", w.Server.Ranges)
 	}
 	return &dataPlane{
 		ControlPlane: controlplane.ControlPlane{Ranges: w.Server.Ranges, Server: w.Server}, world: w,
@@ -317,7 +317,7 @@ func (d *dataPlane) ownNode(name string) (*Node, error) {
 	if n := d.extra[name]; n != nil {
 		return n, nil
 	}
-	return nil, fmt.Errorf("there is no node %q of this lease", name)
+	return nil, fmt.Errorf("node %q is not available to this check", name)
 }
 
 var _ candidate.ServerOwner = (*dataPlane)(nil)
@@ -325,7 +325,7 @@ var _ candidate.ServerOwner = (*dataPlane)(nil)
 // Restart implements candidate.ServerOwner, for a check that runs alone: all data planes share the server.
 func (d *dataPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if len(serviceCIDRs) > 0 {
-		return errors.New("other ranges for a control plane that is not leased exclusively")
+		return errors.New("cannot change the Service CIDRs of a control plane that is not leased exclusively")
 	}
 	return d.world.Server.Restart(ctx)
 }
@@ -355,17 +355,17 @@ func (d *dataPlane) AddNode(ctx context.Context, as candidate.Node, proxy candid
 // canConfigure tells whether the proxy of this lab is one that reads such a configuration.
 func (s *Parts) canConfigure(p candidate.ProxyConfiguration) error {
 	if s.Proxy.Command != "" && !p.Absent && !reflect.ValueOf(p).IsZero() {
-		return candidate.Unavailable("the proxy is a program of its own, whose configuration is not known")
+		return candidate.Unavailable("checks cannot reconfigure a custom proxy")
 	}
 	if p.WithoutIPVS && isolation.KernelHasIPVS() {
-		return candidate.Unavailable("the kernel of the nodes has IPVS")
+		return candidate.Unavailable("the check needs nodes whose kernel lacks IPVS")
 	}
 	if p.Mode != "" {
 		if err := CheckPrograms(ProxyOptions{Mode: p.Mode}); err != nil && p.Mode != candidate.IPVS {
 			return candidate.Unavailable("%v", err)
 		}
 		if p.Mode == candidate.NFTables && !nftablesWork() {
-			return candidate.Unavailable("the kernel of the nodes has no nftables of IPv4")
+			return candidate.Unavailable("the nodes' kernel does not support nftables for IPv4")
 		}
 	}
 	return nil

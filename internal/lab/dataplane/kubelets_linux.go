@@ -40,7 +40,7 @@ func StartKubelets(w *World) error {
 			return err
 		})
 		if err != nil {
-			return fmt.Errorf("answer for the kubelet of %s: %w", n.Name, err)
+			return fmt.Errorf("serve the kubelet API of %s: %w", n.Name, err)
 		}
 		go func() { _ = server.ServeTLS(listener, "", "") }()
 	}
@@ -54,7 +54,7 @@ func sayWhatPodsAre(w http.ResponseWriter, r *http.Request) {
 	if len(parts) >= 3 {
 		pod = parts[1] + "/" + parts[2]
 	}
-	text := "a pod of the lab is a network namespace with a backend, without containers"
+	text := "a lab pod is a network namespace with a test backend and no containers"
 	switch parts[0] {
 	case "containerLogs":
 		text += ": it has no logs"

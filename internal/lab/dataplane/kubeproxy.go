@@ -51,7 +51,7 @@ var podInterfaces = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,11}$`)
 // CheckPodInterfaces says what is wrong with PodInterfaces.
 func (o ProxyOptions) CheckPodInterfaces() error {
 	if o.PodInterfaces != "" && (!podInterfaces.MatchString(o.PodInterfaces) || o.PodInterfaces == "eth") {
-		return fmt.Errorf("%q is no prefix for the interfaces of pods: it has 1 to 12 small letters, digits, - or _, begins with a letter, and is not eth, which the uplinks of nodes have", o.PodInterfaces)
+		return fmt.Errorf("invalid pod interface prefix %q: use 1 to 12 lowercase letters, digits, - or _, starting with a letter; eth is reserved for node uplinks", o.PodInterfaces)
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func CheckPrograms(o ProxyOptions) error {
 	needed := proxyPrograms[o.Mode]
 	for _, program := range slices.Sorted(maps.Keys(needed)) {
 		if !process.OnSystemPath(program) {
-			return fmt.Errorf("kube-proxy in %s mode calls the program %s, which this machine does not have: install it (Debian: apt-get install %s)", o.Mode, program, needed[program])
+			return fmt.Errorf("kube-proxy in %s mode requires %s, which was not found; install it (Debian: apt-get install %s)", o.Mode, program, needed[program])
 		}
 	}
 	return nil

@@ -214,7 +214,7 @@ func (n *Node) WaitUntilItServes(ctx context.Context) error {
 
 // waitSynchronised waits until the health endpoint of kube-proxy says that its rules are up to date.
 func (n *Node) waitSynchronised(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its health endpoint does not answer 200 after %s", controlplane.StartTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", controlplane.StartTimeout))
 	defer cancel()
 	url := fmt.Sprintf("http://%s/healthz", netip.AddrPortFrom(n.network.Addresses[0], candidate.ProxyHealthPort))
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -244,7 +244,7 @@ const lastSync = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
 
 // WaitFirstSync waits until kube-proxy has written its rules: its health endpoint says that it is healthy while it starts, too.
 func (n *Node) WaitFirstSync(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its metrics tell of no sync after %s", controlplane.StartTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its metrics show no sync after %s", controlplane.StartTimeout))
 	defer cancel()
 	var dialer net.Dialer
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, address string) (conn net.Conn, err error) {

@@ -44,7 +44,7 @@ func (n *Node) setUp(ctx context.Context) error {
 	if n.world.parts.Proxy.Setup == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("no end after %s", controlplane.StartTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("did not finish within %s", controlplane.StartTimeout))
 	defer cancel()
 	if err := n.command(ctx, n.world.parts.Proxy.Setup); err != nil {
 		return fmt.Errorf("node-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), process.LogTail(n.File(".log"), 3))
@@ -71,7 +71,7 @@ func (n *Node) waitReady(ctx context.Context) error {
 	if n.world.parts.Proxy.Ready == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("the proxy-ready command does not succeed within %s", controlplane.StartTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("the proxy-ready command did not succeed within %s", controlplane.StartTimeout))
 	defer cancel()
 	for {
 		attempt, done := context.WithTimeout(ctx, readyAttempt)
@@ -84,7 +84,7 @@ func (n *Node) waitReady(ctx context.Context) error {
 		case <-n.proxy.Done:
 			return fmt.Errorf("%s: %w", n.Name, n.proxy.DiedError())
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the proxy of %s: %w (at last: %w); its log ends with: %s", n.Name, context.Cause(ctx), err, process.LogTail(n.proxy.Log, 3))
+			return fmt.Errorf("wait for the proxy on %s: %w (last error: %w); its log ends with: %s", n.Name, context.Cause(ctx), err, process.LogTail(n.proxy.Log, 3))
 		case <-time.After(readyPause):
 		}
 	}
@@ -96,7 +96,7 @@ func (n *Node) setUpPod(p *pod) (bool, error) {
 	if command == "" || !n.proxyState().Running {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(context.Background(), controlplane.StartTimeout, fmt.Errorf("no end after %s", controlplane.StartTimeout))
+	ctx, cancel := context.WithTimeoutCause(context.Background(), controlplane.StartTimeout, fmt.Errorf("did not finish within %s", controlplane.StartTimeout))
 	defer cancel()
 	if err := n.command(ctx, p.fill(command)); err != nil {
 		return false, fmt.Errorf("pod-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), process.LogTail(n.File(".log"), 3))

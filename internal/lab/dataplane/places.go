@@ -68,11 +68,11 @@ func FindPlace(places []Place, name string) (Place, error) {
 	}
 	switch len(found) {
 	case 0:
-		return Place{}, fmt.Errorf("there is no node or pod %q; there are %s", name, placeNames(places))
+		return Place{}, fmt.Errorf("no node or pod is named %q; choose from %s", name, placeNames(places))
 	case 1:
 		return found[0], nil
 	}
-	return Place{}, fmt.Errorf("pods of several namespaces are called %q: name one of %s", name, placeNames(found))
+	return Place{}, fmt.Errorf("pod name %q exists in several namespaces; specify one of %s", name, placeNames(found))
 }
 
 // placeNames names places, the pods among them up to a number that can be read.

@@ -12,7 +12,7 @@ import (
 func NamespaceInode(fd int) (uint64, error) {
 	var s unix.Stat_t
 	if err := unix.Fstat(fd, &s); err != nil {
-		return 0, fmt.Errorf("look at a namespace: %w", err)
+		return 0, fmt.Errorf("inspect a network namespace: %w", err)
 	}
 	return s.Ino, nil
 }
@@ -47,7 +47,7 @@ func (p *Place) Namespaces(pid int) (_ []*os.File, err error) {
 	}
 	inode, err := NamespaceInode(int(opened[len(opened)-1].Fd()))
 	if err == nil && inode != p.Inode {
-		err = fmt.Errorf("%s has just gone", p.Name)
+		err = fmt.Errorf("%s no longer exists", p.Name)
 	}
 	return opened, err
 }

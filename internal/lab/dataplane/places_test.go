@@ -18,7 +18,7 @@ func TestAPlaceIsFoundByTheNamesThatUsersGiveIt(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"web": "name one of a/web, b/web", "nope": "there are node-1, outside, a/web", "c/web": `no node or pod "c/web"`, "": "no node or pod", "eb": "no node or pod", "b/": "no node or pod",
+		"web": "specify one of a/web, b/web", "nope": "choose from node-1, outside, a/web", "c/web": `no node or pod is named "c/web"`, "": "no node or pod", "eb": "no node or pod", "b/": "no node or pod",
 	} {
 		if p, err := FindPlace(places, name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %+v, %v; want %q", name, p, err, want)

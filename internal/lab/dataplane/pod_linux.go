@@ -213,7 +213,7 @@ const gracePeriod = 3600
 
 // Pods of the lab are network namespaces: no kubelet starts a container in them, or probes it.
 
-var errNoKubelet = candidate.Unavailable("the pods of the lab are run by no kubelet")
+var errNoKubelet = candidate.Unavailable("lab pods are not run by a kubelet")
 
 // AnswerReadiness implements candidate.DataPlane.
 func (d *dataPlane) AnswerReadiness(context.Context, candidate.PodName, bool) error {

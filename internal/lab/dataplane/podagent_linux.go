@@ -147,7 +147,7 @@ func (a *podAgent) bind(ctx context.Context, object *corev1.Pod) error {
 		}
 	}
 	if len(names) == 0 {
-		return fmt.Errorf("no node has the labels that it selects: %s", labels.FormatLabels(object.Spec.NodeSelector))
+		return fmt.Errorf("no node matches its nodeSelector: %s", labels.FormatLabels(object.Spec.NodeSelector))
 	}
 	binding := &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: object.Namespace, Name: object.Name, UID: object.UID},
@@ -229,7 +229,7 @@ func (a *podAgent) explain(ctx context.Context, key string, reason error) {
 	}
 	object.Status.Reason, object.Status.Message = "NotStarted", reason.Error()
 	if _, err := a.world.Api.CoreV1().Pods(object.Namespace).UpdateStatus(ctx, object, metav1.UpdateOptions{}); err != nil {
-		fmt.Fprintf(os.Stderr, "%s pod %s: say so: %v\n", time.Now().Format(time.DateTime), key, err) // it is said again with the next failure
+		fmt.Fprintf(os.Stderr, "%s pod %s: update status: %v\n", time.Now().Format(time.DateTime), key, err) // it is said again with the next failure
 	}
 }
 

@@ -38,7 +38,7 @@ func (w *World) GiveDNS(ctx context.Context) error {
 	}
 	address, err := w.createDNSService(ctx)
 	if err != nil {
-		return fmt.Errorf("create the Service of the cluster DNS: %w", err)
+		return fmt.Errorf("create the cluster DNS Service: %w", err)
 	}
 	return useResolver(resolverFile, w.parts.Dir.File("resolv.conf"), resolverConfiguration(address))
 }
@@ -108,7 +108,7 @@ func useResolver(file, own, content string) error {
 				return nil // the file would be the machine's
 			}
 			if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
-				return fmt.Errorf("make the file that %s names: %w", file, err)
+				return fmt.Errorf("create the target of symlink %s: %w", file, err)
 			}
 			return os.WriteFile(target, []byte(content), 0o644)
 		}

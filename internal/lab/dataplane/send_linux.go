@@ -23,7 +23,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 		}
 		namespace, source, err := d.source(p.From, p.To.Addr())
 		if err != nil {
-			return nil, fmt.Errorf("probe from the %s: %w", p.From, err)
+			return nil, fmt.Errorf("probe from %s: %w", p.From, err)
 		}
 		sent.Go(func() { outcomes[i] = d.prober.Send(ctx, namespace.Do, p, source) })
 	}
@@ -54,7 +54,7 @@ func (d *dataPlane) source(c candidate.Client, to netip.Addr) (*network.Namespac
 			family = 1
 		}
 		if c.Address < 0 || c.Address >= len(o.Addresses[family]) {
-			return nil, netip.Addr{}, fmt.Errorf("a client outside of the cluster has addresses 0 to %d, not %d", len(o.Addresses[family])-1, c.Address)
+			return nil, netip.Addr{}, fmt.Errorf("the address index of an external client must be 0 to %d, got %d", len(o.Addresses[family])-1, c.Address)
 		}
 		return o.Namespace, o.Addresses[family][c.Address], nil
 	}

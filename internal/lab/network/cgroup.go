@@ -138,7 +138,7 @@ var ownCgroup = sync.OnceValues(func() (string, error) {
 			return filepath.Join(mounted, strings.TrimSpace(path)), nil
 		}
 	}
-	return "", errors.New("this process is in no cgroup of version 2")
+	return "", errors.New("this process is not in a cgroup v2 hierarchy")
 })
 
 // cgroupMount is where a whole hierarchy of version 2 is mounted (proc_pid_mountinfo(5)).
@@ -159,7 +159,7 @@ func cgroupMount(mountinfo string) (string, error) {
 	if err := lines.Err(); err != nil {
 		return "", err
 	}
-	return "", errors.New("no cgroup of version 2 is mounted")
+	return "", errors.New("cgroup v2 is not mounted")
 }
 
 // removeLeftCgroups removes the cgroups of labs whose process was killed.

@@ -129,7 +129,7 @@ func NewFabric() (*Fabric, error) {
 	attrs.Name, attrs.HardwareAddr = "nodes", mac(bridgePortKind, 0)
 	f.bridge = &netlink.Bridge{LinkAttrs: attrs}
 	if err := root.links.LinkAdd(f.bridge); err != nil {
-		return nil, fmt.Errorf("make a bridge: %w", err)
+		return nil, fmt.Errorf("create a bridge: %w", err)
 	}
 	if err := root.up(attrs.Name); err != nil {
 		return nil, err
@@ -240,7 +240,7 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 		index++
 	}
 	if index > MaxNodes {
-		return nil, fmt.Errorf("there are %d nodes already", MaxNodes)
+		return nil, fmt.Errorf("the limit of %d nodes has been reached", MaxNodes)
 	}
 	n := &Node{fabric: f, index: index, pods: map[byte]bool{}}
 	if n.Namespace, err = newNamespace(nodeSysctls, prompt); err != nil {
@@ -296,7 +296,7 @@ func (f *Fabric) plug(ns *Namespace, name string, kind byte, number uint32) (net
 		return nil, err
 	}
 	if err := f.root.links.LinkSetMaster(here, f.bridge); err != nil {
-		return nil, fmt.Errorf("put %s on the bridge: %w", name, err)
+		return nil, fmt.Errorf("attach %s to the bridge: %w", name, err)
 	}
 	return there, nil
 }
@@ -352,7 +352,7 @@ func (n *Node) Disconnect() error {
 				}
 				here, there := &net.TCPAddr{IP: s.ID.Source, Port: int(s.ID.SourcePort)}, &net.TCPAddr{IP: s.ID.Destination, Port: int(s.ID.DestinationPort)}
 				if err := netlink.SocketDestroy(here, there); err != nil && !errors.Is(err, unix.ENOENT) { // it has ended
-					return fmt.Errorf("break the connection of %s to %s: %w", here, there, err)
+					return fmt.Errorf("close the connection from %s to %s: %w", here, there, err)
 				}
 			}
 		}

@@ -21,11 +21,11 @@ func (n *Namespace) connect(name string, mac net.HardwareAddr, peer *Namespace, 
 	attrs.Name, attrs.HardwareAddr = name, mac
 	cable := &netlink.Veth{LinkAttrs: attrs, PeerName: inside, PeerHardwareAddr: peerMAC, PeerNamespace: netlink.NsFd(peer.handle)}
 	if err := n.links.LinkAdd(cable); err != nil {
-		return nil, nil, fmt.Errorf("make interface %s: %w", name, err)
+		return nil, nil, fmt.Errorf("create interface %s: %w", name, err)
 	}
 	for ns, end := range map[*Namespace]string{n: name, peer: inside} {
 		if err := ns.Do(func() error { return withoutOffload(end) }); err != nil {
-			return nil, nil, fmt.Errorf("checksums of interface %s: %w", end, err)
+			return nil, nil, fmt.Errorf("configure checksums on interface %s: %w", end, err)
 		}
 		if err := ns.up(end); err != nil {
 			return nil, nil, err
@@ -93,7 +93,7 @@ func (n *Namespace) neighbour(l netlink.Link, a netip.Addr, mac net.HardwareAddr
 		LinkIndex: l.Attrs().Index, Family: family, State: netlink.NUD_PERMANENT, IP: net.IP(a.AsSlice()), HardwareAddr: mac,
 	})
 	if err != nil {
-		return fmt.Errorf("enter neighbour %s: %w", a, err)
+		return fmt.Errorf("add neighbor entry %s: %w", a, err)
 	}
 	return nil
 }

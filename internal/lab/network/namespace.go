@@ -34,7 +34,7 @@ func newNamespace(sysctls ...map[string]string) (_ *Namespace, err error) {
 	}()
 	err = onThreadOf(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("make a network namespace: %w", err)
+			return fmt.Errorf("create a network namespace: %w", err)
 		}
 		if n.handle, err = netns.Get(); err != nil {
 			return err

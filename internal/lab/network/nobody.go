@@ -60,7 +60,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs.Name = nowhere
 	link := &netlink.Bridge{LinkAttrs: attrs}
 	if err := f.root.links.LinkAdd(link); err != nil {
-		return false, fmt.Errorf("make interface %s: %w", nowhere, err)
+		return false, fmt.Errorf("create interface %s: %w", nowhere, err)
 	}
 	if err := f.root.up(nowhere); err != nil {
 		return false, err
@@ -82,7 +82,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	}
 	if err := cmd.Wait(); err != nil {
 		if s != Unreachable {
-			err = fmt.Errorf("surroundings that are %s need nft: %w: %s", s, err, strings.TrimSpace(said.String()))
+			err = fmt.Errorf("upstream network mode %s requires nft: %w: %s", s, err, strings.TrimSpace(said.String()))
 			return false, err
 		}
 		return false, nil
@@ -101,7 +101,7 @@ func (f *Fabric) accept(s Surroundings) (port int, err error) {
 		return 0, nil
 	}
 	if err := f.root.Do(func() error { f.stranger, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
-		return 0, fmt.Errorf("listen for what nobody has: %w", err)
+		return 0, fmt.Errorf("listen for traffic to unassigned addresses: %w", err)
 	}
 	go func() {
 		for {

@@ -27,5 +27,5 @@ func ParseSurroundings(name string) (Surroundings, error) {
 	case slices.Contains(AllSurroundings, s):
 		return s, nil
 	}
-	return "", fmt.Errorf("unknown surroundings %q; there are %v", name, AllSurroundings)
+	return "", fmt.Errorf("unknown upstream network mode %q; valid modes: %v", name, AllSurroundings)
 }

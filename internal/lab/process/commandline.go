@@ -26,14 +26,14 @@ func Startable(command string) error {
 	}
 	if info, err := os.Stat(program); err == nil {
 		if info.IsDir() {
-			return fmt.Errorf("%s is a folder: name a program", program)
+			return fmt.Errorf("%s is a directory; specify an executable", program)
 		}
-		return fmt.Errorf("%s may not be executed: make it executable (chmod +x)", program)
+		return fmt.Errorf("%s is not executable; run chmod +x on it", program)
 	}
 	if shellWords := []string{"if", "for", "while", "until", "case", "exec", "test", "true", "false", ":"}; slices.Contains(shellWords, program) {
 		return nil
 	}
-	return fmt.Errorf("there is no program %s: name one that exists, by its path or by a name in PATH", program)
+	return fmt.Errorf("executable %s not found; specify its path or a name in PATH", program)
 }
 
 // Fill replaces the placeholders of a command.

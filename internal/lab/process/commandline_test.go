@@ -14,10 +14,10 @@ func TestCommandsThatCannotBeStarted(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, want := range map[string]string{
-		"/does/not/exist --flag":       "no program /does/not/exist",
-		"no-such-program-of-anybody x": "no program no-such-program-of-anybody",
-		dir:                            "is a folder",
-		plain + " {node}":              "may not be executed",
+		"/does/not/exist --flag":       "executable /does/not/exist not found",
+		"no-such-program-of-anybody x": "executable no-such-program-of-anybody not found",
+		dir:                            "is a directory",
+		plain + " {node}":              "is not executable",
 		"":                             "",
 		"/bin/sh -c 'echo {node}'":     "",
 		"sleep 1":                      "",

@@ -155,9 +155,9 @@ func (p *Process) crashed() bool {
 // DiedError says how a server that should run came to an end, with the last words of its log.
 func (p *Process) DiedError() error {
 	if !p.Alive() && p.exit != nil {
-		return fmt.Errorf("%s ended: %w; its log ends with: %s", p.Name, p.exit, LogTail(p.Log, 3))
+		return fmt.Errorf("%s exited: %w; its log ends with: %s", p.Name, p.exit, LogTail(p.Log, 3))
 	}
-	return fmt.Errorf("%s ended; its log ends with: %s", p.Name, LogTail(p.Log, 3))
+	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, LogTail(p.Log, 3))
 }
 
 // StartError is DiedError for a server that never got ready: ErrPortTaken or ErrGate if that is why.
@@ -216,7 +216,7 @@ func LogTail(path string, lines int) string {
 }
 
 // ErrPortTaken says that a server could not listen on the port that was chosen for it.
-var ErrPortTaken = errors.New("the port was taken by another program")
+var ErrPortTaken = errors.New("the port is in use by another process")
 
 // ErrGate says that a server does not have a feature gate that it was started with, or does not let it be set.
 var ErrGate = errors.New("a feature gate cannot be set")

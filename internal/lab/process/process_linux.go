@@ -80,7 +80,7 @@ func StartTime(pid int) (string, error) {
 		return "", fmt.Errorf("process %d: its stat file has %d fields", pid, len(fields)+2)
 	}
 	if state := fields[0][0]; state == 'Z' || state == 'X' {
-		return "", fmt.Errorf("process %d has ended: %w", pid, os.ErrNotExist)
+		return "", fmt.Errorf("process %d has exited: %w", pid, os.ErrNotExist)
 	}
 	return string(fields[19]), nil
 }

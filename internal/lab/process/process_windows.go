@@ -34,7 +34,7 @@ func StartTime(pid int) (string, error) {
 		return "", fmt.Errorf("process %d: %w", pid, err)
 	}
 	if exit.HighDateTime != 0 || exit.LowDateTime != 0 {
-		return "", fmt.Errorf("process %d has ended: %w", pid, os.ErrNotExist)
+		return "", fmt.Errorf("process %d has exited: %w", pid, os.ErrNotExist)
 	}
 	return strconv.FormatInt(creation.Nanoseconds(), 10), nil
 }

@@ -62,7 +62,7 @@ func (i Identity) End(kill func(*os.Process) error) error {
 	}
 	for deadline := time.Now().Add(10 * time.Second); i.Alive(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			return fmt.Errorf("process %d does not end", i.PID)
+			return fmt.Errorf("process %d did not exit", i.PID)
 		}
 	}
 	return nil
@@ -221,7 +221,7 @@ func sweepDir(path string) error {
 	}
 	var r Record
 	if err := json.Unmarshal(b, &r); err != nil {
-		return fmt.Errorf("%s: %w: remove that folder by hand", filepath.Join(path, RecordFile), err)
+		return fmt.Errorf("%s: %w; remove that directory manually", filepath.Join(path, RecordFile), err)
 	}
 	if r.Detached {
 		for _, p := range r.Processes {

@@ -150,10 +150,10 @@ func TestAShellThatCannotBeOpenedSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, args := range map[string][]string{
-		`there is no node or pod "nope"; there are`: {"nope"},
-		"has just gone":           {"gone"},
-		"no-such not found":      {"p", "no-such"},
-		"run the program: exec f": {"p", filepath.Join(r.Dir, "no-program")},
+		`no node or pod is named "nope"; choose from`: {"nope"},
+		"no longer exists":                            {"gone"},
+		"no-such not found":                           {"p", "no-such"},
+		"run the program: exec f":                     {"p", filepath.Join(r.Dir, "no-program")},
 	} {
 		if out, errs, code := shell(t, dir, args...); code != 64 || out != "" || !strings.Contains(errs, want) || strings.Count(errs, "\n") != 1 {
 			t.Errorf("%v: %q, exit code %d; want a line with %q", args, errs, code, want)
