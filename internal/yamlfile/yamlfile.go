@@ -66,6 +66,10 @@ func syntaxError(name string, data []byte, err error) error {
 	switch {
 	case strings.Contains(text, "UTF-8"), strings.Contains(text, "control characters"):
 		text += "; save the file as UTF-8 text"
+	case bytes.Contains(data, []byte(":\u00a0")):
+		text += "; replace the non-breaking space after a colon with a plain space"
+	case bytes.HasPrefix(data, []byte("```")):
+		text += "; remove the Markdown code fence"
 	case tabIndent.Match(data):
 		text += "; indent with spaces, not tabs"
 	case strings.Contains(text, "cannot start any token"):

@@ -26,6 +26,8 @@ func TestErrorsNameTheCause(t *testing.T) {
 		"workers: 2\nworkers: 3":       `key "workers" already set`,
 		"workers: many":                "f: workers has the wrong type: found string, expected int",
 		"a:\n\tb: 1":                   "spaces, not tabs",
+		"a:\u00a01\nb: 2":              "non-breaking space",
+		"```yaml\na: 1\n```":           "code fence",
 		"a: [@me]":                     "quote a value",
 		"a: caf\xe9 x":                 "as UTF-8",
 		strings.Repeat("#", MaxSize+1): "limit of 1 MiB",
