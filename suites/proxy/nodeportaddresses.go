@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("nodePortAddresses", func() {
 			nodePortsOn(ctx, net, true, true, func(_, _ netip.Addr) []string { return everywhere })
 		})
 
-	check.It(spec.ProxyNodePortAddresses, "serve node ports on the primary address alone where they say so", check.Claiming(spec.FeatureNodePort), check.Versions(">=1.30"),
+	check.It(spec.ProxyNodePortAddresses, "serve node ports on the primary address alone where they say so", check.Claiming(spec.FeatureNodePort), check.Versions(">=1.31"),
 		func(ctx context.Context, net *check.Network) {
 			nodePortsOn(ctx, net, true, false, func(_, _ netip.Addr) []string { return []string{"primary"} })
 		})

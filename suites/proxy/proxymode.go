@@ -17,6 +17,9 @@ import (
 // nowhere are ranges in which no node has an address (RFC 5737, RFC 3849).
 var nowhere = []string{"203.0.113.0/24", "2001:db8:203::/48"}
 
+// sinceNFTables are the releases that enable the NFTablesProxyMode feature gate by default.
+const sinceNFTables = ">=1.31"
+
 // modes are the mode of the shared nodes and another one.
 func modes(net *check.Network) (current, other string) {
 	if net.Has(spec.NFTablesMode) {
@@ -28,10 +31,14 @@ func modes(net *check.Network) (current, other string) {
 var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 	for _, mode := range candidate.ProxyModes {
 		var needs []spec.Capability
-		if mode == candidate.IPVS {
+		versions := ""
+		switch mode {
+		case candidate.IPVS:
 			needs = append(needs, spec.IPVS)
+		case candidate.NFTables:
+			versions = sinceNFTables
 		}
-		check.It(spec.ProxyModeConfigured, "names the mode that it runs in: "+mode, check.Needs(needs...),
+		check.It(spec.ProxyModeConfigured, "names the mode that it runs in: "+mode, check.Needs(needs...), check.Versions(versions),
 			func(ctx context.Context, net *check.Network) {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
 				pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -43,7 +50,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			})
 	}
 
-	check.It(spec.ProxyModeConfigured, "is another one after a restart, and nothing is left of the former one", check.Long(),
+	check.It(spec.ProxyModeConfigured, "is another one after a restart, and nothing is left of the former one", check.Long(), check.Versions(sinceNFTables),
 		func(ctx context.Context, net *check.Network) {
 			mode, other := modes(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})

@@ -230,9 +230,17 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 				p.TargetPort = intstr.FromString(target)
 				return p
 			}
-			svc := net.Expose(ctx, check.Service("two", check.WithPorts(byName("tcp", corev1.ProtocolTCP, 80, "web"), byName("udp", corev1.ProtocolUDP, 80, "web"), byName("side", corev1.ProtocolTCP, 81, "beside"))))
+			ports := []corev1.ServicePort{byName("tcp", corev1.ProtocolTCP, 80, "web"), byName("udp", corev1.ProtocolUDP, 80, "web")}
+			want := []string{"tcp 8080/TCP", "udp 9090/UDP"}
+			// Sidecar containers are GA, and their named ports reach EndpointSlices, since 1.33 (kubernetes/kubernetes#128850).
+			if net.OfVersion(">=1.33") {
+				ports, want = append(ports, byName("side", corev1.ProtocolTCP, 81, "beside")), append(want, "side 7070/TCP")
+			} else {
+				check.Record("sidecar port", "not tested: requires Kubernetes 1.33 or later")
+			}
+			svc := net.Expose(ctx, check.Service("two", check.WithPorts(ports...)))
 			generated(ctx, net, svc, "a Service is created whose pod has two containers", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(portsOf(found)).To(ConsistOf("tcp 8080/TCP", "udp 9090/UDP", "side 7070/TCP"), "ports of the EndpointSlices")
+				g.Expect(portsOf(found)).To(ConsistOf(want), "ports of the EndpointSlices")
 			})
 		})
 
