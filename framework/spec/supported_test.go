@@ -1,6 +1,8 @@
 package spec
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -11,6 +13,19 @@ func TestVersionWarning(t *testing.T) {
 	} {
 		if got := VersionWarning(version); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("VersionWarning(%q) = %q, want %q", version, got, want)
+		}
+	}
+}
+
+func TestNightlyCoversSupportedRange(t *testing.T) {
+	script, err := os.ReadFile("../../.ci/run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	oldest, newest := SupportedRange()
+	for minor := oldest.Minor; minor <= newest.Minor; minor++ {
+		if !strings.Contains(string(script), fmt.Sprintf("lab-v1.%d.", minor)) {
+			t.Errorf(".ci/run has no step for Kubernetes 1.%d", minor)
 		}
 	}
 }
