@@ -261,6 +261,9 @@ linters:
       # The core/v1 Endpoints that the project serves and watches are deprecated, and part of the specification all the same.
       - linters: [staticcheck]
         text: "SA1019: .*v1\\.Endpoint(s|Subset) is deprecated"
+      # These packages are deprecated for users, not for this module.
+      - linters: [staticcheck]
+        text: "SA1019: .*service-conformance/conformance/framework/.* is deprecated: This package is an implementation detail"
       # A function that is called twice is compared with itself on purpose.
       - path: _test\.go
         linters: [staticcheck]

@@ -1,6 +1,9 @@
 // Package words has what pages and commands say around the statements of requirements, in each of spec.Languages. It
 // has names of verdicts, headings, labels, and sentences with numbers in them. Programs read the English words of
 // reports, which do not depend on a language.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package report instead.
 package words
 
 import (

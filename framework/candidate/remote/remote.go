@@ -1,5 +1,8 @@
 // Package remote carries a candidate across processes. The program that holds the candidate serves it on loopback, and
 // the parallel workers use it as if it were their own.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package gotest instead.
 package remote
 
 import (

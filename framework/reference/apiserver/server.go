@@ -8,6 +8,9 @@
 // deleted namespace is emptied. An IPAddress exists for every address in use. A ServiceCIDR is ready, and is removed
 // when nothing depends on it any more. So do, where Options ask for them, the controllers that make EndpointSlices
 // (package endpoints).
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package apiserver
 
 import (

@@ -1,6 +1,9 @@
 // Package dns is the reference's own reading of DNS-based service discovery: which records the names of Services have. The
 // source is kubernetes/dns, docs/specification.md, schema version 1.1.0. The package answers from the objects of one moment
 // and sends nothing.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package dns
 
 import (

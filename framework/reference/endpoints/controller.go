@@ -4,6 +4,9 @@
 // The package is an independent reading of KEP-752 (EndpointSlices), KEP-1672 (terminating endpoints), KEP-4444 and KEP-3015
 // (traffic distribution), KEP-2433 (topology hints) and the documentation of Services. Where the documentation and the
 // controllers of Kubernetes differ, the documentation is followed: targetPort is ignored for headless Services.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package endpoints
 
 import (

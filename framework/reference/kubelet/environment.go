@@ -1,5 +1,8 @@
 // Package kubelet is the reference's own reading of what a node tells the containers that it starts of Services: their
 // environment variables. The source is pkg/kubelet/envvars/envvars.go and pkg/kubelet/kubelet_pods.go of v1.37.1.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package kubelet
 
 import (

@@ -1,6 +1,9 @@
 // Package proxy is the reference's own reading of how a node treats packets for Services. It decides which Service they
 // are for, which of its endpoints get them, and what those see. It decides from the objects, the node where a packet
 // enters and the time; it sends nothing.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package proxy
 
 import (

@@ -3,6 +3,9 @@
 // A package of the reference holds its rules in a book. A fault is an edit of the book before it is used. It replaces a
 // rule, wraps it, switches it off, or adds one to a list. So a rule reads as the specification does, and no rule knows
 // a fault.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package rule
 
 import (

@@ -4,6 +4,9 @@
 // The rules are read from the Service v1 API reference, the document "Service ClusterIP allocation" and, where these are
 // silent, from the behavior of kube-apiserver. Where kube-apiserver is known to break a documented sentence, the document is
 // followed.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package service
 
 import (

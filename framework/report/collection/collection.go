@@ -1,5 +1,8 @@
 // Package collection is a folder of published reports, such as reports/ of this project: IMPLEMENTATION/VERSION/MODE/bundle.tar.gz. It reads and verifies them, and
 // makes what compares them: an index and a matrix.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use "conformance report index" or "conformance report matrix" instead.
 package collection
 
 import (

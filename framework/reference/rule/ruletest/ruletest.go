@@ -1,4 +1,7 @@
 // Package ruletest tests the books of the reference, and the faults that edit them.
+//
+// Deprecated: This package is an implementation detail, exported only for compatibility.
+// Use package reference instead.
 package ruletest
 
 import (
