@@ -101,7 +101,7 @@ verify: build
 	go vet -tags lab ./... # the tests of real programs, too
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
-	$(BIN) verify docs/specification.md docs/differential.md
+	$(BIN) verify README.md docs/specification.md docs/differential.md
 
 ## generate: write ID constants, check names, docs/specification.md, docs/differential.md and the pages of reports/
 generate:
@@ -109,7 +109,7 @@ generate:
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue
-	$(BIN) verify --write docs/specification.md docs/differential.md
+	$(BIN) verify --write README.md docs/specification.md docs/differential.md
 	$(BIN) report index reports
 
 ## compat: check the Go API, commands, flags and stored data against the last release

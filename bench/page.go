@@ -76,14 +76,13 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 
 <!-- Written by bench page from bench/results. Do not edit. -->
 
-This page has the figures of this release. [bench](../bench) measured them and wrote this page. Each
-figure is a median, with the smallest and the largest value where there was more than one run.
-Processor time is that of the whole machine, so it counts containers too. That of a build is its
-own.
+Each figure describes the commit named with it, not the current code, and figures from different commits
+are not comparable. Run "make measure" to [measure](../bench) again. Repeated runs show the median and range.
+CPU time is that of the whole machine, including containers, except for builds.
 {{range .}}
 ## {{.Machine}}
 {{with .Runs}}
-| what | wall time | processor time | memory | checks | verdict | runs | machine |
+| what | wall time | CPU time | memory | checks | verdict | runs | machine |
 |---|--:|--:|--:|--:|---|--:|---|
 {{- range .}}
 | {{what .}} | {{seconds .Wall}} | {{seconds .Processor}} | {{printf "%.0f MiB" .Memory.Median}} | {{checks .}} | {{or .Verdict}} | {{.N}} | {{quiet .}} |
@@ -98,11 +97,11 @@ The commands:
 {{- end}}
 
 Memory is the largest resident set of one process. The last column says whether something else kept
-the processors busy when the first run began.
+the CPUs busy when the first run began.
 {{with consistent .}}
-### Time to consistency
+### Network programming latency
 
-This is the time from a change until every client of the check meets it.
+This is the time from a change until every client of the check observes it.
 
 | run | changes | p50 | p99 |
 |---|--:|--:|--:|
@@ -111,19 +110,19 @@ This is the time from a change until every client of the check meets it.
 {{- end}}
 {{end}}{{end}}
 {{- with .Servers}}
-### Real API servers beside a bare client
+### Real API servers: the suites compared with a bare client
 
-` + "`{{.Command}}`" + ` takes {{printf "%.0f" .Processor}} s of processor time. It starts {{.Starts}} kube-apiservers. A bare
-client that sends as many requests takes {{printf "%.0f" .Bare}} s, with the starts of these servers. The ratio is
+` + "`{{.Command}}`" + ` takes {{printf "%.0f" .Processor}} s of CPU time. It starts {{.Starts}} kube-apiservers. A bare
+client that sends as many requests takes {{printf "%.0f" .Bare}} s, including server startup. The ratio is
 **{{printf "%.2f" .Ratio}}**. The commit is {{or .Commit}}.
 
-| program | processes | processor time |
+| component | processes | CPU time |
 |---|--:|--:|
 {{- range .Programs}}
 | {{.Program}} | {{.Processes}} | {{printf "%.1f s" .ProcessorSeconds}} |
 {{- end}}
 
-| what the bare client takes | number | each | all |
+| bare client operation | count | each | total |
 |---|--:|--:|--:|
 | start of a kube-apiserver | {{.Starts}} | {{printf "%.2f s" .Start}} | {{printf "%.1f s" (times .Start .Starts)}} |
 {{- range .Requests}}
@@ -131,9 +130,9 @@ client that sends as many requests takes {{printf "%.0f" .Bare}} s, with the sta
 {{- end}}
 {{end}}
 {{- with .Allocators}}
-### The reference allocator beside that of Kubernetes
+### The reference allocator compared with Kubernetes'
 
-Allocate and release on a /16.
+Allocate and release on a /16. The Git history of bench/results shows when this was measured.
 
 | full | reference, ns | Kubernetes, ns | ratio |
 |--:|--:|--:|--:|

@@ -139,13 +139,17 @@ func TestDocumentedCommandsExist(t *testing.T) {
 
 // What the documents show of the reference, and of the catalogue, is run as it stands there.
 func TestDocumentedCommandsWork(t *testing.T) {
-	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--shard"}
+	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{}, t.TempDir()
 	for _, d := range documentedCommands(t) {
 		for _, call := range calls(t, d) {
 			text := strings.Join(call, " ")
-			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "explain", "version"}, call[1]) ||
+			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "doctor", "explain", "version"}, call[1]) ||
 				len(call) > 2 && call[1] == "selftest" && call[2] == "--fault"
+			if len(call) > 3 && call[1] == "report" { // if an earlier command wrote its input
+				_, err := os.Stat(filepath.Join(dir, call[3]))
+				alone = err == nil
+			}
 			if !alone || done[text] || slices.ContainsFunc(needs, func(flag string) bool { return strings.Contains(text, flag) }) {
 				continue
 			}

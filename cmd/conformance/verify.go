@@ -26,7 +26,7 @@ import (
 func newVerify() *cobra.Command {
 	write := false
 	cmd := &cobra.Command{
-		Use:    "verify [docs/specification.md docs/differential.md]",
+		Use:    "verify [README.md docs/specification.md docs/differential.md]",
 		Short:  "verify that catalogue, checks, faults, expectations and generated documents agree",
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -44,7 +44,7 @@ func newVerify() *cobra.Command {
 					return err
 				}
 				if write {
-					if err := owned.Generated.Write(page, []byte(want)); err != nil {
+					if err := writePage(page, want); err != nil {
 						return writeFailed(err)
 					}
 				} else if got, err := os.ReadFile(page); err != nil {
@@ -75,9 +75,18 @@ func newVerify() *cobra.Command {
 	return cmd
 }
 
+func writePage(page, text string) error {
+	if filepath.Base(page) == "README.md" { // only the text between its markers changes
+		return wholefile.Write(page, []byte(text), 0o644)
+	}
+	return owned.Generated.Write(page, []byte(text))
+}
+
 // generated is the page that a file of this name has.
 func generated(page string) (string, error) {
 	switch filepath.Base(page) {
+	case "README.md":
+		return withFigures(page)
 	case "specification.md":
 		return specification(), nil
 	case "differential.md":
@@ -87,7 +96,7 @@ func generated(page string) (string, error) {
 		}
 		return differential.Markdown(cases, passedOver()), nil
 	}
-	return "", usage("%s is not a generated page: those are specification.md and differential.md", page)
+	return "", usage("%s is not a generated page: those are README.md, specification.md and differential.md", page)
 }
 
 // updateIndex writes the index of the current catalogue, or checks that it is up to date.

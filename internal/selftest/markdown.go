@@ -18,7 +18,7 @@ func (c *Card) Markdown() string {
 
 # Scorecard
 
-The self-test injects each fault (a deliberate bug) into the reference implementation and runs all suites. Each fault targets specific requirements.
+The self-test injects each fault (a deliberate bug) into the reference implementation and runs the checks that it can affect (all checks with --complete). Each fault targets specific requirements.
 
 - *Recall* is the share of faults that are caught by a check of a targeted requirement.
 - *Precision* is the share of failed requirements, over all faults, that were targeted.

@@ -1,4 +1,4 @@
-# Our list of words: the field's terms, and short words for long ones.
+# Plain alternatives to wordy phrases.
 extends: substitution
 message: "Write '%s' for '%s'."
 level: error
