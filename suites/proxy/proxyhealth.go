@@ -14,6 +14,7 @@ import (
 
 var _ = ginkgo.Describe("the health of the proxy", func() {
 	check.It(spec.ProxyHealthz, "is good while it follows changes, and on a node that is about to be removed that of the node is bad and its own good",
+		check.Versions(">=1.30"), // the KubeProxyDrainingTerminatingNodes feature gate is off by default in earlier releases
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			s := newSwitching(ctx, net, "app", node.Name)
