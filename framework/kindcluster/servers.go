@@ -457,7 +457,7 @@ type serverLease struct {
 	server    *server
 	// controller is the container of the controller of ServiceCIDRs; empty where none was asked for.
 	controller string
-	changed    bool // the server has other ranges than the pool knows it by
+	changed    bool // the server was restarted and must not be reused
 
 	mu      sync.Mutex
 	further []*server // on the same keys
@@ -491,9 +491,10 @@ func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix)
 			return err
 		}
 		l.server.mu.Lock()
-		l.ranges, l.server.ranges, l.changed = r, r, true
+		l.ranges, l.server.ranges = r, r
 		l.server.mu.Unlock()
 	}
+	l.changed = true // even with the same ranges: interrupted requests leak entries in the allocation bitmaps
 	return l.server.restart(ctx)
 }
 
@@ -533,7 +534,7 @@ func (l *serverLease) Alive(ctx context.Context) error {
 	return nil
 }
 
-// Release implements candidate.ControlPlane. The pool starts another server if this one has changed its ranges.
+// Release implements candidate.ControlPlane. The pool starts another server if this one was restarted.
 func (l *serverLease) Release() {
 	if l.controller != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), stopWithin)

@@ -94,7 +94,13 @@ func TestLabLeasesControlPlanes(t *testing.T) {
 	cp.Release()
 	again, err := l.ControlPlane(t.Context(), candidate.Request{ServiceCIDRs: fakes.Prefixes("10.96.0.0/24", "fd00::/112"), NodePorts: "31000-31100", Exclusive: true})
 	fakes.Must(t, err)
-	if again.Access().URL != cp.Access().URL {
+	if again.(*controlplane.ControlPlane).Server == s {
+		t.Error("a restarted server was reused, although it may have leaked allocations")
+	}
+	again.Release()
+	third, err := l.ControlPlane(t.Context(), candidate.Request{ServiceCIDRs: again.ServiceCIDRs(), NodePorts: "31000-31100", Exclusive: true})
+	fakes.Must(t, err)
+	if third.Access().URL != again.Access().URL {
 		t.Error("the same ranges got another server")
 	}
 }

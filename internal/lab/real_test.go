@@ -63,6 +63,9 @@ func TestRealControlPlane(t *testing.T) {
 	cp, err = l.ControlPlane(t.Context(), q)
 	fakes.Must(t, err)
 	defer cp.Release()
+	c, err = apiservers.NewClient(cp.Access()) // a restarted server is replaced
+	fakes.Must(t, err)
+	defer c.Close()
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		fakes.Must(t, create(name))
 	}

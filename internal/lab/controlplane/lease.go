@@ -19,7 +19,8 @@ type ControlPlane struct {
 	Server    *APIServer
 	// Controller is that of ServiceCIDRs; nil where none was asked for.
 	Controller *process.Process
-	// Changed is set once the server has other ranges than the pool knows it by.
+	// Changed is set once the server must not be reused. A restart may change its ranges, and the requests that it
+	// interrupts leak entries in the allocation bitmaps, which cannot be removed through the API.
 	Changed bool
 
 	mu      sync.Mutex
@@ -47,8 +48,9 @@ func (c *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix
 		if err != nil {
 			return err
 		}
-		c.Ranges, c.Server.Ranges, c.Changed = r, r, true
+		c.Ranges, c.Server.Ranges = r, r
 	}
+	c.Changed = true
 	return c.Server.Restart(ctx)
 }
 
@@ -81,7 +83,7 @@ func (c *ControlPlane) Alive(context.Context) error {
 	return err
 }
 
-// Release implements candidate.ControlPlane. The pool starts another server if this one has changed its ranges.
+// Release implements candidate.ControlPlane. The pool starts another server if this one was restarted.
 func (c *ControlPlane) Release() {
 	if c.Controller != nil {
 		c.Controller.Kill()
