@@ -177,6 +177,17 @@ linters:
             - {pkg: github.com/service-conformance/conformance/internal/lab, desc: only cmd knows the tiers}
             - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: only cmd knows the tiers}
             - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: only cmd knows the tiers}
+        pipeline:
+          list-mode: lax
+          files: ["**/internal/pipeline/**", "**/internal/options/**", "**/internal/hazard/**", "**/framework/gotest/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/framework/runner
+            - github.com/service-conformance/conformance/framework/report
+            - github.com/service-conformance/conformance/internal/pipeline
+          deny: *everything
         clusterrun:
           list-mode: lax
           files: ["**/internal/clusterrun/**", "!$test"]

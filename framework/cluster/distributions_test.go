@@ -58,3 +58,11 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 		t.Errorf("%d nodes, %d workers, error %v", len(c.nodes), c.TrafficWorkers(), err)
 	}
 }
+
+func TestTheProxyVersionComesFromItsImageTag(t *testing.T) {
+	for image, want := range map[string]string{"example.com/eks/kube-proxy:v1.30.3-minimal-eksbuild.5": "v1.30.3", "kube-proxy-amd64:v1.37.1": "v1.37.1", "kube-proxy@sha256:1": "", "sidecar:v1.2.3": ""} {
+		if got := kubeProxyVersion(&corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: image}}}}); got != want {
+			t.Errorf("%s: %q, want %q", image, got, want)
+		}
+	}
+}

@@ -81,3 +81,15 @@ func mountedFrom(p *corev1.Pod, container *corev1.Container, file string) (name,
 	}
 	return "", ""
 }
+
+var kubeProxyImage = regexp.MustCompile(`kube-proxy[^/:]*:(v1\.\d+\.\d+)`)
+
+// kubeProxyVersion reads the version from the image tag, or returns "". It can be older than that of the API server.
+func kubeProxyVersion(p *corev1.Pod) string {
+	for _, container := range p.Spec.Containers {
+		if found := kubeProxyImage.FindStringSubmatch(container.Image); found != nil {
+			return found[1]
+		}
+	}
+	return ""
+}
