@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -73,6 +73,10 @@ NODE_IMAGE    ?=
 kind: build
 	$(BIN) run --tier kind $(addprefix --service-cidr=,$(SERVICE_CIDRS)) --node-image=$(NODE_IMAGE) --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/kind
 
+## environments: recreate users' machines and clusters on kind, and test each (needs Docker and root)
+environments:
+	NODE_IMAGE=$(NODE_IMAGE) go test -timeout 120m -count=1 -tags kind ./internal/environments
+
 ## lab-repeat: repeat a lab run RUNS times, and compare the verdicts
 # It runs SUITES in PROXY_MODE.
 RUNS       ?= 50
@@ -98,7 +102,7 @@ selftest-complete: build
 
 ## verify: check that the catalogue, checks, faults and generated files are consistent
 verify: build
-	go vet -tags lab ./... # the tests of real programs, too
+	go vet -tags lab,kind ./... # the tests of real programs, too
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
 	$(BIN) verify README.md docs/specification.md docs/differential.md

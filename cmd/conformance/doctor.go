@@ -1,16 +1,21 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"runtime"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/agent/binary"
 	"github.com/service-conformance/conformance/internal/pipeline"
 	"github.com/service-conformance/conformance/internal/preflight"
+	"github.com/service-conformance/conformance/internal/scratch"
 )
 
 func newDoctor() *cobra.Command {
@@ -66,6 +71,21 @@ func checksFinding(p *pipeline.Plan, what *candidate.Description) preflight.Find
 		}
 	}
 	return finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnable), nil)
+}
+
+// agentFinding checks that there is an agent for the pods of a kind cluster, without waiting for one to compile.
+func agentFinding(ctx context.Context) preflight.Finding {
+	dir, err := scratch.New("doctor")
+	if err != nil {
+		return finding("agent", "", err)
+	}
+	defer dir.Remove()
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if _, err = binary.Get(ctx, dir.Path, runtime.GOARCH, io.Discard); ctx.Err() != nil {
+		return finding("agent", "the first run compiles it with the installed Go toolchain", nil)
+	}
+	return finding("agent", "available", err)
 }
 
 // heed prints the warnings among the findings, and returns the problems.

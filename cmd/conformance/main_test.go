@@ -79,6 +79,7 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --seed 7", report.ExitConformant, report.InPart},
 		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --seed 7 --parallel 2", report.ExitConformant, report.InPart},
 		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --fault lower-band-first", report.ExitNonConformant, check.NonConformant},
+		{"run --focus alloc-upper-band-first --service-cidr 10.96.0.0/27,fd00:10:96::/123", report.ExitConformant, report.InPart},
 		{"run --focus alloc-upper-band-first --feature KubeProxy", report.ExitUnknown, check.NotApplicable},
 	} {
 		t.Run(c.args, func(t *testing.T) {

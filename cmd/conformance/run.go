@@ -62,6 +62,9 @@ Exit codes:
 func (f *runFlags) rejected(err error) error {
 	if err != nil {
 		_ = f.SetAside() // the usage error is the one to report
+		if f.Metrics != "" {
+			_ = owned.Metrics.SetAside(f.Metrics)
+		}
 	}
 	return err
 }
@@ -85,6 +88,9 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 		}
 		return f.chosen().provision(ctx, f, p)
 	})
+	if result == nil {
+		err = f.rejected(err)
+	}
 	return exitOf(ctx, &p.Config, result, err)
 }
 

@@ -138,10 +138,10 @@ func (f *runFlags) readConfig() error {
 	if f.config != "" {
 		data, err := os.ReadFile(f.config)
 		if err == nil {
-			fromFile, err = options.ApplyFile(f.given, data)
+			fromFile, err = options.ApplyFile(f.given, f.config, data)
 		}
 		if err != nil {
-			return usage("--config %s: %w", f.config, plainFlagError(nil, err))
+			return usage("--config: %w", plainFlagError(nil, err))
 		}
 	}
 	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], fromFile), "--config", "--sign") // where a vendor keeps its key is private

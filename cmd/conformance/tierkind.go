@@ -66,6 +66,9 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	for _, c := range clusters {
 		findings = append(findings, finding("creates", fmt.Sprintf("a %d-node cluster with Service CIDR %s", 1+c.Workers+c.Spares, spec.ServiceCIDRs(c.ServiceCIDRs)), nil))
 	}
+	if p.Traffic {
+		findings = append(findings, agentFinding(ctx))
+	}
 	return append(findings, preflight.Kind(ctx, clusters)...), nil
 }
 

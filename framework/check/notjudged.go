@@ -98,13 +98,13 @@ func needed(what *candidate.Description, d *Declaration) {
 	}
 	unbound := func(n spec.Capability) bool { return NotApplicableWithout(what, n) }
 	// What does not bind the candidate is no matter of the tier. But without nodes nobody knows what their proxies are.
-	if i := slices.IndexFunc(missing, unbound); i >= 0 && !slices.Contains(missing, spec.DataPlane) {
+	if slices.Contains(missing, spec.DataPlane) {
+		missing = []spec.Capability{spec.DataPlane}
+	}
+	if i := slices.IndexFunc(missing, unbound); i >= 0 {
 		DoesNotBind("%s does not offer the capability %s", what.Implementation, missing[i])
 	}
 	for _, n := range missing {
-		if unbound(n) {
-			DoesNotBind("%s does not offer the capability %s", what.Implementation, n)
-		}
 		LeaveUnjudged(byCapability[n], "%s does not offer the capability %s", what.Implementation, n)
 	}
 	if len(d.ServiceCIDRs) > 0 && len(setup.ServiceCIDRs) == 0 && !what.Has(spec.ChosenServiceCIDR) {

@@ -86,7 +86,7 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 		"api-port-name-optional/may be missing if there is one port": "PASS",
 		"api-port-names-unique":                                      "FAIL",
 		"api-port-names-unique/occurs once":                          "FAIL",
-		"api-node-port-unneeded/is refused for type ExternalName":    "FAIL",
+		"api-node-port-unneeded/is refused for type ExternalName":    "PASS",
 		"alloc-repair-unused/is removed a minute after it was made for a Service that does not exist": "SKIP",
 	} {
 		if got := outcome(printed, name); got != want {
@@ -96,7 +96,7 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	for _, want := range []string{
 		"Processing Feature: All ports of a Service have different names.",
 		"not met (MUST)", "requirement api-port-names-unique (MUST): ", "last requests:",
-		"an expected failure passed; update the list of known deviations: A node port on a Service of type ExternalName",
+		"did not occur",
 		"not judged: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
 		"results for all features:",
 	} {

@@ -1,37 +1,39 @@
 package options
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
 // ApplyFile sets flags from a YAML mapping of flag names to values. Flags given on the command line take precedence.
 // It returns what it has set as command-line arguments.
-func ApplyFile(flags *pflag.FlagSet, data []byte) (words []string, err error) {
+func ApplyFile(flags *pflag.FlagSet, file string, data []byte) (words []string, err error) {
+	root, err := yamlfile.Parse(file, data)
+	if err != nil || root == nil {
+		return nil, err
+	}
 	var values map[string]yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	if err := decoder.Decode(&values); err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w; expected flag names and their values, such as `tier: kind`", err)
+	if err := root.Decode(&values); err != nil {
+		return nil, fmt.Errorf("%s: %w; expected flag names and their values, such as `tier: kind`", file, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, flag := values[name], flags.Lookup(name)
 		if flag == nil || name == "config" || name == "help" {
-			return nil, fmt.Errorf("line %d: unknown option %q; use the name of a flag without its leading dashes", value.Line, name)
+			return nil, fmt.Errorf("%s:%d: unknown option %q; use the name of a flag without its leading dashes", file, value.Line, name)
 		}
 		if flag.Changed {
 			continue
 		}
 		if err := set(flags, flag, &value); err != nil {
-			return nil, fmt.Errorf("line %d: %w", value.Line, err)
+			return nil, fmt.Errorf("%s:%d: %w", file, value.Line, err)
 		}
 		words = append(words, arguments(flag)...)
 	}

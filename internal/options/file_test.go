@@ -16,7 +16,8 @@ func exampleFlags() *pflag.FlagSet {
 var files = map[string]string{
 	"version: 1.30\r\nslow: yes\r\n": "--slow --version 1.30",
 	"slow: false\ncidr: ['a,b', c]":  "--cidr a,b --cidr c --slow=false",
-	"slow: true\nverison: 1":         `line 2: unknown option "verison"`,
+	"slow: true\nverison: 1":         `f:2: unknown option "verison"`,
+	"slow: true\n---\ncidr: a":       "document",
 	"cidr: []":                       "cidr is empty",
 	"version: {name}":                "needs a plain value",
 	"slow: true\nslow: false":        "slow",
@@ -24,7 +25,7 @@ var files = map[string]string{
 
 func TestApplyFile(t *testing.T) {
 	for text, want := range files {
-		words, err := ApplyFile(exampleFlags(), []byte(text))
+		words, err := ApplyFile(exampleFlags(), "f", []byte(text))
 		if got := strings.Join(words, " "); got != want && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q gives %q, %v; want %q", text, got, err, want)
 		}
@@ -38,7 +39,7 @@ func FuzzApplyFile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		fromFile, fromWords := exampleFlags(), exampleFlags()
-		words, err := ApplyFile(fromFile, data)
+		words, err := ApplyFile(fromFile, "f", data)
 		if err != nil {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -45,7 +46,7 @@ func Main(m *testing.M, version string, prepare func() error) {
 	case "forever":
 		fmt.Println("running")
 		io.Copy(io.Discard, os.Stdin)
-		select {}
+		<-time.After(math.MaxInt64) // without cgo, the runtime reports an empty select as a deadlock
 	default:
 		Check(prepare())
 		os.Setenv("GORACE", "atexit_sleep_ms=0") // or every fake program lives a second longer under the race detector
