@@ -67,7 +67,7 @@ jobs:
       - run: |
           ranges=()
           for range in $RANGES; do ranges+=(--service-cidr "$range"); done
-          bin/conformance run --tier kind --node-image "kindest/node:$KUBERNETES" --proxy-mode "$MODE" "${ranges[@]}"
+          bin/conformance run --tier kind --node-image "kindest/node:$KUBERNETES" --proxy-mode "$MODE" --fail-on-unexpected-pass "${ranges[@]}"
         env:
           KUBERNETES: ${{ matrix.kubernetes }}
           MODE: ${{ matrix.mode }}

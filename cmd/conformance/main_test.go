@@ -133,7 +133,7 @@ func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 		stdout, stderr, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "alloc-dynamic-in-range", "--parallel", parallel,
 			"--expectations", "none", "--report-dir", "out")
 		data, err := os.ReadFile(filepath.Join(dir, "out", report.JSONFile))
-		if err != nil || code != report.ExitUnknown || !strings.Contains(string(data), "addresses come from 10.97.0.0/16 as well") {
+		if err != nil || code != report.ExitUnknown || !strings.Contains(string(data), "also provide 10.97.0.0/16") {
 			t.Errorf("exit code %d, error %v\n%s%s%s", code, err, stdout, stderr, data)
 		}
 	}

@@ -165,7 +165,7 @@ func (f *runFlags) validate() (err error) {
 		if err != nil {
 			return usage("--service-cidr %s: %w", entry, err)
 		}
-		f.ServiceCIDRs[i] = spec.ServiceCIDRs(ranges).String()
+		f.ServiceCIDRs[i] = ranges.String()
 	}
 	warnings, err := f.table.CheckTier(f.given, f.Tier)
 	if err != nil {

@@ -99,7 +99,7 @@ func TestParseShard(t *testing.T) {
 	for _, c := range []struct{ text, index, want string }{
 		{"1/1", "", "1/1"}, {"3/3", "7", "3/3"}, {"index/3", "0", "1/3"}, {"index/3", "2", "3/3"},
 		{"x", "", "expected NUMBER/TOTAL"}, {"1/0", "", "expected NUMBER/TOTAL"}, {"1/", "", "expected NUMBER/TOTAL"}, {"1/2/3", "", "expected NUMBER/TOTAL"},
-		{"/3", "", "between 1/3 and 3/3"}, {"0/3", "", "between 1/3 and 3/3"}, {"4/3", "", "between 1/3 and 3/3"}, {"-1/3", "", "between 1/3 and 3/3"},
+		{"/3", "", "must be between 1/3 and 3/3"}, {"0/3", "", "must be between 1/3 and 3/3"}, {"4/3", "", "must be between 1/3 and 3/3"}, {"-1/3", "", "must be between 1/3 and 3/3"},
 		{"index/3", "", "JOB_COMPLETION_INDEX is not set"}, {"index/3", "3", `JOB_COMPLETION_INDEX is "3" but must be between 0 and 2: the Job must have 3 completions`},
 		{"index/3", "x", `JOB_COMPLETION_INDEX is "x"`}, {"Index/3", "1", "must be between"},
 	} {

@@ -310,18 +310,22 @@ func TestSonobuoyIsToldOfARunThatCannotBegin(t *testing.T) {
 	writeKubeconfig(t, kubeconfig, "http://"+listener.Addr().String())
 	for args, want := range map[string]string{
 		"--focus alloc-no-such":                     `no requirement and no check matches "alloc-no-such"`,
-		"--tier cluster":                            "needs --kubeconfig",
-		"--tier cluster --kubeconfig " + kubeconfig: "no Kubernetes API server answers",
-		"--tier kind":                               "--sonobuoy is for a pod of a cluster",
+		"--tier cluster":                            "no kubeconfig found",
+		"--tier cluster --kubeconfig " + kubeconfig: "cannot reach the API server",
+		"--tier kind":                               "--sonobuoy is for --tier cluster",
 		"--report-dir elsewhere":                    "--report-dir",
 	} {
 		t.Run(args, func(t *testing.T) {
 			a := startAggregator(t)
 			_, stderr, code := conformance(t, t.TempDir(), append([]string{"run", "--sonobuoy"}, strings.Fields(args)...)...)
-			if code != report.ExitUsage || !strings.Contains(stderr, want) {
-				t.Errorf("exit code %d, %q, want 64 and %q", code, stderr, want)
+			wantCode, unreachable := report.ExitUsage, strings.Contains(args, kubeconfig)
+			if unreachable { // then every check is an error too
+				wantCode = report.ExitUnknown
 			}
-			if c := count(t, a.results(t)); !slices.Equal(c.failed, []string{wholeRun}) || !strings.Contains(c.texts, want) {
+			if code != wantCode || !strings.Contains(stderr, want) {
+				t.Errorf("exit code %d, %q, want %d and %q", code, stderr, wantCode, want)
+			}
+			if c := count(t, a.results(t)); !slices.Contains(c.failed, wholeRun) || (len(c.failed) > 1) != unreachable || !strings.Contains(c.texts, want) {
 				t.Errorf("Sonobuoy counts %+v, want one that says %q", c, want)
 			}
 			if u := a.lastUpdate(); !strings.Contains(u.Message, want) {

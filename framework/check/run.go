@@ -224,7 +224,7 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 		return
 	}
 	if err := l.Alive(context.WithoutCancel(ctx)); err != nil && current != nil {
-		current.unknown = err.Error()
+		current.unknown = strings.TrimSuffix(err.Error()+"; before that: "+current.unknown, "; before that: ")
 		ginkgo.Fail("unknown: " + current.unknown)
 	}
 }

@@ -19,13 +19,13 @@ import (
 
 func TestReadOutsideSaysWhatIsMissing(t *testing.T) {
 	for text, want := range map[string]string{
-		"{":                               "converting YAML",
+		"{":                               "did not find expected",
 		"url: x\ntokens: a":               "unknown field",
 		"token: a\ngateways: [n]":         `invalid agent url ""`,
 		"url: ftp://h\ntoken: a":          `invalid agent url "ftp://h"`,
 		"url: http://h:1\ngateways: [n]":  "the agent's token and at least one gateway node are required",
 		"url: http://h:1\ntoken: a":       "the agent's token and at least one gateway node are required",
-		`{"url":"http://h:1","token":"a"`: "converting YAML",
+		`{"url":"http://h:1","token":"a"`: "did not find expected",
 	} {
 		file := filepath.Join(t.TempDir(), "outside.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -34,7 +34,7 @@ func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*c
 	}
 	stored, err := c.client.CoreV1().ConfigMaps(p.Namespace).Get(ctx, name, metav1.GetOptions{})
 	if refused(err) || err == nil && stored.Data[key] == "" {
-		return nil, nil //nolint:nilerr // the proxy is then tested like any other
+		return nil, nil // the proxy is then tested like any other
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)

@@ -172,7 +172,7 @@ func (c *Cluster) onlyKubernetes(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("Service %s of an earlier check still exists: %w", ours[0], context.Cause(ctx))
+			return fmt.Errorf("the Service %s of an earlier check still exists: %w", ours[0], context.Cause(ctx))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -16,7 +16,7 @@ func exampleFlags() *pflag.FlagSet {
 var files = map[string]string{
 	"version: 1.30\r\nslow: yes\r\n": "--slow --version 1.30",
 	"slow: false\ncidr: ['a,b', c]":  "--cidr a,b --cidr c --slow=false",
-	"slow: true\nverison: 1":         `f:2: unknown option "verison"`,
+	"slow: true\nrelease: 1":         `f:2: unknown option "release"`,
 	"slow: true\n---\ncidr: a":       "document",
 	"cidr: []":                       "cidr is empty",
 	"version: {name}":                "needs a plain value",

@@ -10,7 +10,7 @@ import (
 // Crashed describes the crash of a component that watches Services for all checks, or returns nil.
 func (w *World) Crashed() error {
 	if w.Server.Alive() != nil { // then the others are not at fault
-		return nil //nolint:nilerr // Alive reports it to the checks
+		return nil // Alive reports it to the checks
 	}
 	if w.dns.mu.TryLock() { // it is held while the server starts
 		defer w.dns.mu.Unlock()
