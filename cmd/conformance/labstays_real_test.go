@@ -89,7 +89,7 @@ func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 func TestStayingLabsOfTwoNamesAreJudgedApart(t *testing.T) {
 	working := startLab(t, "test-working")
 	idle := startLab(t, "test-idle", "--proxy-command", "GREETING=none sh -c 'sleep 100000'; echo over")
-	idle.expect(t, report.ExitNonConformant, "rerun: conformance run --attach=test-idle", idle.attach("--focus", "proxy-tcp-forwarded", "--max-wait", "2s")...)
+	idle.expect(t, report.ExitNonConformant, "--attach=test-idle --focus proxy-tcp-forwarded", idle.attach("--focus", "proxy-tcp-forwarded", "--max-wait", "2s")...)
 	working.expect(t, report.ExitConformant, "conformant", working.attach("--focus", "proxy-tcp-forwarded")...)
 }
 
