@@ -414,6 +414,22 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		script.shots = withheld(false)
 		net.Expect(ctx, "nothing", refusedConnection)
 	}, judged{verdict: Conformant})
+	for verdict, drops := range map[Verdict]bool{Conformant: false, NonConformant: true} {
+		it("to be refused on a port whose ICMP errors another port used up, or that drops, is "+string(verdict), func(ctx context.Context, net *Network) {
+			starved := refusedConnection
+			starved.To = netip.AddrPortFrom(vip.Addr(), vip.Port()+1)
+			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+				switch {
+				case p.To.Addr() != vip.Addr():
+					return script.honest(p)
+				case p.To == starved.To && (drops || p.Timeout < LossTimeout):
+					return met(candidate.Dropped)
+				}
+				return met(candidate.Refused)
+			}
+			net.Expect(ctx, "nothing", refusedConnection, starved)
+		}, judged{verdict: verdict})
+	}
 	it("to be refused is violated by who drops every second connection", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
 			switch {

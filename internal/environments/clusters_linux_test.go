@@ -96,7 +96,7 @@ func (c *userCluster) expect(t *testing.T, args, want string, code int) {
 }
 
 // TestManagedCluster combines EKS's kube-proxy configuration and pod limit, a renamed DNS Service, and Talos's default
-// Pod Security level. It then adds a firewall, and takes a permission away.
+// Pod Security level, on nodes that rate-limit ICMP errors as Linux does by default. It then adds a firewall, and takes a permission away.
 func TestManagedCluster(t *testing.T) {
 	c := newUserCluster(t, "nftables")
 	c.admin(t, `
@@ -115,7 +115,7 @@ until kubectl run probe --image=none --privileged --dry-run=server 2>&1 | grep -
 	c.onNodes(t, `docker exec $node sh -c "$2"`, `echo 'maxPods: 17' >>/var/lib/kubelet/config.yaml; systemctl restart kubelet`)
 	c.admin(t, `kubectl wait nodes --all --timeout=2m --for=jsonpath='{.status.allocatable.pods}'=17; kubectl wait nodes --all --for=condition=Ready; k wait pods --all --timeout=2m --for=condition=Ready`)
 
-	const selection = " --context=limited --focus=proxy-node-port-loopback-declared,proxy-dns-clusterip,proxy-captures-port"
+	const selection = " --context=limited --focus=proxy-node-port-loopback-declared,proxy-dns-unnamed-port,proxy-captures-port --skip=proxy-target-port-number"
 	c.expect(t, "doctor"+selection, "all permissions are granted", 0)
 	c.expect(t, "run --require-complete"+selection, "kube-proxy: nftables", 0)
 	c.admin(t, `iptables -I OUTPUT -p tcp --dport 20000:28999 -j REJECT`)
