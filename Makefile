@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -94,6 +94,10 @@ soak: build
 ## selftest: inject every fault and run the checks that it can affect
 selftest: build
 	$(BIN) selftest --report-dir $(REPORT_DIR)/selftest
+
+## selftest-quick: inject every fault and run only the checks of the requirements that it breaks
+selftest-quick: build
+	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
 
 ## selftest-complete: run every check against every fault
 # It names each check that a fault changed without having seemed to reach it.

@@ -3,7 +3,7 @@
 # VALE names a program; without it the one of the tools module is built.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-vale=(${VALE:-go tool -modfile=tools/go.mod vale})
+vale=(${VALE:-env CGO_ENABLED=1 go tool -modfile=tools/go.mod vale})
 texts=$(mktemp -d)
 trap 'rm -rf "$texts"' EXIT
 
