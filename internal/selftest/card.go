@@ -103,7 +103,7 @@ func (c *Card) add(sound *report.Report) {
 		switch {
 		case failed[x.Check]:
 			c.seen++
-		case c.all:
+		case c.all && !c.quick: // a quick run skips the faults that fail a check only as a side effect
 			c.NeverFailed = append(c.NeverFailed, x.Check)
 		}
 	}

@@ -72,3 +72,13 @@ func TestAFaultIsNotCaughtByWhatIsBlocked(t *testing.T) {
 	}
 	t.Error("no requirement builds on another one")
 }
+
+func TestOnlyAFullRunCanShowThatACheckNeverFails(t *testing.T) {
+	passing := &report.Report{Checks: []report.CheckVerdict{{Result: check.Result{Check: "a", Verdict: check.Conformant}}}}
+	for quick, want := range map[bool]int{false: 1, true: 0} {
+		c := &Card{all: true, quick: quick}
+		if c.add(passing); len(c.NeverFailed) != want {
+			t.Errorf("quick=%t: never failed: %q", quick, c.NeverFailed)
+		}
+	}
+}
