@@ -163,9 +163,9 @@ func (c Client) String() string {
 	case c.Node != "":
 		return "host of " + c.Node
 	case c.Gateway != "":
-		return "outside by " + c.Gateway
+		return "external client via " + c.Gateway
 	case c.Balanced:
-		return "outside by load balancers"
+		return "external client via load balancers"
 	}
 	return "pod " + c.Pod.Name
 }

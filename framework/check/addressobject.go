@@ -55,7 +55,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 		all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		Must(err)
 		g.Expect(slices.ContainsFunc(all.Items, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, ip) })).
-			To(gomega.BeTrue(), "a Service owns %s, which was released and is allocated again", ip)
+			To(gomega.BeTrue(), "a Service owns %s, which was released and reallocated", ip)
 	})
 	if unmet != "" {
 		failLater(unmet, spec.AllocFreedStaysFree)

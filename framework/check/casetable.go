@@ -123,7 +123,7 @@ func casesSeen(cases []Case, outcomes [][]candidate.Outcome) (seen []CaseSeen) {
 	return seen
 }
 
-// clientsText names clients, those of one kind together: "pods a, b; hosts of node-1, node-2; outside by node-1 (32 addresses)".
+// clientsText names clients, those of one kind together: "pods a, b; hosts of node-1, node-2; external client via node-1 (32 addresses)".
 func clientsText(clients []candidate.Client) string {
 	var pods, hosts, gateways, rest []string
 	addresses := map[string][]string{}
@@ -155,7 +155,7 @@ func clientsText(clients []candidate.Client) string {
 	for _, kind := range []struct {
 		one, several string
 		names        []string
-	}{{"outside by ", "outside by ", gateways}, {"pod ", "pods ", pods}, {"host of ", "hosts of ", hosts}, {"", "", rest}} {
+	}{{"external client via ", "external clients via ", gateways}, {"pod ", "pods ", pods}, {"host of ", "hosts of ", hosts}, {"", "", rest}} {
 		switch len(kind.names) {
 		case 0:
 		case 1:

@@ -23,7 +23,7 @@ func TestATableOfCasesMarksWhatIsUnmet(t *testing.T) {
 		"after: the Service is created",
 		"not met within 30s",
 		"   client                      to                        expected       observed",
-		"✗  outside by node-1           203.0.113.1:30080/UDP     dropped        1× by b on 8080, seen from 10.0.0.1",
+		"✗  external client via node-1  203.0.113.1:30080/UDP     dropped        1× by b on 8080, seen from 10.0.0.1",
 		"✗  pod client from port 40000  10.96.0.7:80/TCP/healthz  HTTP 200       1× HTTP 503",
 		"✓  host of node-0              10.96.0.7:80/TCP          answered by a  1× by a on 8080, seen from 10.0.0.1",
 	}, "\n")
@@ -57,9 +57,9 @@ func TestATableOfCasesFoldsWhatFaredAlike(t *testing.T) {
 		add(candidate.Client{Gateway: "node-3", Address: i}, "198.19.0.9:80", met(candidate.Dropped))
 	}
 	want := strings.Join([]string{
-		"✗  outside by node-1, node-2; pods x, y              198.19.0.1:80/TCP, 198.19.0.2:80/TCP  answered by a  1× dropped",
-		"✗  host of node-1                                    198.19.0.1:80/TCP, 198.19.0.2:80/TCP  answered by a  1× refused",
-		"✗  outside by node-3 (addresses 1, 2, 3 and 2 more)  198.19.0.9:80/TCP                     answered by a  1× dropped",
+		"✗  external clients via node-1, node-2; pods x, y             198.19.0.1:80/TCP, 198.19.0.2:80/TCP  answered by a  1× dropped",
+		"✗  host of node-1                                             198.19.0.1:80/TCP, 198.19.0.2:80/TCP  answered by a  1× refused",
+		"✗  external client via node-3 (addresses 1, 2, 3 and 2 more)  198.19.0.9:80/TCP                     answered by a  1× dropped",
 	}, "\n")
 	if got := tableOf("a change", time.Second, 0, cases, outcomes); !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s\nwant at the end\n%s", got, want)

@@ -74,7 +74,7 @@ func needClaimed(features []string) {
 func notClaimed(features ...string) string {
 	for _, f := range features {
 		if why := refusedFeature(f); why != "" {
-			return fmt.Sprintf("it uses %s, which the admission of this candidate refuses: %s", f, why)
+			return fmt.Sprintf("it uses %s, which admission control rejects: %s", f, why)
 		}
 	}
 	return fmt.Sprintf("it uses %s, which is not claimed or declared", strings.Join(features, ", "))
@@ -320,7 +320,7 @@ func (n *Network) withinClaims(cases []Case) (judged []Case, places []int) {
 		ginkgo.Skip(notClaimed(beyond...))
 	}
 	if left := len(cases) - len(judged); left > 0 {
-		Record("left out", "%d of %d cases, because they require %s", left, len(cases), strings.Join(beyond, ", "))
+		Record("skipped", "%d of %d cases, because they require %s", left, len(cases), strings.Join(beyond, ", "))
 	}
 	return judged, places
 }

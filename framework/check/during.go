@@ -63,7 +63,7 @@ func droppedAtFirst(outcomes, controls []candidate.Outcome) []candidate.Outcome 
 	if len(repeated) == 0 {
 		return outcomes
 	}
-	Record("repeated packets", "%d of %d connections lost their first packet; none of %d concurrent connections to a pod IP did", len(repeated), len(outcomes), len(controls))
+	Record("retransmissions", "%d of %d connections lost their first packet; none of %d concurrent connections to a pod IP did", len(repeated), len(outcomes), len(controls))
 	if len(repeated) == 1 && outcomes[repeated[0]].Repeated == 1 {
 		return outcomes
 	}

@@ -298,7 +298,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("that is silent and must hold at once is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Refused) }
 		net.ExpectNow(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: Unanswered()})
-	}, judged{verdict: Unknown, reason: "positive control: the client (outside by node-1) cannot reach pod control-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	it("that is silent is not proven where the wrong pod answers the control", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
@@ -351,7 +351,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("to be refused is not met by what the network says of everybody", func(ctx context.Context, net *Network) {
 		script.shots = noWay(candidate.Unreachable)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AllOf(ConnectionRefused(), Unanswered())})
-	}, judged{verdict: NonConformant, message: []string{"2× unreachable, as nobody is"}})
+	}, judged{verdict: NonConformant, message: []string{"2× unreachable, like any unassigned address"}})
 	it("is undecided for a pod that does not reach another by the protocol either", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.Protocol == corev1.ProtocolUDP {
@@ -494,12 +494,12 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("is undecided for a client outside that does not reach a pod either", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "positive control: the client (outside by node-1) cannot reach pod control-"})
+	}, judged{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	external := netip.MustParseAddrPort("198.19.0.1:80")
 	for _, witnesses := range []bool{false, true} {
 		want := judged{verdict: NonConformant, message: []string{"dropped"}}
 		if witnesses {
-			want = judged{verdict: Unknown, reason: "positive control: the client (outside by node-1) cannot reach its node at 198.19.255.254:9"}
+			want = judged{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach its node at 198.19.255.254:9"}
 		}
 		it(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
 			net.what.Witnesses = witnesses
@@ -582,7 +582,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("is undecided where the network answers for every address", func(ctx context.Context, net *Network) {
 		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Answered) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "negative control: the client (outside by node-2) got a response from the unassigned address 203.0.113.113:80"})
+	}, judged{verdict: Unknown, reason: "negative control: the client (external client via node-2) got a response from the unassigned address 203.0.113.113:80"})
 	it("that a stranger answers is a violation where nobody answers for every address", func(ctx context.Context, net *Network) {
 		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {

@@ -26,7 +26,7 @@ func (m *matcher) Match(actual any) (ok bool, err error) {
 func (m *matcher) FailureMessage(any) string { return "expected " + m.wanted + "\nobserved " + m.seen }
 
 func (m *matcher) NegatedFailureMessage(any) string {
-	return "expected not " + m.wanted + "\nobserved " + m.seen
+	return "did not expect " + m.wanted + "\nobserved " + m.seen
 }
 
 func onResponse(wanted string, meets func(Response) bool) types.GomegaMatcher {

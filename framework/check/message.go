@@ -22,7 +22,7 @@ func plainMessage(message string) string {
 			}
 			switch {
 			case demand == "to be true" && said != "":
-				return "expected that " + said + "\nobserved that it is not so"
+				return "expected that " + said + "\nobserved that this was false"
 			case demand == "to be false" && said != "":
 				return "expected that this does not happen\nobserved that " + said
 			}

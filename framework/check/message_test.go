@@ -19,7 +19,7 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 		want   string
 	}{
 		{func() { g.Expect(false).To(gomega.BeTrue(), "the watch goes on until %s", "DELETED") },
-			"expected that the watch goes on until DELETED\nobserved that it is not so"},
+			"expected that the watch goes on until DELETED\nobserved that this was false"},
 		{func() { g.Expect(true).To(gomega.BeFalse(), "10.96.0.7 was handed out twice") },
 			"expected that this does not happen\nobserved that 10.96.0.7 was handed out twice"},
 		{func() { g.Expect("10.96.0.1").To(gomega.Equal("10.96.0.2"), "the address") },

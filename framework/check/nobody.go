@@ -12,7 +12,7 @@ import (
 )
 
 // unheeded is Unreachable where the network says that of every address that nobody has: the candidate has left the packet alone.
-const unheeded candidate.Result = "unreachable, as nobody is"
+const unheeded candidate.Result = "unreachable, like any unassigned address"
 
 // nobodyIPv4 and nobodyIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.
 var (

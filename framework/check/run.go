@@ -254,7 +254,7 @@ func inapplicable(what *candidate.Description, d *Declaration) string {
 		r := spec.Default().Get(id)
 		switch {
 		case refusedFeature(r.Feature) != "":
-			return fmt.Sprintf("the admission of this candidate refuses the feature %s: %s", r.Feature, refusedFeature(r.Feature))
+			return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
 		case !claimed(r.Feature):
 			return fmt.Sprintf("feature %s is not claimed", r.Feature)
 		case setup.Profiles != nil && !slices.Contains(setup.Profiles, r.Profile):
@@ -395,7 +395,7 @@ func judge(report ginkgo.SpecReport) {
 		}
 	}
 	if t, shots := current.shots.timeline(); t != nil && r.Verdict != NotApplicable && r.Verdict != NotJudged {
-		r.Evidence = append(r.Evidence, Evidence{Name: "who answered whom", Value: t.words(shots), Timeline: t})
+		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.words(shots), Timeline: t})
 	}
 	if setup.Requests > 0 && current.cp != nil {
 		r.Requests = current.cp.journal.commands()

@@ -135,7 +135,7 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 	if len(timeline.Lanes) != mostLanes || timeline.LanesLeftOut != clients-mostLanes || len(timeline.Marks) != mostMarks || timeline.MarksLeftOut != 1+2*mostMarks-mostMarks {
 		t.Errorf("%d lanes and %d left out, %d marks and %d left out", len(timeline.Lanes), timeline.LanesLeftOut, len(timeline.Marks), timeline.MarksLeftOut)
 	}
-	if last := timeline.Lanes[mostLanes-1]; last.Client != fmt.Sprintf("outside by node-1 (address %d)", clients) || told(last.Segments) != "0:a1 0:b1" {
+	if last := timeline.Lanes[mostLanes-1]; last.Client != fmt.Sprintf("external client via node-1 (address %d)", clients) || told(last.Segments) != "0:a1 0:b1" {
 		t.Errorf("the client that moves is not the last one: %+v", last)
 	}
 	if want := 1 + clients + 2*mostMarks; shots != want {

@@ -41,7 +41,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s does not meet: %s\n\n## What the documents say\n\n%s (%s)\n\n", MarkdownText(r.accused(id)), MarkdownText(requirement.Statement), MarkdownText(requirement.Statement), requirement.Level)
+	fmt.Fprintf(&b, "# %s does not meet: %s\n\n## Documented behavior\n\n%s (%s)\n\n", MarkdownText(r.accused(id)), MarkdownText(requirement.Statement), MarkdownText(requirement.Statement), requirement.Level)
 	for _, s := range spec.Default().References(requirement) {
 		name := s.Document.Title
 		if s.Section != "" {
@@ -49,12 +49,12 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		}
 		fmt.Fprintf(&b, "- [%s](%s)\n", MarkdownText(name), s.URL)
 	}
-	b.WriteString("\n## What happens\n")
+	b.WriteString("\n## Observed behavior\n")
 	for _, c := range failing[:min(len(failing), shownDefects)] {
 		fmt.Fprintf(&b, "\nThe check \"%s\":\n\n```\n%s\n```\n", MarkdownText(c.Check), fenced(c.Failure.Message))
 	}
 	if n := len(failing) - shownDefects; n > 0 {
-		fmt.Fprintf(&b, "\n%d more checks failed.\n", n)
+		fmt.Fprintf(&b, "\n%s failed.\n", counted(n, "more check"))
 	}
 	if known := failing[0].KnownDeviation; known != nil {
 		fmt.Fprintf(&b, "\n## Cause\n\n%s\n", MarkdownText(known.Reason))
@@ -67,7 +67,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	}
 	b.WriteString("\n## How to reproduce it\n\n")
 	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
-		fmt.Fprintf(&b, "The last requests of the check, which work on any cluster:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
+		fmt.Fprintf(&b, "The last requests that the check sent (earlier setup may be missing):\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
 			fenced(runNamespace.ReplaceAllString(strings.Join(elsewhere(requests), "\n"), defectNamespace)))
 	}
 	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", id, r.circumstances())

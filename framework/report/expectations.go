@@ -132,10 +132,10 @@ func CheckPublished() error {
 		problems = append(problems, err)
 		for _, x := range list.Deviations {
 			if r := spec.Default().Get(x.Requirement); r != nil && parts[implementation] != "" && r.Part() != parts[implementation] {
-				problems = append(problems, fmt.Errorf("%s: %s is about the %s", name, x.Requirement, r.Part()))
+				problems = append(problems, fmt.Errorf("%s: %s belongs in the list for the %s", name, x.Requirement, r.Part()))
 			}
 			if ended := strings.Contains(x.Versions, "<"); ended != (x.WaitsFor == "") {
-				problems = append(problems, fmt.Errorf("%s: %s: waitsFor is needed for a deviation of the newest version, and for no other", name, x.Requirement))
+				problems = append(problems, fmt.Errorf("%s: %s: waitsFor must be set if and only if the deviation affects the latest version", name, x.Requirement))
 			}
 		}
 	}
@@ -165,7 +165,7 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 			bad("unknown requirement")
 		}
 		if x.Own {
-			bad("own is not for lists: a run says it")
+			bad("own is set by the run and is not allowed in an expectations file")
 		}
 		if x.Reason == "" {
 			bad("a reason is required")
@@ -181,7 +181,7 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 				bad("expires %q is not a date like 2027-01-31", x.Expires)
 			}
 		} else if x.WaitsFor != "" {
-			bad("it waits for %s: expires must say on which day to look again", x.WaitsFor)
+			bad("waitsFor is set (%s), so expires must give a review date", x.WaitsFor)
 		}
 	}
 	return e, errors.Join(problems...)

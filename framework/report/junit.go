@@ -218,13 +218,13 @@ func (r *Report) asAWhole() junitSuite {
 		s.Errors++
 	}
 	if r.Interrupted {
-		fail("judges every check", fmt.Sprintf("interrupted: %d checks did not finish", r.CutOff()))
+		fail("judges every check", fmt.Sprintf("interrupted: %s did not finish", counted(r.CutOff(), "check")))
 	}
 	for _, e := range r.Ended {
 		fail(e.Program+" runs until the end", e.How)
 	}
 	if r.NotRun > 0 && !r.Interrupted {
-		fail("judges every check", fmt.Sprintf("%d checks gave no result", r.NotRun))
+		fail("judges every check", counted(r.NotRun, "check")+" gave no result")
 	}
 	if r.Verdict == check.Blocked {
 		fail("finds what blocks", "some requirements are blocked by a failure that this run does not report")

@@ -88,7 +88,7 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 		slices.SortStableFunc(groups, func(a, b group) int { return b.checks - a.checks })
 		for i, g := range groups {
 			if i == listedReasons {
-				fmt.Fprintf(w, "%s%s%s  for %d more reasons: see the reports\n", p.Yellow, verdict, p.Reset, len(groups)-i)
+				fmt.Fprintf(w, "%s%s%s  for %s: see the reports\n", p.Yellow, verdict, p.Reset, counted(len(groups)-i, "more reason"))
 				break
 			}
 			fmt.Fprintf(w, "%s%s%s  %s: %s\n", p.Yellow, verdict, p.Reset, counted(g.checks, "check"), strings.TrimPrefix(oneLine(g.reason), "blocked "))
@@ -104,10 +104,15 @@ type group struct {
 
 // counted is a number of things: "1 check", "2 checks".
 func counted(n int, thing string) string {
+	return fmt.Sprintf("%d %s", n, plural(n, thing))
+}
+
+// plural returns the form of a regular noun that follows the number n.
+func plural(n int, noun string) string {
 	if n == 1 {
-		return "1 " + thing
+		return noun
 	}
-	return fmt.Sprintf("%d %ss", n, thing)
+	return noun + "s"
 }
 
 // indented puts a text below a heading.

@@ -26,7 +26,7 @@ func (r *Report) Markdown() ([]byte, error) {
 	row("checks", r.Summary.Checks)
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, %.0f s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seconds, r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
 	if t := r.TimeToConsistency; t != nil {
-		fmt.Fprintf(&b, " Network programming latency over %d changes: p50 %.2f s, p99 %.2f s, max %.2f s.", t.Changes, t.P50, t.P99, t.Max)
+		fmt.Fprintf(&b, " Network programming latency over %s: p50 %.2f s, p99 %.2f s, max %.2f s.", counted(t.Changes, "change"), t.P50, t.P99, t.Max)
 	}
 	if r.Residue != nil {
 		fmt.Fprintf(&b, " Leaked resources: %d.", len(r.Residue.Left))

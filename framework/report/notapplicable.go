@@ -84,6 +84,6 @@ func (r *Report) writeNotApplicable(w io.Writer) {
 		more += len(n.IDs)
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "not applicable  %d requirements for other reasons: see %s\n", more, JSONFile)
+		fmt.Fprintf(w, "not applicable  %s for other reasons: see %s\n", counted(more, "requirement"), JSONFile)
 	}
 }

@@ -116,8 +116,14 @@ func (r *Report) WhyNotJudged() (all []Unjudging) {
 func (c *CheckVerdict) judgedBy() string { return inBrackets(c.JudgedBy) }
 
 func inBrackets(by string) string {
-	if by == "" {
+	// The values of these constants are part of the released API, so they are reworded only for display.
+	switch by {
+	case "":
 		return ""
+	case check.ByImplementation:
+		by = "a declaration in the --implementation file"
+	case check.ByFreeRange:
+		by = "more free cluster IPs or node ports"
 	}
 	return " (needs " + visible(by) + ")"
 }
@@ -128,7 +134,7 @@ const listedUnjudged = 8
 // writeNotJudged writes why requirements were not judged, and what would decide them.
 func (r *Report) writeNotJudged(w io.Writer) {
 	if n := len(r.unasked(r.catalogue())); n > 0 {
-		fmt.Fprintf(w, "not tested  %d requirements: not selected\n", n)
+		fmt.Fprintf(w, "not tested  %s: not selected\n", counted(n, "requirement"))
 	}
 	reasons := r.WhyNotJudged()
 	for _, u := range reasons[:min(len(reasons), listedUnjudged)] {
@@ -143,6 +149,6 @@ func (r *Report) writeNotJudged(w io.Writer) {
 		more += len(u.IDs)
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "not tested  %d requirements for other reasons: see %s\n", more, JSONFile)
+		fmt.Fprintf(w, "not tested  %s for other reasons: see %s\n", counted(more, "requirement"), JSONFile)
 	}
 }

@@ -37,10 +37,10 @@ func openPartial(path string) (*Report, error) {
 	lines := bytes.Split(data, []byte("\n"))
 	var begun beginning
 	if err := json.Unmarshal(lines[0], &begun); err != nil || begun.SchemaVersion == 0 {
-		return nil, fmt.Errorf("read report: %s does not begin with what the run was: it ended before its first check", path)
+		return nil, fmt.Errorf("read report: %s has no run header: the run stopped before its first check", path)
 	}
 	if begun.SchemaVersion > SchemaVersion {
-		return nil, fmt.Errorf("%s: the results have schema version %d, this program knows %d: use the program of suite %s", path, begun.SchemaVersion, SchemaVersion, visible(begun.SuiteVersion))
+		return nil, fmt.Errorf("%s: the results have schema version %d, but this binary reads %d: use conformance %s", path, begun.SchemaVersion, SchemaVersion, visible(begun.SuiteVersion))
 	}
 	run := Run{
 		SuiteVersion: begun.SuiteVersion, Candidate: begun.Candidate, Started: begun.Started, Seed: begun.Seed, Planned: begun.Planned, Interrupted: true,

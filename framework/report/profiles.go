@@ -98,7 +98,7 @@ func (r *Report) writeProfiles(w io.Writer) {
 		for _, c := range []struct {
 			count int
 			what  string
-		}{{n.NonConformant - n.KnownDeviations, "not met"}, {n.KnownDeviations, "known deviations"}, {n.Blocked, "blocked"}, {n.Unknown, "unknown"}, {n.NotJudged, "not tested"}, {outside, "not applicable"}} {
+		}{{n.NonConformant - n.KnownDeviations, "not met"}, {n.KnownDeviations, plural(n.KnownDeviations, "known deviation")}, {n.Blocked, "blocked"}, {n.Unknown, "unknown"}, {n.NotJudged, "not tested"}, {outside, "not applicable"}} {
 			if c.count > 0 {
 				line += fmt.Sprintf(", %d %s", c.count, c.what)
 			}

@@ -341,7 +341,7 @@ func (r *Report) VerdictLine() string {
 		line += fmt.Sprintf("; shard %s", r.Selection.Shard)
 	}
 	if n := r.CutOff(); r.Interrupted {
-		line += fmt.Sprintf("; interrupted, %d checks did not finish", n)
+		line += fmt.Sprintf("; interrupted, %s did not finish", counted(n, "check"))
 	}
 	if len(r.Ended) > 0 {
 		line += fmt.Sprintf("; %s exited unexpectedly", r.Ended[0].Program)
@@ -375,7 +375,7 @@ func (r *Report) verdictOnMusts() string {
 	case AsExpected:
 		return fmt.Sprintf("non-conformant, as %s expects: %s outside the published known deviations", r.list(), counted(r.ownExcuses(), "failed requirement"))
 	case Unlisted:
-		return fmt.Sprintf("%d expected failures passed: update the list of known deviations", len(r.UnexpectedPasses))
+		return counted(len(r.UnexpectedPasses), "expected failure") + " passed: update the list of known deviations"
 	case check.NotApplicable:
 		return "nothing was tested: no check applies"
 	case check.NotJudged:

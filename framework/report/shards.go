@@ -90,7 +90,7 @@ func (s ShardReport) fits() error {
 	case s.Catalogue != spec.Digest():
 		return fmt.Errorf("%s uses a different catalogue from this binary: merge it with conformance %s", s.Path, visible(s.SuiteVersion))
 	case s.Interrupted || s.NotRun > 0:
-		return fmt.Errorf("%s is incomplete, %d checks did not finish: run shard %s again", s.Path, s.CutOff(), s.Selection.Shard)
+		return fmt.Errorf("%s is incomplete, %s did not finish: run shard %s again", s.Path, counted(s.CutOff(), "check"), s.Selection.Shard)
 	case s.Candidate.Implementation == "":
 		return fmt.Errorf("%s tested nothing because it had no cluster: run shard %s again", s.Path, s.Selection.Shard)
 	}

@@ -85,7 +85,7 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 	r.writeNotJudged(w)
 	r.writeNotApplicable(w)
 	if t := r.TimeToConsistency; t != nil {
-		fmt.Fprintf(w, "network programming latency over %d changes: p50 %.2f s, p99 %.2f s, max %.2f s\n", t.Changes, t.P50, t.P99, t.Max)
+		fmt.Fprintf(w, "network programming latency over %s: p50 %.2f s, p99 %.2f s, max %.2f s\n", counted(t.Changes, "change"), t.P50, t.P99, t.Max)
 	}
 	for _, note := range r.ExpectationNotes {
 		fmt.Fprintf(w, "note: %s\n", visible(oneLine(note)))
@@ -97,13 +97,13 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 		fmt.Fprintf(w, "%sexited unexpectedly%s  %s: %s\n    log in the report directory: %s\n", p.Red, p.Reset, visible(e.Program), plaintext.Lines(e.How), visible(e.Log))
 	}
 	if n := len(r.Ended) - listedEnded; n > 0 {
-		fmt.Fprintf(w, "and %d more components exited unexpectedly: see report.json\n", n)
+		fmt.Fprintf(w, "and %s exited unexpectedly: see report.json\n", counted(n, "more component"))
 	}
 	if r.Residue != nil && len(r.Residue.Left) > 0 {
 		fmt.Fprintf(w, "%sleaked resources%s  %s\n", p.Yellow, p.Reset, visible(r.ResidueLine()))
 	}
 	if r.NotRun > 0 {
-		fmt.Fprintf(w, "%d checks did not run\n", r.NotRun)
+		fmt.Fprintf(w, "%s did not run\n", counted(r.NotRun, "check"))
 	}
 	if line := r.RootsLine(); line != "" {
 		fmt.Fprintln(w, line)

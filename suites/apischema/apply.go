@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(applyConflict(".spec.sessionAffinity"))
 			svc := applied(ctx, cp)
 			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP))
-			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "a refused apply changed the field")
+			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "a rejected apply changed the field")
 		})
 
 	check.It(spec.APIApplyForce, "takes a field over by force",
@@ -92,18 +92,18 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None"`), applyForce())).To(check.BeAccepted())
 			Expect(applied(ctx, cp).Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityNone))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(applyConflict(".spec.sessionAffinity"), "for the former owner")
+			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(applyConflict(".spec.sessionAffinity"), "apply by the former owner")
 		})
 
 	check.It(spec.APIApplyShared, "keeps a shared field until its last owner leaves it out",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const shared = `"publishNotReadyAddresses":true`
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(shared))).To(check.BeAccepted(), "the same value is no conflict")
+			Expect(cp.Apply(ctx, "second", applyName, applySpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(applied(ctx, cp).Spec.PublishNotReadyAddresses).To(BeTrue(), "the second manager still owns the field")
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(``))).To(check.BeAccepted())
-			Expect(applied(ctx, cp).Spec.PublishNotReadyAddresses).To(BeFalse(), "the field is still set, although nobody owns it any more")
+			Expect(applied(ctx, cp).Spec.PublishNotReadyAddresses).To(BeFalse(), "the field is still set although no manager owns it")
 		})
 
 	check.It(spec.APIApplyRemovesOwn, "removes what a manager leaves out, and nothing of others",
@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			svc := applied(ctx, cp)
 			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
 			Expect(svc.Spec.ExternalIPs).To(BeEmpty())
-			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP), "the field of the second manager")
+			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
 		})
 
 	check.It(spec.APIApplyUpdateConflict, "refuses another value for a field that an update has set",
@@ -147,7 +147,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
-				applyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the name of the port of the first manager")
+				applyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
 		})
 
 	check.It(spec.APIApplyPortKeys, "removes one of two ports with the same number",
@@ -181,8 +181,8 @@ var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 	check.It(spec.APIApplyClientError, "is the mistake of the client",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for what, fields := range map[string]string{
-				"a port that is named twice": `"ports":[{"name":"a","port":80},{"name":"b","port":80}]`,
-				"a text for a list":          `"ports":"80"`,
+				"a duplicate port":           `"ports":[{"name":"a","port":80},{"name":"b","port":80}]`,
+				"a string instead of a list": `"ports":"80"`,
 			} {
 				Expect(cp.Apply(ctx, "first", applyName, applySpec(fields))).To(check.BeRefused(), "%s", what)
 			}

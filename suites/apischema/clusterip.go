@@ -25,7 +25,7 @@ var clusterIPFields = []string{"spec.clusterIP", "spec.clusterIPs", "spec.cluste
 func clusterIPDemandAddress(ip string) {
 	ginkgo.GinkgoHelper()
 	_, err := netip.ParseAddr(ip)
-	Expect(err).NotTo(HaveOccurred(), "the cluster IP must be an address")
+	Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
 }
 
 // clusterIPUnused returns an address of a family that is likely to be free and to stay so. It is one of the lower band,
@@ -81,7 +81,7 @@ func clusterIPObstacle(ctx context.Context, cp *check.ControlPlane, ip string) s
 	if slices.ContainsFunc(all.Items, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, ip) }) {
 		return ""
 	}
-	return "no Service has it, but " + a.String()
+	return "no Service uses it, but " + a.String()
 }
 
 // clusterIPFreed demands that an address is free that a Service held. object is that which stood for it while it did.
@@ -143,7 +143,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		var ips []netip.Addr
 		for range check.OrderedBy() {
 			ip, err := netip.ParseAddr(cp.Arrange(ctx, check.Service(cp.Name("a"))).Spec.ClusterIP)
-			Expect(err).NotTo(HaveOccurred(), "the cluster IP must be an address")
+			Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
 			ips = append(ips, ip)
 		}
 		check.Record("assigned in this order", "%v", ips)

@@ -40,10 +40,10 @@ func clusterIPsDemandFamilies(svc *corev1.Service, families ...corev1.IPFamily) 
 	ginkgo.GinkgoHelper()
 	Expect(svc.Spec.IPFamilies).To(Equal(families), "ipFamilies")
 	Expect(svc.Spec.ClusterIPs).To(HaveLen(len(families)), "clusterIPs")
-	Expect(svc.Spec.ClusterIP).To(Equal(svc.Spec.ClusterIPs[0]), "clusterIP and the first of clusterIPs")
+	Expect(svc.Spec.ClusterIP).To(Equal(svc.Spec.ClusterIPs[0]), "clusterIP must equal clusterIPs[0]")
 	for i, s := range svc.Spec.ClusterIPs {
 		ip, err := netip.ParseAddr(s)
-		Expect(err).NotTo(HaveOccurred(), "the cluster IP must be an address")
+		Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
 		Expect(ip.Is4()).To(Equal(families[i] == corev1.IPv4Protocol), "%s must be an %s address", ip, families[i])
 	}
 }
@@ -81,11 +81,11 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		other := check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()
 		for what, set := range map[string]func(*corev1.ServiceSpec){
-			"another address":      func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
-			"None beside address":  func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = corev1.ClusterIPNone, []string{ip} },
-			"address beside None":  func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = ip, []string{corev1.ClusterIPNone} },
-			"no clusterIP":         func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{ip} },
-			"no clusterIP of None": func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{corev1.ClusterIPNone} },
+			"another address":                            func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
+			"clusterIP None with an IP in clusterIPs":    func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = corev1.ClusterIPNone, []string{ip} },
+			"an IP in clusterIP with None in clusterIPs": func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = ip, []string{corev1.ClusterIPNone} },
+			"no clusterIP":                               func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{ip} },
+			"None in clusterIPs without clusterIP":       func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{corev1.ClusterIPNone} },
 		} {
 			name := cp.Name("a")
 			svc := check.Service(name, func(s *corev1.Service) { set(&s.Spec) })

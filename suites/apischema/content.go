@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(a.media).To(Equal("application/yaml"))
 			var svc corev1.Service
 			Expect(yaml.UnmarshalStrict(a.body, &svc)).To(Succeed(), "%s", a.body)
-			Expect(strings.TrimSpace(string(a.body))).NotTo(HavePrefix("{"), "YAML for people, not JSON")
+			Expect(strings.TrimSpace(string(a.body))).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
 			Expect(cp.Get(ctx, "encoded").Service).To(And(HaveField("Labels", Equal(map[string]string{"quoted": "yes"})), HaveField("Spec", svc.Spec)))
 		})
 

@@ -18,9 +18,9 @@ import (
 func dryRunUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service, what string) {
 	ginkgo.GinkgoHelper()
 	stored := cp.Get(ctx, before.Name).Service
-	Expect(stored).NotTo(BeNil(), "%s must delete nothing", what)
-	Expect(stored.ResourceVersion).To(Equal(before.ResourceVersion), "%s must write nothing", what)
-	Expect(stored.Spec).To(Equal(before.Spec), "%s must change nothing", what)
+	Expect(stored).NotTo(BeNil(), "%s must not delete the Service", what)
+	Expect(stored.ResourceVersion).To(Equal(before.ResourceVersion), "%s must not persist anything", what)
+	Expect(stored.Spec).To(Equal(before.Spec), "%s must not change the Service", what)
 }
 
 var _ = ginkgo.Describe("a dry run", func() {
@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			a := cp.Create(ctx, check.Service("dry"), check.DryRun())
 			Expect(a).To(check.BeAccepted())
 			Expect(a.Code).To(Equal(http.StatusCreated))
-			Expect(a.Service).To(HaveField("Spec.Type", corev1.ServiceTypeClusterIP), "the answer shows the defaults")
+			Expect(a.Service).To(HaveField("Spec.Type", corev1.ServiceTypeClusterIP), "the response must include the defaults")
 			Expect(a.Service.UID).NotTo(BeEmpty())
 			objectAbsent(ctx, cp, "dry")
 			Expect(cp.Create(ctx, check.Service("dry"))).To(check.BeAccepted(), "the name must still be free")
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			changed.Spec.Selector = map[string]string{"app": "other"}
 			a := cp.Update(ctx, changed, check.DryRun())
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service).To(HaveField("Spec.Selector", HaveKeyWithValue("app", "other")), "the answer shows the change")
+			Expect(a.Service).To(HaveField("Spec.Selector", HaveKeyWithValue("app", "other")), "the response must reflect the change")
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			} {
 				a := cp.Patch(ctx, applyName, patch, body, check.DryRun(), check.Query("fieldManager", "first"))
 				Expect(a).To(check.BeAccepted(), "%s", patch)
-				Expect(a.Service).To(HaveField("Spec.PublishNotReadyAddresses", true), "the answer to %s shows the change", patch)
+				Expect(a.Service).To(HaveField("Spec.PublishNotReadyAddresses", true), "the response to %s must reflect the change", patch)
 				dryRunUnchanged(ctx, cp, before, string(patch))
 			}
 		})
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 				nodePortsOf(named[0], 0, named[1])(changed)
 				a := cp.Update(ctx, changed, check.DryRun())
 				Expect(a).To(check.BeAccepted(), "node ports %d and %d are free", named[0], named[1])
-				Expect([2]int32{a.Service.Spec.Ports[0].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal(named), "the node ports that are named")
+				Expect([2]int32{a.Service.Spec.Ports[0].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal(named), "the requested node ports")
 				dryRunUnchanged(ctx, cp, before, "a dry run")
 			}
 		})
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 			body := []byte(`{"apiVersion":"v1","kind":"DeleteOptions","dryRun":["All"]}`)
-			Expect(cp.Do(ctx, http.MethodDelete, cp.Path("dry"), "application/json", body)).To(check.BeAccepted(), "asked for in the body")
+			Expect(cp.Do(ctx, http.MethodDelete, cp.Path("dry"), "application/json", body)).To(check.BeAccepted(), "dryRun set in the DeleteOptions body")
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 
@@ -143,7 +143,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.MergePatch(ctx, "missing", `{}`, check.DryRun())).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound))
 			Expect(cp.Delete(ctx, "missing", check.DryRun())).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound))
 			Expect(cp.MergePatch(ctx, "taken", `{"metadata":{"labels":{"a":"b"}}}`)).To(check.BeAccepted())
-			Expect(cp.Update(ctx, svc, check.DryRun())).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict), "an older state")
+			Expect(cp.Update(ctx, svc, check.DryRun())).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict), "an update with a stale resourceVersion")
 		})
 
 	check.It(spec.APIDryRunValue, "is asked for with All alone",

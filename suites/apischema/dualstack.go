@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 						after := typeStored(ctx, cp, name)
 						ipFamilyPolicyDemand(after, policy)
 						clusterIPsDemandFamilies(after, first, second)
-						Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary address must stay")
+						Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 					}
 				})
 		}
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
 		clusterIPsDemandFamilies(after, p, o)
-		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary address must stay")
+		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 	})
 
 	check.It(spec.APIDualStackUpgrade, "takes the second address that the client names", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -109,7 +109,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 						after := typeStored(ctx, cp, name)
 						ipFamilyPolicyDemand(after, corev1.IPFamilyPolicySingleStack)
 						clusterIPsDemandFamilies(after, first)
-						Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary address must stay")
+						Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 						clusterIPHeld(ctx, cp, before.Spec.ClusterIPs[0])
 						clusterIPFreed(ctx, cp, before.Spec.ClusterIPs[1], object)
 					}
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
 		clusterIPsDemandFamilies(after, cp.PrimaryFamily())
-		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary address must stay")
+		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 		clusterIPFreed(ctx, cp, before.Spec.ClusterIPs[1], object)
 	})
 

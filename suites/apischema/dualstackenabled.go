@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 	check.It(spec.APIDualStackEnabledNew, "gives new Services that prefer it two addresses", check.Exclusive(), check.OnServiceCIDR(enabledRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			becomeDualStack(ctx, cp)
-			check.Converge(ctx, "use of the second range", rangeUsed, func(g Gomega) {
+			check.Converge(ctx, "allocation from the secondary Service CIDR", rangeUsed, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("new"), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 				g.Expect(a).To(check.BeAccepted())
 				g.Expect(a.Service.Spec.IPFamilies).To(Equal([]corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}))

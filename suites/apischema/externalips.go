@@ -22,7 +22,7 @@ func externalIPsRefused(ctx context.Context, cp *check.ControlPlane, values ...s
 
 var _ = ginkgo.Describe("external IPs", func() {
 	check.It(spec.APIExternalIPsUnmanaged, "may be shared and repeated", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(cp.Create(ctx, check.Service("one", trafficExternalIPs("192.0.2.10", "192.0.2.10")))).To(check.BeAccepted(), "an address twice")
+		Expect(cp.Create(ctx, check.Service("one", trafficExternalIPs("192.0.2.10", "192.0.2.10")))).To(check.BeAccepted(), "a duplicate address")
 		a := cp.Create(ctx, check.Service("other", trafficExternalIPs("192.0.2.10")))
 		Expect(a).To(check.BeAccepted(), "an address of another Service")
 		Expect(a.Service.Spec.ExternalIPs).To(Equal([]string{"192.0.2.10"}))

@@ -67,15 +67,15 @@ var _ = ginkgo.Describe("the health check node port", func() {
 
 	check.It(spec.APIHealthCheckNodePortAssigned, "is assigned by an update that makes it necessary", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("policy", typeLoadBalancer()))
-		healthCheckAssigned(ctx, cp, cp.MergePatch(ctx, "policy", `{"spec":{"externalTrafficPolicy":"Local"}}`), "a change of the policy")
+		healthCheckAssigned(ctx, cp, cp.MergePatch(ctx, "policy", `{"spec":{"externalTrafficPolicy":"Local"}}`), "after a change of externalTrafficPolicy")
 		cp.Arrange(ctx, check.Service("type"))
-		healthCheckAssigned(ctx, cp, cp.Update(ctx, check.Service("type", healthChecked(0))), "a change of the type")
+		healthCheckAssigned(ctx, cp, cp.Update(ctx, check.Service("type", healthChecked(0))), "after a type change")
 	})
 
 	check.It(spec.APIHealthCheckNodePortChosen, "is the one that the client names", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		a := cp.Create(ctx, check.Service("checked", healthChecked(port)))
-		healthCheckAssigned(ctx, cp, a, "named by the client")
+		healthCheckAssigned(ctx, cp, a, "requested explicitly")
 		Expect(a.Service.Spec.HealthCheckNodePort).To(Equal(port))
 	})
 
@@ -149,7 +149,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		svc := cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
 		Expect(cp.Update(ctx, check.Service("checked", healthChecked(other)))).To(check.BeRefused())
 		typeUnchanged(ctx, cp, svc)
-		nodePortFree(ctx, cp, other, "the update that named it was refused")
+		nodePortFree(ctx, cp, other, "the update that requested it was rejected")
 	})
 
 	check.It(spec.APIHealthCheckNodePortImmutable, "is kept by an update that leaves it out", func(ctx context.Context, cp *check.ControlPlane) {
@@ -162,6 +162,6 @@ var _ = ginkgo.Describe("the health check node port", func() {
 	check.It(spec.APIHealthCheckNodePortRefusedWhole, "is free when the Service that named it is refused", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("refused", healthChecked(port), affinityOf("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))
-		nodePortFree(ctx, cp, port, "the Service that named it was refused")
+		nodePortFree(ctx, cp, port, "the Service that requested it was rejected")
 	})
 })

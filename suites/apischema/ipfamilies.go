@@ -146,8 +146,8 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		for what, patch := range map[string]string{
-			"families alone": ipFamiliesPatch(o, p),
-			"addresses too": fmt.Sprintf(`{"spec":{"ipFamilies":%s,"clusterIP":%q,"clusterIPs":[%q,%q]}}`, ipFamiliesJSON(o, p),
+			"ipFamilies only": ipFamiliesPatch(o, p),
+			"ipFamilies and clusterIPs": fmt.Sprintf(`{"spec":{"ipFamilies":%s,"clusterIP":%q,"clusterIPs":[%q,%q]}}`, ipFamiliesJSON(o, p),
 				before.Spec.ClusterIPs[1], before.Spec.ClusterIPs[1], before.Spec.ClusterIPs[0]),
 		} {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(), what)

@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("a list", func() {
 			}
 			first := listPart(ctx, cp, objectCollection(cp), check.Query("limit", "2"))
 			if first.Continue == "" && len(first.Items) == len(want) {
-				check.Record("limit", "not supported: the list holds everything")
+				check.Record("limit", "not supported: the response contains all items")
 				Expect(listNames(first.Items)).To(Equal(want))
 				return
 			}
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("a list", func() {
 				}
 				part := listPart(ctx, cp, objectCollection(cp), check.Query("limit", "2"), check.Query("continue", next))
 				Expect(len(part.Items)).To(BeNumerically("<=", 2))
-				Expect(part.ResourceVersion).To(Equal(first.ResourceVersion), "all parts are of one state")
+				Expect(part.ResourceVersion).To(Equal(first.ResourceVersion), "all pages must have the same resourceVersion")
 				got, next = append(got, listNames(part.Items)...), part.Continue
 			}
 			Expect(next).To(BeEmpty())

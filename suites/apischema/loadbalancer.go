@@ -87,9 +87,9 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 			a := cp.Create(ctx, check.Service(cp.Name("balanced"), nodePortsOf(0, ports[i]), typeLoadBalancer(), balancerAllocate(allocate)))
 			Expect(a).To(check.BeAccepted(), "allocateLoadBalancerNodePorts %t", allocate)
 			Expect(a.Service.Spec.Ports[1].NodePort).To(Equal(ports[i]), "allocateLoadBalancerNodePorts %t", allocate)
-			Expect(a.Service.Spec.Ports[0].NodePort != 0).To(Equal(allocate), "a node port beside the named one, with allocateLoadBalancerNodePorts %t", allocate)
+			Expect(a.Service.Spec.Ports[0].NodePort != 0).To(Equal(allocate), "a node port in addition to the requested one, with allocateLoadBalancerNodePorts %t", allocate)
 		}
-		nodePortTaken(ctx, cp, ports[0], "a load balancer has it")
+		nodePortTaken(ctx, cp, ports[0], "a LoadBalancer Service uses it")
 	})
 
 	check.It(spec.APILoadBalancerNodePortsDisabledLater, "set to false leaves node ports that are there", func(ctx context.Context, cp *check.ControlPlane) {

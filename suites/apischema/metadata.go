@@ -129,7 +129,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(objectPost(ctx, cp, body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
 			objectAbsent(ctx, cp, "url")
 			a := cp.Do(ctx, http.MethodGet, "/api/v1/namespaces/"+elsewhere+"/services/url", "", nil)
-			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "in the namespace of the body")
+			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "in the namespace given in the request body")
 		})
 
 	check.It(spec.APINamespaceExists, "names a namespace that exists",
@@ -157,7 +157,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 				Expect(cp.Create(ctx, check.Service("annotated", annotated(key)))).To(check.BeInvalid("metadata.annotations"), "annotation %q", key)
 			}
 			objectAbsent(ctx, cp, "annotated")
-			Expect(cp.Create(ctx, check.Service("annotated", annotated("Example.com/Upper_Case.key")))).To(check.BeAccepted(), "letters of either case")
+			Expect(cp.Create(ctx, check.Service("annotated", annotated("Example.com/Upper_Case.key")))).To(check.BeAccepted(), "mixed-case letters")
 			Expect(cp.MergePatch(ctx, "annotated", `{"metadata":{"annotations":{"with space":"v"}}}`)).To(check.BeInvalid("metadata.annotations"), "in an update")
 		})
 
@@ -169,9 +169,9 @@ var _ = ginkgo.Describe("the metadata", func() {
 					s.Annotations = map[string]string{"a": "1", "b": strings.Repeat("x", bytes-len("a1b"))}
 				})
 			}
-			Expect(cp.Create(ctx, check.Service("large", annotated(limit+1)))).To(check.BeInvalid("metadata.annotations"), "one byte more")
+			Expect(cp.Create(ctx, check.Service("large", annotated(limit+1)))).To(check.BeInvalid("metadata.annotations"), "one byte over the size limit")
 			objectAbsent(ctx, cp, "large")
-			Expect(cp.Create(ctx, check.Service("large", annotated(limit)))).To(check.BeAccepted(), "all of it")
+			Expect(cp.Create(ctx, check.Service("large", annotated(limit)))).To(check.BeAccepted(), "exactly at the size limit")
 		})
 
 	check.It(spec.APIOwnerOneController, "has one managing controller at most",
@@ -212,7 +212,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			cp.Arrange(ctx, check.Service("held", check.With(func(s *corev1.Service) { s.Finalizers = []string{metadataFinalizer} })))
 			Expect(cp.Delete(ctx, "held")).To(check.BeAccepted())
 			held := cp.Get(ctx, "held")
-			Expect(held).To(check.BeAccepted(), "the finalizer must keep the Service")
+			Expect(held).To(check.BeAccepted(), "the finalizer must block deletion of the Service")
 			Expect(held.Service.DeletionTimestamp).NotTo(BeNil())
 			Expect(cp.Create(ctx, check.Service("held"))).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonAlreadyExists))
 			Expect(cp.MergePatch(ctx, "held", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
@@ -227,7 +227,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.MergePatch(ctx, "stale", `{"spec":{"selector":{"app":"newer"}}}`)).To(check.BeAccepted())
 			stale.Spec.Selector = map[string]string{"app": "older"}
 			Expect(cp.Update(ctx, stale)).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict))
-			Expect(cp.UpdateStatus(ctx, stale)).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict), "of the status")
+			Expect(cp.UpdateStatus(ctx, stale)).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict), "a status update")
 			current := cp.Get(ctx, "stale").Service
 			Expect(current).To(HaveField("Spec.Selector", HaveKeyWithValue("app", "newer")))
 			current.Spec.Selector = map[string]string{"app": "older"}
@@ -265,7 +265,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			}
 			a := cp.PatchStatus(ctx, "version", `{"metadata":{"labels":{"a":"c"}}}`)
 			Expect(a).To(check.BeAccepted())
-			Expect(seen).NotTo(ContainElement(a.Service.ResourceVersion), "after a change of the status")
+			Expect(seen).NotTo(ContainElement(a.Service.ResourceVersion), "after a status change")
 			Expect(cp.Get(ctx, "version").Service).To(HaveField("ResourceVersion", a.Service.ResourceVersion))
 		})
 
@@ -326,9 +326,9 @@ var _ = ginkgo.Describe("concurrent change", func() {
 				return cp.Do(ctx, http.MethodDelete, cp.Path("precious"), "application/json", []byte(body))
 			}
 			conflict := check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict)
-			Expect(deletion(`{"uid":"11111111-2222-3333-4444-555555555555"}`)).To(conflict, "another uid")
-			Expect(deletion(`{"resourceVersion":"1"}`)).To(conflict, "another resourceVersion")
-			Expect(cp.Get(ctx, "precious")).To(check.BeAccepted(), "a refused deletion must delete nothing")
+			Expect(deletion(`{"uid":"11111111-2222-3333-4444-555555555555"}`)).To(conflict, "a mismatched uid")
+			Expect(deletion(`{"resourceVersion":"1"}`)).To(conflict, "a mismatched resourceVersion")
+			Expect(cp.Get(ctx, "precious")).To(check.BeAccepted(), "a rejected delete must not remove the Service")
 			Expect(deletion(fmt.Sprintf(`{"uid":%q,"resourceVersion":%q}`, svc.UID, svc.ResourceVersion))).To(check.BeAccepted())
 			objectAbsentAfter(ctx, cp, "precious", "it was deleted")
 		})

@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("a name", func() {
 			for _, name := range []string{strings.Repeat("l", 64), "-dash", "dash-", "-", "Upper", "with.dot", "under_score", "with space", "ünïcode", "*"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeInvalid("metadata.name"), "name %q", name)
 			}
-			Expect(cp.List(ctx)).To(BeEmpty(), "refused Services must not be stored")
+			Expect(cp.List(ctx)).To(BeEmpty(), "rejected Services must not be stored")
 		})
 
 	check.It(spec.APINameLeadingDigit, "may begin with a digit", check.Versions(">=1.36"),
@@ -46,6 +46,6 @@ var _ = ginkgo.Describe("a name", func() {
 			for _, name := range []string{"1", "0abc", "9-9"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeInvalid("metadata.name"), "name %q", name)
 			}
-			Expect(cp.List(ctx)).To(BeEmpty(), "refused Services must not be stored")
+			Expect(cp.List(ctx)).To(BeEmpty(), "rejected Services must not be stored")
 		})
 })

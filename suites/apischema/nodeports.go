@@ -54,7 +54,7 @@ func nodePortsAssigned(cp *check.ControlPlane, svc *corev1.Service) {
 	seen := map[int32]bool{}
 	for _, p := range svc.Spec.Ports {
 		Expect(p.NodePort).To(And(BeNumerically(">=", first), BeNumerically("<=", last)), "the node port of port %d", p.Port)
-		Expect(seen[p.NodePort]).To(BeFalse(), "node port %d is given twice", p.NodePort)
+		Expect(seen[p.NodePort]).To(BeFalse(), "node port %d was allocated twice", p.NodePort)
 		seen[p.NodePort] = true
 	}
 }
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("a node port that nobody names", func() {
 		svc := cp.Arrange(ctx, check.Service("late"))
 		svc.Spec.Type = corev1.ServiceTypeNodePort
 		changed := cp.Update(ctx, svc)
-		Expect(changed).To(check.BeAccepted(), "a change of the type")
+		Expect(changed).To(check.BeAccepted(), "after a type change")
 		nodePortsAssigned(cp, changed.Service)
 		svc = changed.Service
 		svc.Spec.Ports[0].Name = "p0"
@@ -120,8 +120,8 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 					wanted.Spec.Ports = append(wanted.Spec.Ports, check.Port("drawn", corev1.ProtocolTCP, 81, 0), check.Port("named", corev1.ProtocolTCP, 82, 0))
 					wanted.Spec.Ports[2].NodePort = named
 					a := cp.Update(ctx, wanted)
-					Expect(a).To(check.BeAccepted(), "node ports %v are free, and %d is named", free, named)
-					Expect([]int32{a.Service.Spec.Ports[1].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal([]int32{free[1-i], named}), "the node port that the server chooses, and the one that is named")
+					Expect(a).To(check.BeAccepted(), "node ports %v are free, and %d is requested", free, named)
+					Expect([]int32{a.Service.Spec.Ports[1].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal([]int32{free[1-i], named}), "the dynamically allocated node port and the requested one")
 					a.Service.Spec.Ports = a.Service.Spec.Ports[:1]
 					a = cp.Update(ctx, a.Service)
 					Expect(a).To(check.BeAccepted(), "the ports are removed")
@@ -149,9 +149,9 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 
 	check.It(spec.APINodePortInUse, "is refused by a create if another Service has it", func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("owner", nodePortOf(0))).Spec.Ports[0].NodePort
-		nodePortTaken(ctx, cp, taken, "a Service of the same namespace has it")
+		nodePortTaken(ctx, cp, taken, "a Service in the same namespace uses it")
 		elsewhere := check.Service("second", check.InNamespace(cp.NewNamespace(ctx)), nodePortOf(taken))
-		Expect(cp.Create(ctx, elsewhere)).NotTo(check.BeAccepted(), "a Service of another namespace has node port %d", taken)
+		Expect(cp.Create(ctx, elsewhere)).NotTo(check.BeAccepted(), "a Service in another namespace uses node port %d", taken)
 	})
 
 	check.It(spec.APINodePortInUse, "is refused by an update if another Service has it", func(ctx context.Context, cp *check.ControlPlane) {
@@ -230,7 +230,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		if cp.Create(ctx, stranger).Accepted() {
 			Expect(cp.Delete(ctx, "stranger")).To(check.BeAccepted())
 		}
-		nodePortTaken(ctx, cp, taken, "its owner exists")
+		nodePortTaken(ctx, cp, taken, "its Service exists")
 	})
 
 	check.It(spec.APINodePortOwner, "is not freed by its former owner", func(ctx context.Context, cp *check.ControlPlane) {
@@ -239,7 +239,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		Expect(cp.MergePatch(ctx, "former", `{"spec":{"type":"ClusterIP"}}`)).To(check.BeAccepted())
 		cp.Arrange(ctx, check.Service("owner", nodePortOf(port)))
 		Expect(cp.Delete(ctx, "former")).To(check.BeAccepted())
-		nodePortTaken(ctx, cp, port, "its present owner exists")
+		nodePortTaken(ctx, cp, port, "its new Service exists")
 	})
 
 	check.It(spec.APINodePortOwner, "stays so while a finalizer holds its owner", func(ctx context.Context, cp *check.ControlPlane) {
@@ -248,10 +248,10 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		svc.Finalizers = []string{"service-conformance.example/hold"}
 		cp.Arrange(ctx, svc)
 		Expect(cp.Delete(ctx, "leaving")).To(check.BeAccepted())
-		nodePortTaken(ctx, cp, port, "its owner is not gone yet")
+		nodePortTaken(ctx, cp, port, "its Service has not been removed yet")
 		Expect(cp.MergePatch(ctx, "leaving", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		Expect(cp.Get(ctx, "leaving")).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound))
-		nodePortFree(ctx, cp, port, "its owner is gone")
+		nodePortFree(ctx, cp, port, "its Service was deleted")
 	})
 })
 
@@ -277,7 +277,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 			port := cp.FreeNodePorts(ctx, 1)[0]
 			cp.Arrange(ctx, check.Service("changing", nodePortOf(port)))
 			Expect(cp.MergePatch(ctx, "changing", to.patch)).To(check.BeAccepted())
-			nodePortFree(ctx, cp, port, "its Service has no use for it")
+			nodePortFree(ctx, cp, port, "its Service no longer needs it")
 		})
 	}
 
@@ -306,14 +306,14 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		a := cp.Update(ctx, check.Service("changing", nodePortOf(wanted)))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.Ports[0].NodePort).To(Equal(wanted))
-		nodePortTaken(ctx, cp, wanted, "an update has taken it")
+		nodePortTaken(ctx, cp, wanted, "an update allocated it")
 	})
 
 	check.It(spec.APINodePortChanged, "frees the number that it replaces", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		cp.Arrange(ctx, check.Service("changing", nodePortOf(ports[0])))
 		Expect(cp.Update(ctx, check.Service("changing", nodePortOf(ports[1])))).To(check.BeAccepted())
-		nodePortFree(ctx, cp, ports[0], "an update has replaced it")
+		nodePortFree(ctx, cp, ports[0], "an update replaced it")
 	})
 })
 
@@ -322,13 +322,13 @@ var _ = ginkgo.Describe("a request that is refused", func() {
 		ports := cp.FreeNodePorts(ctx, 2)
 		cp.Arrange(ctx, check.Service("owner", nodePortOf(ports[1])))
 		Expect(cp.Create(ctx, check.Service("refused", nodePortsOf(ports...)))).NotTo(check.BeAccepted())
-		nodePortFree(ctx, cp, ports[0], "the Service that named it was refused")
+		nodePortFree(ctx, cp, ports[0], "the Service that requested it was rejected")
 	})
 
 	check.It(spec.APINodePortRefusedWhole, "takes no node port when another field is invalid", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("refused", nodePortOf(port), affinityOf("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))
-		nodePortFree(ctx, cp, port, "the Service that named it was refused")
+		nodePortFree(ctx, cp, port, "the Service that requested it was rejected")
 	})
 
 	check.It(spec.APINodePortRefusedWhole, "frees no node port when it would have replaced one", func(ctx context.Context, cp *check.ControlPlane) {
@@ -336,7 +336,7 @@ var _ = ginkgo.Describe("a request that is refused", func() {
 		before := cp.Arrange(ctx, check.Service("steady", nodePortOf(ports[0])))
 		Expect(cp.Update(ctx, check.Service("steady", nodePortOf(ports[1]), affinityOf("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))
 		typeUnchanged(ctx, cp, before)
-		nodePortTaken(ctx, cp, ports[0], "the update was refused")
-		nodePortFree(ctx, cp, ports[1], "the update that named it was refused")
+		nodePortTaken(ctx, cp, ports[0], "the update was rejected")
+		nodePortFree(ctx, cp, ports[1], "the update that requested it was rejected")
 	})
 })

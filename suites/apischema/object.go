@@ -34,13 +34,13 @@ func objectPost(ctx context.Context, cp *check.ControlPlane, body []byte, option
 // objectAbsent demands that a request which was refused, or a dry run, has stored no Service with this name.
 func objectAbsent(ctx context.Context, cp *check.ControlPlane, name string) {
 	ginkgo.GinkgoHelper()
-	objectAbsentAfter(ctx, cp, name, "the request stores nothing")
+	objectAbsentAfter(ctx, cp, name, "the request must not persist anything")
 }
 
 // objectAbsentAfter demands that there is no Service with this name, for the reason given.
 func objectAbsentAfter(ctx context.Context, cp *check.ControlPlane, name, because string) {
 	ginkgo.GinkgoHelper()
-	Expect(cp.Get(ctx, name)).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "there must be no Service, for %s", because)
+	Expect(cp.Get(ctx, name)).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "the Service must not exist because %s", because)
 }
 
 var _ = ginkgo.Describe("the type of the object", func() {
@@ -52,7 +52,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			} {
 				a := objectPost(ctx, cp, objectBody(typeMeta, name))
 				Expect(a).To(check.BeAccepted(), "apiVersion %s", name)
-				Expect(a.Service).NotTo(BeNil(), "apiVersion %s: the answer must be a Service: %s", name, a.Body)
+				Expect(a.Service).NotTo(BeNil(), "apiVersion %s: the response must be a Service: %s", name, a.Body)
 				Expect(a.Service.APIVersion).To(Equal("v1"), "apiVersion %s", name)
 				Expect(cp.Get(ctx, name).Service).To(HaveField("TypeMeta.APIVersion", "v1"), "stored with apiVersion %s", name)
 			}
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 				Expect(a).To(check.BeRefused())
 				return
 			}
-			Expect(a.Service).NotTo(BeNil(), "the answer must be a Service: %s", a.Body)
+			Expect(a.Service).NotTo(BeNil(), "the response must be a Service: %s", a.Body)
 			Expect(cp.Get(ctx, "inferred").Service).NotTo(BeNil())
 		})
 
@@ -238,9 +238,9 @@ var _ = ginkgo.Describe("the status", func() {
 			before := svc.Spec.DeepCopy()
 			svc.Spec.Selector, svc.Spec.Ports[0].Port = map[string]string{"app": "other"}, 8080
 			Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted())
-			Expect(cp.Get(ctx, "status").Service).To(HaveField("Spec", *before), "after an update of the status")
+			Expect(cp.Get(ctx, "status").Service).To(HaveField("Spec", *before), "after a status update")
 			Expect(cp.PatchStatus(ctx, "status", `{"spec":{"selector":{"app":"other"}}}`)).To(check.BeAccepted())
-			Expect(cp.Get(ctx, "status").Service).To(HaveField("Spec", *before), "after a patch of the status")
+			Expect(cp.Get(ctx, "status").Service).To(HaveField("Spec", *before), "after a status patch")
 		})
 
 	check.It(spec.APISpecKeepsStatus, "stays when the spec changes",

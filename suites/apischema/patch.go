@@ -256,9 +256,9 @@ var _ = ginkgo.Describe("a patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
 			for what, body := range map[string]string{
-				"no key of a list":    `{"spec":{"ports":[{"name":"a"}]}}`,
-				"no directive":        `{"$patch":"bogus"}`,
-				"a number for a port": `{"spec":{"ports":[1]}}`,
+				"a list item without its merge key": `{"spec":{"ports":[{"name":"a"}]}}`,
+				"an unknown $patch directive":       `{"$patch":"bogus"}`,
+				"a number for a port":               `{"spec":{"ports":[1]}}`,
 			} {
 				Expect(cp.Patch(ctx, "patched", types.StrategicMergePatchType, body)).To(check.BeRefused(), "%s", what)
 			}

@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("ports", func() {
 				sent = append(sent, check.Port(fmt.Sprintf("p%d", i), protocol, int32(1000+i/2), 2000+i))
 			}
 			created := cp.Arrange(ctx, check.Service(cp.Name("list"), check.WithPorts(sent...)))
-			Expect(created.Spec.Ports).To(Equal(sent), "%d ports in the answer", n)
+			Expect(created.Spec.Ports).To(Equal(sent), "%d ports in the response", n)
 			Expect(typeStored(ctx, cp, created.Name).Spec.Ports).To(Equal(sent), "%d ports as stored", n)
 		}
 	})

@@ -115,6 +115,6 @@ var _ = ginkgo.Describe("the timeout of session affinity", func() {
 		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
 		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":null}}`), 10800, "configuration removed")
 		cp.Arrange(ctx, check.Service("fickle"))
-		affinityLasts(cp.MergePatch(ctx, "fickle", `{"spec":{"sessionAffinity":"ClientIP"}}`), 10800, "affinity switched on")
+		affinityLasts(cp.MergePatch(ctx, "fickle", `{"spec":{"sessionAffinity":"ClientIP"}}`), 10800, "affinity enabled")
 	})
 })

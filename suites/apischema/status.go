@@ -39,7 +39,7 @@ func statusRefused(ctx context.Context, cp *check.ControlPlane, field string, in
 	ginkgo.GinkgoHelper()
 	cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 	for _, i := range ingress {
-		Expect(statusIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "ingress point %s", i)
+		Expect(statusIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "status.loadBalancer.ingress entry %s", i)
 	}
 	Expect(statusStored(ctx, cp, "balanced")).To(BeEmpty())
 }
@@ -50,8 +50,8 @@ func statusAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...stri
 	cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 	for _, i := range ingress {
 		a := statusIngress(ctx, cp, "balanced", `[`+i+`]`)
-		Expect(a).To(check.BeAccepted(), "ingress point %s", i)
-		Expect(a.Service.Status.LoadBalancer.Ingress).To(HaveLen(1), "ingress point %s", i)
+		Expect(a).To(check.BeAccepted(), "status.loadBalancer.ingress entry %s", i)
+		Expect(a.Service.Status.LoadBalancer.Ingress).To(HaveLen(1), "status.loadBalancer.ingress entry %s", i)
 	}
 }
 

@@ -159,10 +159,10 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 	check.It(spec.APIInternalTrafficPolicyExternalName, "is not shown for type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("alias", check.ExternalName("example.com")))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.InternalTrafficPolicy).To(BeNil(), "of a new Service")
+		Expect(a.Service.Spec.InternalTrafficPolicy).To(BeNil(), "on create")
 		cp.Arrange(ctx, check.Service("changed"))
 		Expect(cp.MergePatch(ctx, "changed", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
-		Expect(typeStored(ctx, cp, "changed").Spec.InternalTrafficPolicy).To(BeNil(), "after a change of the type")
+		Expect(typeStored(ctx, cp, "changed").Spec.InternalTrafficPolicy).To(BeNil(), "after a type change")
 	})
 
 	check.It(spec.APIInternalTrafficPolicyExternalName, "is not shown by a write of the status after a change to type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {

@@ -44,15 +44,15 @@ func typeStored(ctx context.Context, cp *check.ControlPlane, name string) *corev
 // typeNotStored demands that a refused creation left nothing behind.
 func typeNotStored(ctx context.Context, cp *check.ControlPlane, name string) {
 	ginkgo.GinkgoHelper()
-	Expect(cp.Get(ctx, name).Code).To(Equal(http.StatusNotFound), "a refused Service must not be stored")
+	Expect(cp.Get(ctx, name).Code).To(Equal(http.StatusNotFound), "a rejected Service must not be stored")
 }
 
 // typeUnchanged demands that the Service is stored as it was: a refused update must not write.
 func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	after := typeStored(ctx, cp, before.Name)
-	Expect(after.Spec).To(Equal(before.Spec), "a refused update must not change the Service")
-	Expect(after.ResourceVersion).To(Equal(before.ResourceVersion), "a refused update must not write")
+	Expect(after.Spec).To(Equal(before.Spec), "a rejected update must not change the Service")
+	Expect(after.ResourceVersion).To(Equal(before.ResourceVersion), "a rejected update must not persist anything")
 }
 
 var _ = ginkgo.Describe("the type", func() {
@@ -131,7 +131,7 @@ func typeDemandNodePorts(svc *corev1.Service) {
 	seen := map[int32]bool{}
 	for _, p := range svc.Spec.Ports {
 		Expect(p.NodePort).NotTo(BeZero(), "node port of port %d", p.Port)
-		Expect(seen[p.NodePort]).To(BeFalse(), "node port %d is given to two ports", p.NodePort)
+		Expect(seen[p.NodePort]).To(BeFalse(), "node port %d was allocated to two ports", p.NodePort)
 		seen[p.NodePort] = true
 	}
 }

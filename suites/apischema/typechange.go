@@ -116,7 +116,7 @@ func typeChangeNodePortFree(ctx context.Context, cp *check.ControlPlane, nodePor
 		all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		check.Must(err)
 		g.Expect(slices.ContainsFunc(all.Items, func(svc corev1.Service) bool { return holdsNodePort(&svc, nodePort) })).To(BeTrue(),
-			"node port %d is free again, for no Service has it; the answer: %s", nodePort, a)
+			"node port %d is free again because no Service uses it; response: %s", nodePort, a)
 	})
 }
 
@@ -135,7 +135,7 @@ func typeChangeAccount[T comparable](before, after T, what string, held, free fu
 	var none T
 	switch {
 	case before != none && after != none:
-		Expect(after).To(Equal(before), "the %s must stay", what)
+		Expect(after).To(Equal(before), "the %s must not change", what)
 		held(after)
 	case before != none:
 		free(before)
@@ -169,7 +169,7 @@ func typeChangeDemandFields(cp *check.ControlPlane, svc *corev1.Service, typ cor
 		fields["healthCheckNodePort"] = whether{s.HealthCheckNodePort != 0, lb}
 	}
 	for field, there := range fields {
-		Expect(there.is).To(Equal(there.should), "%s is set, of type %s", field, typ)
+		Expect(there.is).To(Equal(there.should), "whether %s is set for type %s", field, typ)
 	}
 }
 
@@ -260,7 +260,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				lost++
 			}
 		}
-		Expect(lost).To(BeZero(), "of %d addresses, so many could be had by a second Service", services)
+		Expect(lost).To(BeZero(), "cluster IPs, out of %d, that a second Service could also allocate", services)
 	})
 
 	check.It(spec.APITypeChangeKeepsClusterIP, "keeps the cluster IP from ClusterIP to LoadBalancer and back", func(ctx context.Context, cp *check.ControlPlane) {

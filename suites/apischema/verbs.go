@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(a.Code).To(Equal(http.StatusCreated))
 			stored := cp.Get(ctx, "new").Service
 			Expect(stored).NotTo(BeNil())
-			Expect(stored.Spec.ClusterIP).NotTo(BeEmpty(), "as after a create")
+			Expect(stored.Spec.ClusterIP).NotTo(BeEmpty(), "a cluster IP must be allocated, as on create")
 			Expect(stored.UID).NotTo(BeEmpty())
 		})
 
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(cp.Get(ctx, "missing")).To(notFound)
 			Expect(cp.MergePatch(ctx, "missing", `{"metadata":{"labels":{"a":"b"}}}`)).To(notFound)
 			Expect(cp.Delete(ctx, "missing")).To(notFound)
-			Expect(cp.PatchStatus(ctx, "missing", `{"metadata":{"labels":{"a":"b"}}}`)).To(notFound, "patch of the status")
+			Expect(cp.PatchStatus(ctx, "missing", `{"metadata":{"labels":{"a":"b"}}}`)).To(notFound, "a status patch")
 			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			cp.Arrange(ctx, check.Service("other"))
 			Expect(cp.Delete(ctx, "deleted")).To(check.BeAccepted())
 			objectAbsentAfter(ctx, cp, "deleted", "it was deleted")
-			Expect(cp.Delete(ctx, "deleted")).To(notFound, "a second time")
+			Expect(cp.Delete(ctx, "deleted")).To(notFound, "a second delete")
 			Expect(cp.Get(ctx, "other")).To(check.BeAccepted())
 			again := cp.Arrange(ctx, check.Service("deleted"))
 			Expect(again.UID).NotTo(Equal(first.UID))
@@ -136,7 +136,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 	unavailable := func(ctx context.Context, cp *check.ControlPlane, name string) {
 		ginkgo.GinkgoHelper()
 		var a check.Response
-		check.Converge(ctx, "the proxy knows the Service", verbsProxyTimeout, func(g Gomega) {
+		check.Converge(ctx, "the API server proxy finds the Service", verbsProxyTimeout, func(g Gomega) {
 			a = cp.Do(ctx, http.MethodGet, cp.Path(name)+"/proxy/", "", nil)
 			g.Expect(a.Code).NotTo(Equal(http.StatusNotFound), "%s", a)
 		})

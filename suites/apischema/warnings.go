@@ -18,7 +18,7 @@ import (
 func warningsOf(ctx context.Context, cp *check.ControlPlane, options ...check.ServiceOption) check.Response {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service("warned", options...), check.DryRun())
-	Expect(a).To(check.BeAccepted(), "what is warned of is accepted")
+	Expect(a).To(check.BeAccepted(), "a request that only causes warnings must be accepted")
 	return a
 }
 
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(unheardOf).To(check.BeAccepted())
 			ignored := cp.Create(ctx, check.Service("ignored", warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
 			headers := append(unheardOf.Header.Values("Warning"), ignored.Header.Values("Warning")...)
-			Expect(headers).NotTo(BeEmpty(), "warnings of a field that nobody knows, or of one that is ignored")
+			Expect(headers).NotTo(BeEmpty(), "Warning headers for an unknown or ignored field")
 			Expect(headers).To(HaveEach(MatchRegexp(`^299 \S+ ".*"$`)))
 		})
 
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("a warning", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := warningsOf(ctx, cp, warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
-			Expect(warningsOf(ctx, cp, check.ExternalName("example.com")).Warnings).To(BeEmpty(), "of type ExternalName")
+			Expect(warningsOf(ctx, cp, check.ExternalName("example.com")).Warnings).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
 
 	check.It(spec.APIWarningExternalIPsIgnored, "tells that externalIPs is ignored",

@@ -38,7 +38,7 @@ func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	select {
 	case e, open := <-w.events:
-		Expect(open).To(BeTrue(), "the watch goes on until %s %s", kind, name)
+		Expect(open).To(BeTrue(), "the watch stays open until %s %s", kind, name)
 		svc, ok := e.Object.(*corev1.Service)
 		Expect(ok).To(BeTrue(), "the next event is %s %s, not %s with %v", kind, name, e.Type, e.Object)
 		Expect(string(e.Type)+" "+svc.Name).To(Equal(string(kind)+" "+name), "the next event")
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			seen = w.next(watch.Modified, "watched")
 			Expect(seen.Spec.Selector).To(HaveKeyWithValue("app", "changed"))
 			Expect(seen.ResourceVersion).To(Equal(changed.Service.ResourceVersion))
-			Expect(seen.Labels).NotTo(HaveKey("a"), "the object of that moment")
+			Expect(seen.Labels).NotTo(HaveKey("a"), "the event must contain the object as it was at that resourceVersion")
 			Expect(w.next(watch.Modified, "watched").Labels).To(HaveKey("a"))
 			w.next(watch.Deleted, "before")
 			seen = w.next(watch.Deleted, "watched")
@@ -105,7 +105,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			svc := cp.Arrange(ctx, check.Service("watched", metadataLabelled("team", "red")))
 			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion, LabelSelector: "team=blue"})
 			for _, team := range []string{"blue", "red"} {
-				Expect(cp.MergePatch(ctx, "other", `{"metadata":{"annotations":{"team":"`+team+`"}}}`)).To(check.BeAccepted(), "a change that no selector sees")
+				Expect(cp.MergePatch(ctx, "other", `{"metadata":{"annotations":{"team":"`+team+`"}}}`)).To(check.BeAccepted(), "a change to a Service that does not match the selector")
 				Expect(cp.MergePatch(ctx, "watched", `{"metadata":{"labels":{"team":"`+team+`"}}}`)).To(check.BeAccepted())
 			}
 			cp.Arrange(ctx, check.Service("last", metadataLabelled("team", "blue")))

@@ -131,10 +131,10 @@ var _ = ginkgo.Describe("session affinity", func() {
 			cases := fromEach(crowd(net.Node(0)), onNode(net, 0, svc), corev1.ProtocolTCP)
 			settle(ctx, net, "the Service is created", cases, pods...)
 			list()
-			net.Expect(ctx, "its endpoints go", check.Case{From: check.Outside(net.Node(0)), To: onNode(net, 0, svc), Want: check.NotBy(pods...)})
+			net.Expect(ctx, "its endpoints are removed", check.Case{From: check.Outside(net.Node(0)), To: onNode(net, 0, svc), Want: check.NotBy(pods...)})
 			list(pods...)
-			chosen := settle(ctx, net, "its endpoints come back", cases, pods...)
-			stay(ctx, net, "every client comes again", cases, chosen)
+			chosen := settle(ctx, net, "its endpoints are restored", cases, pods...)
+			stay(ctx, net, "every client reconnects", cases, chosen)
 		})
 
 	check.It(spec.ProxyAffinityClientIP, "keeps a client at one pod of each Service that it uses", check.KeepsTimeline(),
@@ -170,9 +170,9 @@ var _ = ginkgo.Describe("session affinity", func() {
 			check.Record("clients with different pods on the two ports", "%d of %d", differ, len(clients))
 			switch net.Declared(spec.AffinityScope) {
 			case "service":
-				Expect(differ).To(BeZero(), "clients that have different pods on two ports, where affinity is declared to hold for the whole Service")
+				Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
 			case "port":
-				Expect(differ).NotTo(BeZero(), "clients that have different pods on two ports, where affinity is declared to hold for each port by itself")
+				Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
 			}
 		})
 
@@ -185,15 +185,15 @@ var _ = ginkgo.Describe("session affinity", func() {
 			chosen := settle(ctx, net, "the Service is created", cases, pods...)
 			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"},"annotations":{"example.com/changed":"yes"}}}`)
 			followed(ctx, net, 0, pods[0])
-			stay(ctx, net, "the Service has got a label and another Service has been created", cases, chosen)
+			stay(ctx, net, "the Service is labeled and another Service is created", cases, chosen)
 			ports, err := json.Marshal(append(slices.Clone(svc.Spec.Ports), check.Port("more", corev1.ProtocolTCP, 81, check.BackendPort)))
 			check.Must(err)
 			changed := net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":%s}}`, ports))
 			slice.Ports = net.Slice(changed, pods...).Ports // the same slice: to join two is another requirement
 			net.UpdateSlice(ctx, slice)
 			added := onNodePort(net, 0, changed, 2)
-			net.Expect(ctx, "the Service gets a further port", check.Case{From: check.Outside(net.Node(0)), To: added, Want: check.AnsweredBy(pods...)})
-			stay(ctx, net, "the Service has got a further port", cases, chosen)
+			net.Expect(ctx, "a port is added to the Service", check.Case{From: check.Outside(net.Node(0)), To: added, Want: check.AnsweredBy(pods...)})
+			stay(ctx, net, "a port has been added to the Service", cases, chosen)
 		})
 
 	check.It(spec.ProxyAffinityClientIP, "holds under policy Local", check.KeepsTimeline(),
@@ -207,7 +207,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				fromEach([]candidate.Client{inside, inside, check.Host(net.Node(0))}, check.ServiceAddress(svc, exposedPort), corev1.ProtocolTCP)...)
 			cases[len(cases)-2].Protocol = corev1.ProtocolUDP
 			chosen := settle(ctx, net, "the Service is created", cases, local...)
-			stay(ctx, net, "every client has a pod", cases, chosen)
+			stay(ctx, net, "every client is pinned to a pod", cases, chosen)
 		})
 
 	check.It(spec.ProxyAffinityClientIP, "begins and ends with the field", check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone),
@@ -262,9 +262,9 @@ var _ = ginkgo.Describe("session affinity", func() {
 				for _, pod := range settle(ctx, net, "the Service is created, "+string(protocol), fromEach(crowd(net.Node(0)), to, protocol), pods...) {
 					used[pod]++
 				}
-				check.Record("clients of each pod, "+string(protocol), "%v", used)
+				check.Record("clients per pod, "+string(protocol), "%v", used)
 				// That 32 clients choose one of three pods alike happens with a probability of 3 * 3^-32.
-				Expect(len(used)).To(BeNumerically(">", 1), "pods that %d clients with addresses of their own have, %s", candidate.ClientAddresses, protocol)
+				Expect(len(used)).To(BeNumerically(">", 1), "pods reached by %d clients with distinct source IPs, %s", candidate.ClientAddresses, protocol)
 			}
 		})
 
@@ -272,7 +272,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
-			loseBackend(ctx, net, svc, pods, "a pod is gone", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
+			loseBackend(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 
 	check.It(spec.ProxyAffinityBackendLost, "moves the clients of a pod that becomes unready, and no others", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
@@ -327,7 +327,7 @@ func loseBackend(ctx context.Context, net *check.Network, svc *corev1.Service, p
 	check.Deciding(func() {
 		moved := fromEach(movers, onNode(net, 0, svc), corev1.ProtocolTCP)
 		to := settle(ctx, net, what, moved, left...)
-		stay(ctx, net, "its clients have another pod", moved, to)
+		stay(ctx, net, "its clients have moved to another pod", moved, to)
 	}, spec.ProxyAffinityBackendLost)
 	check.Deciding(func() {
 		stay(ctx, net, "other clients have lost their pod", fromEach(stayers, onNode(net, 0, svc), corev1.ProtocolTCP), kept)

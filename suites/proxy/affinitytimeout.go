@@ -76,7 +76,7 @@ func (v *visitors) connect(ctx context.Context) (before, now []candidate.Outcome
 	before, v.met = v.met, nil
 	for i, os := range outcomes {
 		c := v.clients[i]
-		Expect(os[0].Result).To(Equal(candidate.Answered), "a connection of the client %s, address %d, to %s", c, c.Address, v.to)
+		Expect(os[0].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c, c.Address, v.to)
 		v.met = append(v.met, os[0])
 	}
 	return before, v.met
@@ -118,8 +118,8 @@ func (v *visitors) keepIfInTime(ctx context.Context, idle, sticky time.Duration)
 	if decided == 0 {
 		return false
 	}
-	check.Record("within the sticky time", "%d of %d clients that were idle for %s of %s have another pod", moved, decided, idle, sticky)
-	Expect(moved).To(BeZero(), "clients with another pod, out of %d, after being idle for %s, with a sticky time of %s", decided, idle, sticky)
+	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
+	Expect(moved).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
 	return true
 }
 
@@ -148,8 +148,8 @@ func (v *visitors) lose(ctx context.Context, idle, sticky time.Duration) {
 	if needed := check.TrialsUntil(1 - 1./stickyPods); decided < needed {
 		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", decided, sticky, needed)
 	}
-	check.Record("after the sticky time", "%d of %d clients that were idle for %s of %s have another pod", moved, decided, idle, sticky)
-	Expect(moved).NotTo(BeZero(), "clients with another pod, out of %d, after being idle for %s, with a sticky time of %s", decided, idle, sticky)
+	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
+	Expect(moved).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
 }
 
 // together reports whether all clients have one pod.
@@ -227,13 +227,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 				if decided == 0 || declared == "fixed" && decided < check.TrialsUntil(1-1./stickyPods) {
 					return false
 				}
-				check.Record("clients that kept connecting for longer than the sticky time", "%d of %d have another pod", moved, decided)
-				what := fmt.Sprintf("clients with another pod, out of %d that connected every %s for %s, with a sticky time of %s", decided, step, steps*step, sticky)
+				check.Record("clients that kept connecting for longer than the affinity timeout", "%d of %d moved to another pod", moved, decided)
+				what := fmt.Sprintf("clients that moved to another pod, out of %d that connected every %s for %s with an affinity timeout of %s", decided, step, steps*step, sticky)
 				switch declared {
 				case "refreshed":
-					Expect(moved).To(BeZero(), "%s; each connection is declared to restart it", what)
+					Expect(moved).To(BeZero(), "%s; the implementation declares that each connection resets the timeout", what)
 				case "fixed":
-					Expect(moved).NotTo(BeZero(), "%s; no connection is declared to restart it", what)
+					Expect(moved).NotTo(BeZero(), "%s; the implementation declares that connections do not reset the timeout", what)
 				}
 				return true
 			})
@@ -267,8 +267,8 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", sticky()))
 			config := svc.Spec.SessionAffinityConfig
-			Expect(config != nil && config.ClientIP != nil && config.ClientIP.TimeoutSeconds != nil).To(BeTrue(), "the Service says how long a client is sticky")
-			Expect(*config.ClientIP.TimeoutSeconds).To(BeEquivalentTo(3*time.Hour/time.Second), "the sticky time of a Service that names none, in seconds")
+			Expect(config != nil && config.ClientIP != nil && config.ClientIP.TimeoutSeconds != nil).To(BeTrue(), "the Service has sessionAffinityConfig.clientIP.timeoutSeconds")
+			Expect(*config.ClientIP.TimeoutSeconds).To(BeEquivalentTo(3*time.Hour/time.Second), "the default of sessionAffinityConfig.clientIP.timeoutSeconds")
 			net.Expect(ctx, "the Service is created", clusterIPCalls(svc, check.AlwaysBySame(pods...), clients[0])...)
 		})
 })

@@ -44,7 +44,7 @@ func needBalancers(net *check.Network) {
 	case "":
 		check.LeaveUnjudged(check.ByImplementation, "the check requires load-balancers to be declared as %s or another-way", serviceController)
 	case "none":
-		check.DoesNotBind("nobody makes load balancers here (load-balancers)")
+		check.DoesNotBind("the implementation does not provision load balancers (load-balancers: none)")
 	}
 }
 
@@ -64,7 +64,7 @@ func balancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, se
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {
 		eventually(ctx, net, svc, "a Service of type LoadBalancer is created", func(g Gomega, now *corev1.Service) {
-			g.Expect(now.Status.LoadBalancer.Ingress).NotTo(BeEmpty(), "ingress points of Service %s", now.Name)
+			g.Expect(now.Status.LoadBalancer.Ingress).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
 			for _, in := range now.Status.LoadBalancer.Ingress {
 				if a, err := netip.ParseAddr(in.IP); err == nil {
 					addresses = append(addresses, a)
@@ -117,7 +117,7 @@ func byUsed(net *check.Network, shots int, pods ...candidate.Pod) check.Want {
 
 // byNode demands that some of the connections came by the node: their endpoint sees its address.
 func byNode(node candidate.Node, shots int) check.Want {
-	return check.Want{Text: "some by " + node.Name, Shots: shots, Met: func(os []candidate.Outcome) bool {
+	return check.Want{Text: "some connections via " + node.Name, Shots: shots, Met: func(os []candidate.Outcome) bool {
 		return slices.ContainsFunc(os, func(o candidate.Outcome) bool { return slices.Contains(node.Addresses, o.Source.Addr()) })
 	}}
 }
@@ -179,7 +179,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			svc := net.Expose(ctx, ofBalancers("app"))
 			addresses := balancerOf(ctx, net, svc, nil, spec.ProxyLoadBalancerClassDefault)
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "its load balancer is made", balancersBound, throughBalancer(addresses, check.AnsweredByEach(pods...))...)
+				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, check.AnsweredByEach(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
 		})
 
@@ -198,14 +198,14 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				return throughBalancer(addresses, check.AllOf(byUsed(net, shotsForEachNode*len(net.Nodes()), pods...), check.NotSeenFrom(nodes...)))
 			}
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "its load balancer is made", balancersBound, by(leaves)...)
+				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, by(leaves)...)
 				for _, node := range []int{1, 0} { // there and back: a load balancer that uses one node prefers one of them
 					stays := named(node)
-					net.ExpectWithin(ctx, "another node has an endpoint, too", balancersBound, by(leaves, stays)...)
+					net.ExpectWithin(ctx, "an endpoint is added on a second node", balancersBound, by(leaves, stays)...)
 					net.Terminate(ctx, leaves)
-					net.ExpectWithin(ctx, "the endpoint of the former node begins to terminate", balancersBound, by(stays)...)
+					net.ExpectWithin(ctx, "the endpoint on the first node starts terminating", balancersBound, by(stays)...)
 					net.Remove(ctx, leaves)
-					net.ExpectWithin(ctx, "that endpoint is gone", balancersBound, by(stays)...)
+					net.ExpectWithin(ctx, "that endpoint is removed", balancersBound, by(stays)...)
 					leaves = stays
 				}
 			}, spec.ProxyLoadBalancerLocal)
@@ -223,10 +223,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				want.Shots = shotsForEachNode * len(net.Nodes())
 				return throughBalancer(addresses, want)
 			}
-			check.Deciding(func() { net.ExpectWithin(ctx, "its load balancer is made", balancersBound, served()...) }, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() { net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, served()...) }, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
-				net.ExpectWithin(ctx, "its policy becomes Local", balancersBound, served(check.NotSeenFrom(nodeAddresses(net)...))...)
+				net.ExpectWithin(ctx, "externalTrafficPolicy becomes Local", balancersBound, served(check.NotSeenFrom(nodeAddresses(net)...))...)
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
@@ -239,8 +239,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			check.Deciding(func() {
 				now := net.Get(ctx, classed.Name)
 				Expect(now).To(check.BeAccepted())
-				Expect(now.Service.Status.LoadBalancer.Ingress).To(BeEmpty(), "ingress points of a Service of class %s", *classed.Spec.LoadBalancerClass)
-				Expect(now.Service.Finalizers).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service of class %s", *classed.Spec.LoadBalancerClass)
+				Expect(now.Service.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+				Expect(now.Service.Finalizers).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 			}, spec.ProxyLoadBalancerClassIgnored)
 		})
 
@@ -251,7 +251,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			var seen *corev1.Service
 			balancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
-				Expect(seen.Finalizers).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when it was first seen with ingress points")
+				Expect(seen.Finalizers).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
 			}, spec.ProxyLoadBalancerCleanupFinalizer)
 		})
 
@@ -264,18 +264,18 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			gone, left := balancerOf(ctx, net, held, nil), balancerOf(ctx, net, stays, nil)
 			served := throughBalancer(left, check.AnsweredBy(pods...))
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "load balancers are made", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
+				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Unexpose(ctx, held.Name)
-				eventually(ctx, net, held, "the Service is deleted, and held by another finalizer", func(g Gomega, now *corev1.Service) {
+				eventually(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(now.Finalizers).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				})
-				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is gone", append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
+				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
 				net.LetGo(ctx, held.Name)
 				net.Unexpose(ctx, stays.Name)
 				net.Converge(ctx, "a Service with a load balancer is deleted", balancersBound, func(g Gomega) {
-					g.Expect(net.Get(ctx, stays.Name).Code).To(Equal(http.StatusNotFound), "answer to a request for the Service")
+					g.Expect(net.Get(ctx, stays.Name).Code).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
@@ -290,11 +290,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			stays := net.Expose(ctx, ofBalancers("stays", selecting("app"), externalLocal)) // each node serves its own pod
 			gone, left := balancerOf(ctx, net, held, nil), balancerOf(ctx, net, stays, nil)
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "load balancers are made", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), throughBalancer(left, check.AnsweredByEach(pods...))...)...)
+				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), throughBalancer(left, check.AnsweredByEach(pods...))...)...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Unexpose(ctx, held.Name)
-				eventually(ctx, net, held, "the Service is deleted, and held by another finalizer", func(g Gomega, now *corev1.Service) {
+				eventually(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(now.Finalizers).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				})
 				still := func(what string, by check.Want) {
@@ -324,9 +324,9 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			addresses := balancerOf(ctx, net, svc, nil)
 			shots := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
 			check.Deciding(func() {
-				made := net.ExpectWithin(ctx, "its load balancer is made", balancersBound, throughBalancer(addresses, answeredOften(shots, pods...))...)
+				made := net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, answeredOften(shots, pods...))...)
 				if seen := slices.Concat(made...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(nodeAddresses(net), o.Source.Addr()) }) {
-					check.DoesNotBind("the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen", len(seen))
+					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
 				net.ExpectWithin(ctx, "its load balancer uses the node", balancersBound, throughBalancer(addresses, byNode(own, shots))...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -357,7 +357,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				addresses[i] = balancerOf(ctx, net, svc, nil)
 				all = append(all, throughBalancer(addresses[i], check.AnsweredBy(pods...))...)
 			}
-			check.Deciding(func() { net.ExpectWithin(ctx, "load balancers are made", balancersBound, all...) }, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() { net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, all...) }, spec.ProxyLoadBalancerCreated)
 			for i, svc := range services {
 				net.Change(ctx, svc.Name, become[types[i]])
 			}
@@ -366,11 +366,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				for i, svc := range services {
 					eventually(ctx, net, svc, "its type becomes "+string(types[i]), func(g Gomega, now *corev1.Service) {
 						g.Expect(now.Finalizers).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
-						g.Expect(now.Status.LoadBalancer.Ingress).To(BeEmpty(), "ingress points")
+						g.Expect(now.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress")
 					})
 					gone = append(gone, throughBalancer(addresses[i], withoutBalancer(pods...))...)
 				}
-				net.ExpectWithin(ctx, "Services are of type LoadBalancer no more", balancersBound, gone...)
+				net.ExpectWithin(ctx, "the Services are no longer of type LoadBalancer", balancersBound, gone...)
 			}, spec.ProxyLoadBalancerCleanupType)
 		})
 
@@ -380,12 +380,12 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, ofBalancers("app"))
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "its load balancer is made", balancersBound, throughBalancer(balancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
+				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(balancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`)
 			check.Deciding(func() {
 				eventually(ctx, net, svc, "its type becomes ClusterIP", func(g Gomega, now *corev1.Service) {
-					g.Expect(now.Status.LoadBalancer.Ingress).To(BeEmpty(), "ingress points")
+					g.Expect(now.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress")
 				})
 			}, spec.ProxyLoadBalancerCleanupType)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"LoadBalancer"}}`)
@@ -402,7 +402,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			shots := check.TrialsUntil(1 / float64(len(pods)))
 			all := throughBalancer(addresses, byUsed(net, shots, pods...))
 			check.Deciding(func() {
-				seen := net.ExpectWithin(ctx, "its load balancer is made", balancersBound, all...)
+				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, all...)
 				if net.Declared(spec.LoadBalancers) != serviceController { // that may use one node, so that one is excluded which it uses
 					own = nodeOf(seen[0][0].Pod, pods)
 				}

@@ -91,12 +91,12 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			for _, a := range addressesOf(net.PrimaryFamily(), app...) {
 				ready[a] = true
 			}
-			what := fmt.Sprintf("a Service was made %d times under one name", rebirths)
+			what := fmt.Sprintf("a Service is created %d times with the same name", rebirths)
 			agree(ctx, net, svc, what, ready)
-			converge(ctx, net, what+", its owners", func(g Gomega) {
+			converge(ctx, net, what+" (ownerReferences)", func(g Gomega) {
 				for _, s := range slicesNaming(ctx, net, svc) {
 					if len(s.Endpoints) > 0 {
-						g.Expect(slices.ContainsFunc(s.OwnerReferences, func(o metav1.OwnerReference) bool { return o.UID == svc.UID })).To(BeTrue(), "EndpointSlice %s belongs to the Service that there is", s.Name)
+						g.Expect(slices.ContainsFunc(s.OwnerReferences, func(o metav1.OwnerReference) bool { return o.UID == svc.UID })).To(BeTrue(), "EndpointSlice %s is owned by the current Service", s.Name)
 					}
 				}
 			})
@@ -121,7 +121,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 				comes = own(1)
 				late = net.Expose(ctx, exposed("late", selecting("app")))
 			})
-			const what = "pods came, went and changed while no controller ran"
+			const what = "pods were created, deleted and updated while the controllers were stopped"
 			for _, s := range []*corev1.Service{svc, late} {
 				agree(ctx, net, s, what, map[string]bool{primary(stays): true, primary(comes): true, primary(turns): false})
 			}
@@ -145,10 +145,10 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			net.UpdateSlice(ctx, &slice)
 			whole(what)
 		}
-		edit("somebody takes an endpoint out of a generated EndpointSlice", func(s *discoveryv1.EndpointSlice) { s.Endpoints = s.Endpoints[:1] })
-		edit("somebody makes an endpoint of a generated EndpointSlice not ready", func(s *discoveryv1.EndpointSlice) { s.Endpoints[0].Conditions.Ready = new(false) })
+		edit("an endpoint is manually removed from a controller-managed EndpointSlice", func(s *discoveryv1.EndpointSlice) { s.Endpoints = s.Endpoints[:1] })
+		edit("an endpoint in a controller-managed EndpointSlice is manually marked not ready", func(s *discoveryv1.EndpointSlice) { s.Endpoints[0].Conditions.Ready = new(false) })
 		slice := slicesNaming(ctx, net, svc)[0]
 		net.DeleteSlice(ctx, &slice)
-		whole("somebody deletes a generated EndpointSlice")
+		whole("a controller-managed EndpointSlice is manually deleted")
 	})
 })

@@ -52,12 +52,12 @@ func eachShot(ctx context.Context, net *check.Network, change func(), cases ...c
 			failed[fmt.Sprintf("%s %s", o.Result, o.Pod.Name)]++
 		}
 	}
-	check.Record(fmt.Sprintf("%s of the %s to %s", what, c.From, c.To), "%d, of these otherwise than demanded: %v", len(outcomes), failed)
+	check.Record(fmt.Sprintf("%s from the %s to %s", what, c.From, c.To), "%d in total; unexpected outcomes: %v", len(outcomes), failed)
 	if len(failed) > 0 {
 		net.PodsLive(ctx)
 		net.Diagnose(ctx, c.To)
 	}
-	Expect(failed).To(BeEmpty(), "%s of the %s to %s, out of %d, that were not %s", what, c.From, c.To, len(outcomes), c.Want.Text)
+	Expect(failed).To(BeEmpty(), "%s from the %s to %s, out of %d, that were not %s", what, c.From, c.To, len(outcomes), c.Want.Text)
 }
 
 var _ = ginkgo.Describe("while backends change", func() {
@@ -106,8 +106,8 @@ var _ = ginkgo.Describe("while backends change", func() {
 			remembered := check.ServiceAddress(svc, exposedPort)
 			net.Expect(ctx, "the Service is created", eachWay(remembered, check.AnsweredBy(old...), callers...)...)
 			check.Concurrently(len(old), func(i int) { net.Remove(ctx, old[i]) })
-			net.Expect(ctx, "all backends are gone", once(eachWay(remembered, check.Unanswered(), callers...))...)
+			net.Expect(ctx, "all backends are removed", once(eachWay(remembered, check.Unanswered(), callers...))...)
 			pods := net.Backends(ctx, "app", net.Node(1), net.Node(2))
-			net.Expect(ctx, "others have come", clusterIPCalls(svc, check.AnsweredByEach(pods...), callers...)...)
+			net.Expect(ctx, "new backends are added", clusterIPCalls(svc, check.AnsweredByEach(pods...), callers...)...)
 		})
 })

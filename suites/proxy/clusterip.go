@@ -161,9 +161,9 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 				}
 			}
 			// A kernel remembers an attempt from before a Service was served, and lets others from that port go the same way.
-			net.Expect(ctx, "Services of one endpoint are created", append(toClusterIP(one, check.AnsweredBy(pods...), callers...), toClusterIP(two, check.AnsweredBy(pods...), callers...)...)...)
-			net.Expect(ctx, "clients use both from one port", cases...)
-			net.ExpectNow(ctx, "both are used again", cases...)
+			net.Expect(ctx, "Services that share an endpoint are created", append(toClusterIP(one, check.AnsweredBy(pods...), callers...), toClusterIP(two, check.AnsweredBy(pods...), callers...)...)...)
+			net.Expect(ctx, "clients connect to both Services from the same source port", cases...)
+			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
 	check.It(spec.ProxyRedirectTransparent, "is what replies come from",

@@ -32,9 +32,9 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 			svc := distributed(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			client := net.ClientPod(ctx, in.near)
 			net.SetReady(ctx, pods[0], false)
-			net.Expect(ctx, "the node of the client has no ready endpoint", clusterIPCalls(svc, onlyBy(4, pods[1]), client, client)...)
+			net.Expect(ctx, "the client's node has no ready endpoint", clusterIPCalls(svc, onlyBy(4, pods[1]), client, client)...)
 			net.SetReady(ctx, pods[1], false)
-			net.Expect(ctx, "nor has its zone", clusterIPCalls(svc, exactlyBy(4, pods[2:]...), client, client)...)
+			net.Expect(ctx, "the client's zone has no ready endpoint either", clusterIPCalls(svc, exactlyBy(4, pods[2:]...), client, client)...)
 		})
 
 	check.It(spec.ProxyTrafficDistributionLocalFirst, "internalTrafficPolicy Local keeps traffic on the node",
@@ -83,18 +83,18 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 				}
 				return zones
 			}
-			generated(ctx, net, by, "a Service with trafficDistribution alone is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(hints(found)).To(Equal(1), "hints for zones")
+			generated(ctx, net, by, "a Service with only trafficDistribution is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
+				g.Expect(hints(found)).To(Equal(1), "zone hints")
 			})
-			generated(ctx, net, alone, "one with the annotation alone is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
+			generated(ctx, net, alone, "a Service with only the topology annotation is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(addressesIn(found)).To(HaveLen(1))
 				if hints(found) > 0 {
 					check.Abort("the annotation alone adds a hint to a single endpoint, so its hints cannot be distinguished from those of trafficDistribution")
 				}
 			})
-			generated(ctx, net, both, "one with the annotation as well is created, and one endpoint is too few for hints by CPUs", func(g Gomega, found []discoveryv1.EndpointSlice) {
+			generated(ctx, net, both, "a Service with both trafficDistribution and the annotation is created, with too few endpoints for CPU-proportional hints", func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(addressesIn(found)).To(HaveLen(1))
-				g.Expect(hints(found)).To(BeZero(), "hints for zones")
+				g.Expect(hints(found)).To(BeZero(), "zone hints")
 			})
 		})
 })

@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 	check.It(spec.ProxyDNSClusterIP, "resolves though it was asked for before there was the Service",
 		func(ctx context.Context, net *check.Network) {
 			early := check.Service("early", check.With(func(s *corev1.Service) { s.Namespace = net.Namespace() }))
-			net.ExpectRecords(ctx, "there is no such Service", check.Ask(primaryType(net), nameOf(early), check.NoRecords()))
+			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryType(net), nameOf(early), check.NoRecords()))
 			net.ExpectRecordsWithin(ctx, "the Service is created", missBound, named(net, net.Expose(ctx, exposed(early.Name))))
 		})
 
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "Services are created", named(net, app), resolving(net, pets, pod), aliases(alias, externalHost+".")[0])
 			of := func(l check.Lookup, name string) check.Lookup { return check.Ask(l.Type, name, l.Want) }
 			leads := check.LeadsTo(check.Target{Name: nameOf(app), Port: exposedPort})
-			net.ExpectRecords(ctx, "they are asked for in other letters",
+			net.ExpectRecords(ctx, "the names are queried in a different letter case",
 				of(named(net, app), strings.ToUpper(nameOf(app))), of(named(net, app), "App."+app.Namespace+".Svc"),
 				of(resolving(net, pets, pod), strings.ToUpper(nameOf(pets))), check.Ask(primaryType(net), "Web-0."+nameOf(pets), ofPods(net, pod)),
 				of(aliases(alias, externalHost+".")[0], strings.ToUpper(nameOf(alias))),
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 
 	check.It(spec.ProxyDNSSchemaVersion, "is of a schema whose version the DNS tells",
 		func(ctx context.Context, net *check.Network) {
-			net.ExpectRecords(ctx, "the version is asked for", check.Ask(candidate.TXT, "dns-version", check.SemanticVersion()))
+			net.ExpectRecords(ctx, "the DNS schema version is queried", check.Ask(candidate.TXT, "dns-version", check.SemanticVersion()))
 		})
 
 	check.It(spec.ProxyDNSDualStack, "resolves to the virtual address of each family that it has", check.DualStack(),
@@ -141,9 +141,9 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "Services are created",
 				in(dual, primary), in(dual, other), in(single, primary), without(single, other), without(second, primary), in(second, other))
 			single = net.Change(ctx, single.Name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)
-			net.ExpectRecords(ctx, "a Service becomes dual stack", in(single, primary), in(single, other))
+			net.ExpectRecords(ctx, "a Service becomes dual-stack", in(single, primary), in(single, other))
 			net.Change(ctx, single.Name, `{"spec":{"ipFamilyPolicy":"SingleStack","clusterIPs":null,"ipFamilies":null}}`)
-			net.ExpectRecords(ctx, "it becomes single stack again", in(single, primary), without(single, other), in(dual, other))
+			net.ExpectRecords(ctx, "the Service becomes single-stack again", in(single, primary), without(single, other), in(dual, other))
 		})
 
 	check.It(spec.ProxyDNSNameLeadingDigit, "may begin with a digit",

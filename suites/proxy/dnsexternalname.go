@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"`+externalHost+`"}}`)
 			net.ExpectRecords(ctx, "its type becomes ExternalName", aliases(svc, externalHost+".")...)
 			net.Unexpose(ctx, svc.Name)
-			net.ExpectRecords(ctx, "it is deleted", check.Ask(candidate.CNAME, nameOf(svc), check.NoRecords()))
+			net.ExpectRecords(ctx, "the Service is deleted", check.Ask(candidate.CNAME, nameOf(svc), check.NoRecords()))
 		})
 
 	check.It(spec.ProxyDNSExternalName, "is an alias for a name of the cluster too, whether or not that exists, and whatever selector its Service has",
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(nameOf(target)+".cluster.local")))
 			address := check.ServiceAddress(target, exposedPort).Addr()
 			net.ExpectRecords(ctx, "Services are created", named(net, target), check.Ask(candidate.CNAME, nameOf(alias), aliasWithin(nameOf(target))))
-			net.ExpectRecords(ctx, "its address is asked for", check.Ask(primaryType(net), nameOf(alias), leadingTo(aliasWithin(nameOf(target)), address)))
+			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), leadingTo(aliasWithin(nameOf(target)), address)))
 		})
 
 	check.It(spec.ProxyDNSExternalNameDangling, "is an alias also to who asks for an address that there is not",
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			missing := "missing." + net.Namespace() + ".svc"
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(missing+".cluster.local")))
 			net.ExpectRecords(ctx, "the Service is created", check.Ask(candidate.CNAME, nameOf(alias), aliasWithin(missing)))
-			net.ExpectRecords(ctx, "its address is asked for", check.Ask(primaryType(net), nameOf(alias), aliasWithin(missing)))
+			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), aliasWithin(missing)))
 		})
 
 	check.It(spec.ProxyDNSExternalName, "has no names below it, also where another Service has the name of its namespace",
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			for _, t := range []candidate.RecordType{candidate.CNAME, candidate.A, candidate.SRV} {
 				below = append(below, check.Ask(t, "web."+nameOf(alias), check.NoRecords()), check.Ask(t, "_http._tcp."+nameOf(alias), check.NoRecords()))
 			}
-			net.ExpectRecords(ctx, "the Service is there", below...)
+			net.ExpectRecords(ctx, "the Service exists", below...)
 		})
 
 	check.It(spec.ProxyDNSExternalNameTrailingDot, "is an alias for the same name whether its externalName ends in a dot or not",

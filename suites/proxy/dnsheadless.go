@@ -53,16 +53,16 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 	check.It(spec.ProxyDNSHeadless, "resolves though it was asked for before there was a pod",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
-			net.ExpectRecords(ctx, "there is no pod", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod comes", missBound, resolving(net, svc, net.Backends(ctx, "app", net.Node(0))...))
+			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
+			net.ExpectRecordsWithin(ctx, "a pod is added", missBound, resolving(net, svc, net.Backends(ctx, "app", net.Node(0))...))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "resolves though it was asked for before there was the pod",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
 			own := "first." + nameOf(svc)
-			net.ExpectRecords(ctx, "there is no pod", check.Ask(primaryType(net), own, check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod comes", missBound, check.Ask(primaryType(net), own, ofPods(net, hosted(ctx, net, 0, "app", "first"))))
+			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), own, check.NoRecords()))
+			net.ExpectRecordsWithin(ctx, "a pod is added", missBound, check.Ask(primaryType(net), own, ofPods(net, hosted(ctx, net, 0, "app", "first"))))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves to the endpoints of all its EndpointSlices, be they made by hand",
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 				lookups = append(lookups, check.Ask(primaryType(net), r.Target, check.SomeRecords(1)))
 			}
 			found := map[netip.Addr]bool{}
-			for _, answer := range net.ExpectRecords(ctx, "the targets of SRV records are asked for", lookups...) {
+			for _, answer := range net.ExpectRecords(ctx, "the targets of the SRV records are queried", lookups...) {
 				found[answer.Records[0].Address] = true
 			}
 			for _, p := range pods {

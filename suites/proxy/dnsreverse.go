@@ -24,16 +24,16 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			app, ports := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("ports", onNodePorts()))
 			at := func(svc *corev1.Service) netip.Addr { return check.ServiceAddress(svc, exposedPort).Addr() }
 			net.ExpectRecords(ctx, "Services are created", named(net, app), named(net, ports))
-			net.ExpectRecords(ctx, "their names are found", reverse(at(app), check.Names(nameOf(app))), reverse(at(ports), check.Names(nameOf(ports))))
+			net.ExpectRecords(ctx, "their names resolve", reverse(at(app), check.Names(nameOf(app))), reverse(at(ports), check.Names(nameOf(ports))))
 			net.Unexpose(ctx, app.Name)
 			next := exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
 			next.Namespace = net.Namespace()
 			if made := net.Create(ctx, next); !made.Accepted() {
-				check.Record("left out", "nobody but the first Service was looked at, as somebody else has its address: %s", made)
+				check.Record("skipped", "cluster IP reuse, because the address was allocated to an unrelated Service: %s", made)
 				return
 			}
-			net.ExpectRecords(ctx, "another Service gets the address", check.Ask(primaryType(net), nameOf(next), check.ResolvesTo(at(app))))
-			net.ExpectRecordsWithin(ctx, "its name is found", missBound, reverse(at(app), check.Names(nameOf(next))), reverse(at(ports), check.Names(nameOf(ports))))
+			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryType(net), nameOf(next), check.ResolvesTo(at(app))))
+			net.ExpectRecordsWithin(ctx, "its name resolves", missBound, reverse(at(app), check.Names(nameOf(next))), reverse(at(ports), check.Names(nameOf(ports))))
 		})
 
 	check.It(spec.ProxyDNSReverse, "is that of the Service for its address of each family", check.DualStack(),
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 				forward, back = append(forward, check.Ask(addressType(family), nameOf(dual), check.ResolvesTo(a))), append(back, reverse(a, check.Names(nameOf(dual))))
 			}
 			net.ExpectRecords(ctx, "the Service is created", forward...)
-			net.ExpectRecords(ctx, "its name is found", back...)
+			net.ExpectRecords(ctx, "its name resolves", back...)
 		})
 
 	check.It(spec.ProxyDNSHeadlessReverse, "is that of the endpoint of a headless Service, with a hostname and without",
@@ -60,9 +60,9 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 				names = append(names, check.Ask(primaryType(net), r.Target, check.SomeRecords(1)))
 			}
 			var back []check.Lookup
-			for i, said := range net.ExpectRecords(ctx, "the targets of SRV records are asked for", names...) {
+			for i, said := range net.ExpectRecords(ctx, "the targets of the SRV records are queried", names...) {
 				back = append(back, reverse(said.Records[0].Address, check.NamesWith(names[i].Name)))
 			}
-			net.ExpectRecords(ctx, "their names are found", back...)
+			net.ExpectRecords(ctx, "their names resolve", back...)
 		})
 })

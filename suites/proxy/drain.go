@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 				return check.Case{From: from, To: netip.AddrPortFrom(address, candidate.ProxyHealthPort), Path: "/healthz", Want: check.HTTPStatus(code)}
 			}
 			fresh, held := check.Case{From: from, To: to, Want: by}, check.Case{From: from, To: to, Connection: "held", Want: by}
-			net.Expect(ctx, "a node comes", healthz(http.StatusOK), fresh)
+			net.Expect(ctx, "a node is added", healthz(http.StatusOK), fresh)
 			settled(ctx, net, pods[0], check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
 			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, drainTaint))
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 					{From: from, To: netip.AddrPortFrom(address, uint16(svc.Spec.Ports[0].NodePort)), Want: check.AnsweredBy(pods...)},
 				}
 			}
-			net.Expect(ctx, "a node comes", cases(http.StatusOK)...)
+			net.Expect(ctx, "a node is added", cases(http.StatusOK)...)
 			nodes := net.Client().CoreV1().Nodes()
 			patch := func(content string) error {
 				return candidate.Patch(ctx, nodes, node.Name, types.MergePatchType, content)

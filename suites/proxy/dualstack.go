@@ -77,9 +77,9 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 				first, later := bothFamilies[i], bothFamilies[1-i]
 				net.CreateSlice(ctx, sliceOf(net, svc, first, pods[0]))
 				served := eachWay(atFamily(svc, first), exactlyBy(2, pods[0]), callers...)
-				net.Expect(ctx, "endpoints of "+string(first)+" come", append(served, once(eachWay(atFamily(svc, later), check.NotBy(pods...), callers...))...)...)
+				net.Expect(ctx, "endpoints of family "+string(first)+" are added", append(served, once(eachWay(atFamily(svc, later), check.NotBy(pods...), callers...))...)...)
 				net.CreateSlice(ctx, sliceOf(net, svc, later, pods[1]))
-				net.Expect(ctx, "endpoints of "+string(later)+" come too", append(served, eachWay(atFamily(svc, later), exactlyBy(2, pods[1]), callers...)...)...)
+				net.Expect(ctx, "endpoints of family "+string(later)+" are also added", append(served, eachWay(atFamily(svc, later), exactlyBy(2, pods[1]), callers...)...)...)
 			}
 		})
 
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			for _, f := range bothFamilies {
 				cases = append(cases, eachWay(atFamily(reversed, f), check.AnsweredBy(pods...), append(clients, check.Host(net.Node(2)))...)...)
 			}
-			net.Expect(ctx, "Services are created that begin with the other family", cases...)
+			net.Expect(ctx, "Services are created with ipFamilies in reverse order", cases...)
 		})
 
 	check.It(spec.ProxyDualStackNodePorts, "has its node ports on node addresses of both families", check.DualStack(),
@@ -158,7 +158,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			}
 			callers := append(clients, check.Host(net.Node(0)))
 			primary := clusterIPCalls(svc, check.AnsweredByEach(pods...), callers...)
-			net.Expect(ctx, "the Service is created in one family", primary...)
+			net.Expect(ctx, "a single-stack Service is created", primary...)
 			settled(ctx, net, pods[0], clients[0], clients[2])
 			unbroken(ctx, net, check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), func() {
 				both := net.Change(ctx, svc.Name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)

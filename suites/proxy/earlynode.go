@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 	check.It(spec.ProxyStartBeforeNode, "serves before its Node exists", check.Long(), func(ctx context.Context, net *check.Network) {
 		deletesNode(net)
 		nodes := net.Client().CoreV1().Nodes()
-		early(ctx, net, "an object",
+		early(ctx, net, "a Node object",
 			func(object *corev1.Node) {
 				check.Must(candidate.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
 			},

@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 					toNodePorts(net, svc, want, check.Outside(net.Node(0)))...)...)
 			}
 			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredBy(pods[0]), clients...)...)
-			check.Deciding(func() { list("an endpoint is added to one", pods[0], pods[1]) }, spec.ProxyEndpointAdded)
+			check.Deciding(func() { list("a second endpoint is added", pods[0], pods[1]) }, spec.ProxyEndpointAdded)
 			check.Deciding(func() { list("the first of two endpoints is removed", pods[1]) }, spec.ProxyEndpointRemoved)
 			list("two endpoints are added and one removed", pods[2], pods[0])
 		})
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 					net.Expect(ctx, "the Service is created", toOutside(addresses[i:i+1], check.AnsweredBy(pods[0]), outsiders(net)...)...)
 				}, kind)
 			}
-			list("an endpoint is added to one", spec.ProxyEndpointAdded, pods...)
+			list("a second endpoint is added", spec.ProxyEndpointAdded, pods...)
 			list("the first of two endpoints is removed", spec.ProxyEndpointRemoved, pods[1])
 		})
 
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			}
 			// A kernel remembers an attempt from before the Service was served, and lets others from that port go the same way.
 			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredByEach(pods...), clients[:2]...)...)
-			net.Expect(ctx, "clients choose their ports", again(check.AnsweredBy(pods...))...)
+			net.Expect(ctx, "clients connect from fixed source ports", again(check.AnsweredBy(pods...))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice) // the other goes on answering
 			net.Expect(ctx, "one of two endpoints is removed", again(check.AnsweredBy(pods[1]))...)

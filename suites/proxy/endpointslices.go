@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				one = net.UpdateSlice(ctx, one)
 				net.Expect(ctx, "all endpoints move to another EndpointSlice", append(slices.Clone(all), caughtUp(ctx, net, pods[0], clients...)...)...)
 				net.DeleteSlice(ctx, one)
-				net.Expect(ctx, "the EndpointSlice that they have left is deleted", append(slices.Clone(all), caughtUp(ctx, net, pods[0], clients...)...)...)
+				net.Expect(ctx, "their previous EndpointSlice is deleted", append(slices.Clone(all), caughtUp(ctx, net, pods[0], clients...)...)...)
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				{From: clients[0], To: check.ServiceAddress(svc, exposedPort), Want: check.Evenly(pods...)},
 				{From: clients[2], To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolUDP, Want: check.Evenly(pods...)},
 			}
-			net.Expect(ctx, "nine EndpointSlices list an endpoint and one of them lists another, too",
+			net.Expect(ctx, "nine EndpointSlices list the same endpoint, and one also lists a second endpoint",
 				append(evenly, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
 			for _, c := range copies[1:] {
 				net.DeleteSlice(ctx, c)
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				}
 				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), clients[0], clients[2])...)
 			}
-			net.Expect(ctx, "EndpointSlices list an address as running and as terminating",
+			net.Expect(ctx, "EndpointSlices list the same address as both running and terminating",
 				append(cases, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
 		})
 
@@ -127,10 +127,10 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			case "local":
 				nodeless = slices.Concat(nodeless, clusterIPCalls(local, check.AnsweredByEach(pods...), atFirst...), toClusterIP(local, check.AnsweredBy(pods[1]), clients[1]))
 			}
-			net.Expect(ctx, "an endpoint has no node name", nodeless...)
+			net.Expect(ctx, "an endpoint has no nodeName", nodeless...)
 			slice.Endpoints[1].NodeName = slice.Endpoints[0].NodeName
 			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "the endpoint gets the name of its node", clusterIPCalls(local, check.AnsweredByEach(pods...), atFirst...)...)
+			net.Expect(ctx, "nodeName is set on the endpoint", clusterIPCalls(local, check.AnsweredByEach(pods...), atFirst...)...)
 		})
 
 	check.It(spec.ProxyEndpointUnusableIgnored, "may hold what a proxy cannot use, beside what it can",
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				toClusterIP(svc, onlyBy(4, pods[0]), at...), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "the usable one gets another endpoint", clusterIPCalls(svc, exactlyBy(4, pods...), at...)...)
+			net.Expect(ctx, "the usable EndpointSlice gets another endpoint", clusterIPCalls(svc, exactlyBy(4, pods...), at...)...)
 		})
 
 	check.It(spec.ProxyEndpointSlicesJoined, "that list the same pods, each for another port of the Service, serve every port", check.Also(spec.ProxyEndpointPortNameMatched),
@@ -184,7 +184,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 					cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, 80+int32(i)), Want: byEachOf(pods, []int{number})})
 				}
 			}
-			net.Expect(ctx, "EndpointSlices with a port each are created", cases...)
+			net.Expect(ctx, "one EndpointSlice per port is created", cases...)
 		})
 
 	check.It(spec.ProxyEndpointPortNameMatched, "lead to a port of the Service by the ports that have its name",
@@ -217,6 +217,6 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 					check.Case{From: c, To: check.ServiceAddress(svc, 80), Want: onlyBy(3, pods[0])},
 					check.Case{From: c, To: check.ServiceAddress(svc, 81), Want: onlyBy(3, pods[1])})
 			}
-			net.Expect(ctx, "EndpointSlices with a port each are created", append(cases, caughtUp(ctx, net, pods[0], clients...)...)...)
+			net.Expect(ctx, "one EndpointSlice per port is created", append(cases, caughtUp(ctx, net, pods[0], clients...)...)...)
 		})
 })

@@ -51,7 +51,7 @@ func addressesOfObject(ctx context.Context, net *check.Network, svc *corev1.Serv
 func hasNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	if endpointsObject(ctx, net, svc) != nil {
-		ginkgo.Fail(fmt.Sprintf("there is an Endpoints object with the name of Service %s", svc.Name))
+		ginkgo.Fail(fmt.Sprintf("an Endpoints object exists for Service %s", svc.Name))
 	}
 }
 

@@ -23,7 +23,7 @@ func begins(ctx context.Context, net *check.Network, what string, pod candidate.
 	if pod.Node == "" {
 		pod.Node = net.Node(0)
 	}
-	converge(ctx, net, what+", then a pod", func(g Gomega) {
+	converge(ctx, net, what+", then a pod is started", func(g Gomega) {
 		started := net.Start(ctx, pod)
 		variables := net.Environment(ctx, started)
 		net.Remove(ctx, started)
@@ -67,7 +67,7 @@ func linking(g Gomega, variables map[string]string, prefix string, svc *corev1.S
 			want[prefix+"_PORT"] = url
 		}
 		for name, value := range want {
-			g.Expect(told).To(HaveKeyWithValue(name, value), "link to port %s/%s of Service %s", number, protocol, svc.Name)
+			g.Expect(told).To(HaveKeyWithValue(name, value), "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
 		}
 	}
 }
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				begins(ctx, net, "Services of both families are created", candidate.Pod{}, each(serving))
 			}, spec.ProxyEnvironmentClusterIP)
 			check.Deciding(func() {
-				begins(ctx, net, "Services of both families are created, links", candidate.Pod{}, each(linking))
+				begins(ctx, net, "Services of both families are created (link variables)", candidate.Pod{}, each(linking))
 			}, spec.ProxyEnvironmentContainerLinks)
 		})
 
@@ -143,13 +143,13 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		begins(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "OWN", own)
 			serving(g, variables, "KUBERNETES", server)
-			g.Expect(about(variables, "FOREIGN")).To(BeEmpty(), "variables of a Service of another namespace")
+			g.Expect(about(variables, "FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 		there := candidate.Pod{PodName: candidate.PodName{Namespace: elsewhere}}
 		begins(ctx, net, "Services are created in two namespaces", there, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "FOREIGN", foreign)
 			serving(g, variables, "KUBERNETES", server)
-			g.Expect(about(variables, "OWN")).To(BeEmpty(), "variables of a Service of another namespace")
+			g.Expect(about(variables, "OWN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 	})
 
@@ -158,7 +158,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		net.Expose(ctx, exposed("alias", check.ExternalName(externalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, 0))))
 		// A pod that knows the last one knows those before it.
 		last := net.Expose(ctx, exposed("last"))
-		begins(ctx, net, "a headless Service and an alias are created, and an ordinary one", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+		begins(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "LAST", last)
 			g.Expect(about(variables, "HEADLESS")).To(BeEmpty(), "variables of the headless Service")
 			g.Expect(about(variables, "ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
@@ -169,7 +169,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		app, server := net.Expose(ctx, exposed("app")), serviceOfAPIServer(ctx, net)
 		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
 		// The node knows the Service now.
-		begins(ctx, net, "a Service is created, without service links", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
+		begins(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "KUBERNETES", server)
 			hosts := []string{}
 			for name := range variables {
@@ -177,7 +177,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 					hosts = append(hosts, name)
 				}
 			}
-			g.Expect(hosts).To(ConsistOf("KUBERNETES_SERVICE_HOST"), "variables for addresses of Services")
+			g.Expect(hosts).To(ConsistOf("KUBERNETES_SERVICE_HOST"), "Service address variables")
 			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of Service %s", app.Name)
 		})
 	})
@@ -192,12 +192,12 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		former := app.Spec.ClusterIP
 		net.Unexpose(ctx, app.Name)
 		other := net.Expose(ctx, exposed("other", check.WithClusterIP(former))) // so that the next one has another address
-		begins(ctx, net, "it is deleted, and another one created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+		begins(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "OTHER", other)
 			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of a Service that was deleted")
 		})
 		app = net.Expose(ctx, exposed("app"))
-		tells("one of its name is created")
+		tells("a Service with the same name is created")
 		app = net.Change(ctx, app.Name, `{"spec":{"ports":[{"name":"tcp","port":81,"targetPort":8080},{"name":"new","port":82,"targetPort":8080}]}}`)
 		tells("its ports are changed")
 	})
@@ -207,7 +207,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		own := candidate.Pod{Variables: map[string]string{"APP_SERVICE_HOST": "own.example.com", "APP_PORT": "", "OWN": "mine"}}
 		begins(ctx, net, "a Service is created", own, func(g Gomega, variables map[string]string) {
 			port := fmt.Sprint(app.Spec.Ports[0].Port)
-			g.Expect(variables).To(HaveKeyWithValue("APP_SERVICE_PORT", port), "a variable of the Service that the container does not set")
+			g.Expect(variables).To(HaveKeyWithValue("APP_SERVICE_PORT", port), "a Service variable that the container does not override")
 			for name, value := range own.Variables {
 				g.Expect(variables).To(HaveKeyWithValue(name, value), "a variable that the container sets")
 			}
@@ -221,9 +221,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		}}
 		begins(ctx, net, "a Service is created", referring, func(g Gomega, variables map[string]string) {
 			ip := app.Spec.ClusterIP
-			g.Expect(variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that refers to one of the Service")
-			g.Expect(variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, exposedPort)), "a variable that refers to two of the Service")
-			g.Expect(variables).To(HaveKeyWithValue("ESCAPED", "$(APP_SERVICE_HOST)"), "a variable with a reference that is escaped")
+			g.Expect(variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that references a Service variable")
+			g.Expect(variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, exposedPort)), "a variable that references two Service variables")
+			g.Expect(variables).To(HaveKeyWithValue("ESCAPED", "$(APP_SERVICE_HOST)"), "a variable with an escaped reference")
 		})
 	})
 })

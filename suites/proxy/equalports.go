@@ -39,6 +39,6 @@ var _ = ginkgo.Describe("a client whose own port is that of the Service", func()
 			for i := range equal {
 				equal[i].SourcePort, equal[i].Connection = int(equal[i].To.Port()), "equal ports to "+equal[i].To.String()
 			}
-			net.Expect(ctx, "clients send from the port that they send to", equal...)
+			net.Expect(ctx, "clients use the destination port as their source port", equal...)
 		})
 })

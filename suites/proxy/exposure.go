@@ -196,7 +196,7 @@ func asDeclared(net *check.Network, d spec.Declarable, value string) {
 	case "":
 		check.LeaveUnjudged(check.ByImplementation, "the check requires %s to be declared as %q, but it is not declared", d, value)
 	default:
-		check.DoesNotBind("it is judged where %s is declared to be %q; here it is %q", d, value, declared)
+		check.DoesNotBind("it applies only if %s is declared as %q, but the implementation declares %q", d, value, declared)
 	}
 }
 

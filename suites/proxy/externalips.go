@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 			for _, a := range addresses {
 				cases = append(cases, once(eachWay(netip.AddrPortFrom(a, uint16(number)), check.NotBy(append(programs, pods...)...), slices.Concat(outsiders(net), clients, hosts(net))...))...)
 			}
-			net.Expect(ctx, "programs listen on the nodes", served...)
+			net.Expect(ctx, "host processes listen on the nodes", served...)
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 

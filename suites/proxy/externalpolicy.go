@@ -97,9 +97,9 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
 				arrivals(net, 2, svc, addresses, none)...)...)
 			come := net.Backends(ctx, "app", net.Node(2))
-			net.Expect(ctx, "an endpoint comes to the node", arrivals(net, 2, svc, addresses, onlyBy(len(all)+1, come...))...)
+			net.Expect(ctx, "an endpoint is added on the node", arrivals(net, 2, svc, addresses, onlyBy(len(all)+1, come...))...)
 			net.Remove(ctx, come[0])
-			net.Expect(ctx, "the only endpoint of the node goes", append(
+			net.Expect(ctx, "the node's only endpoint is removed", append(
 				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
 				arrivals(net, 2, svc, addresses, none)...)...)
 		})

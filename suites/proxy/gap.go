@@ -50,7 +50,7 @@ func gap(ctx context.Context, net *check.Network, node candidate.Node, what stri
 	net.UpdateSlice(ctx, slice)
 	net.Unexpose(ctx, ends.Name)
 	net.DeleteSlice(ctx, manySlices.slices[0])
-	net.ExpectNow(ctx, "what has not changed is served in the gap", toClusterIP(stays, check.AnsweredBy(pods...), inside...)...)
+	net.ExpectNow(ctx, "the proxy is down or disconnected, and unchanged Services are probed", toClusterIP(stays, check.AnsweredBy(pods...), inside...)...)
 	come(node.Name)
 	net.Expect(ctx, what, slices.Concat(
 		toClusterIP(comes, each, inside...), toClusterIP(stays, each, inside...),
@@ -59,7 +59,7 @@ func gap(ctx context.Context, net *check.Network, node candidate.Node, what stri
 		toClusterIP(many, exactlyBy(len(manySlices.pods), manySlices.pods[1:]...), inside...))...)
 	slice.Endpoints = net.Slice(shrinks, pods[0]).Endpoints
 	net.UpdateSlice(ctx, slice)
-	net.Expect(ctx, "endpoints change after the gap", append(toClusterIP(shrinks, onlyBy(2, pods[0]), inside...), nodePorts(onlyBy(2, pods[0]))...)...)
+	net.Expect(ctx, "endpoints change after the proxy recovers", append(toClusterIP(shrinks, onlyBy(2, pods[0]), inside...), nodePorts(onlyBy(2, pods[0]))...)...)
 }
 
 var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
@@ -92,14 +92,14 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			net.SetReady(ctx, pods[0], false)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-			net.Expect(ctx, "the proxy is started again", paths(onlyBy(2, pods[1]))...)
+			net.Expect(ctx, "the proxy is restarted", paths(onlyBy(2, pods[1]))...)
 		})
 })
 
 var _ = ginkgo.Describe("a proxy that was cut off from the API server", func() {
 	check.It(spec.ProxyGapFollowed, "follows what came, changed and went meanwhile, and what comes then", check.Needs(spec.OwnNodes), check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection is back",
+			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the API server is restored",
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Disconnect)) },
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Reconnect)) })
 		})
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 	check.It(spec.ProxyGapFollowed, "follows what came, changed and went, from an API server that was started again", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			var before string
-			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection is back, to an API server that was started again",
+			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the restarted API server is restored",
 				func(node string) {
 					services, err := net.Client().CoreV1().Services(net.Namespace()).List(ctx, metav1.ListOptions{})
 					check.Must(err)
@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 				},
 				func(node string) {
 					net.Restart(ctx)
-					check.Record("a watch that begins before the gap", "%s", continued(ctx, net, before))
+					check.Record("a watch resumed from before the interruption", "%s", continued(ctx, net, before))
 					check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Reconnect))
 				})
 		})
@@ -139,7 +139,7 @@ func continued(ctx context.Context, net *check.Network, version string) string {
 			return "has expired"
 		}
 	}
-	return "goes on"
+	return "continues"
 }
 
 var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {

@@ -39,7 +39,7 @@ func health(local int) check.Want {
 // healthContent demands the answer of a node with so many local endpoints: code, JSON and header.
 func healthContent(svc *corev1.Service, local int) check.Want {
 	content := check.Want{
-		Text: fmt.Sprintf("JSON that names the Service and %d local endpoints, and the weight %d", local, local), Shots: 1,
+		Text: fmt.Sprintf("a JSON body with the Service name and %d local endpoints, and weight %d", local, local), Shots: 1,
 		Met: func(os []candidate.Outcome) bool {
 			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !tellsHealth(o.HTTP, svc, local) })
 		},
@@ -80,9 +80,9 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			ask("the only endpoint of a node becomes unready", 2, 0, 0)
 			third := net.Backends(ctx, "app", net.Node(2))
 			net.SetReady(ctx, second[0], true)
-			ask("a node gets an endpoint, and another one its ready one back", 2, 1, 1)
+			ask("one node gets an endpoint, and another node's endpoint becomes ready again", 2, 1, 1)
 			net.Remove(ctx, third[0])
-			ask("the only endpoint of a node goes", 2, 1, 0)
+			ask("a node's only endpoint is removed", 2, 1, 0)
 		})
 
 	check.It(spec.ProxyHealthCheckLocalEndpoints, "fails on every node while the Service has no endpoint",
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			}
 			net.Expect(ctx, "the Service is created without endpoints", cases(0)...)
 			pods := net.Backends(ctx, "app", net.Node(0))
-			net.Expect(ctx, "an endpoint comes", cases(1)...)
+			net.Expect(ctx, "an endpoint is added", cases(1)...)
 			net.SetReady(ctx, pods[0], false)
 			net.Expect(ctx, "the only endpoint becomes unready", cases(0)...)
 		})
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 				slice.Ports = []discoveryv1.EndpointPort{{Name: &name, Port: new(int32(check.BackendPort)), Protocol: new(corev1.ProtocolTCP)}}
 				net.CreateSlice(ctx, slice)
 			}
-			net.Expect(ctx, "each port has a pod on another node",
+			net.Expect(ctx, "each port is backed by a pod on a different node",
 				healthAt(net, 0, svc, health(1)), healthAt(net, 1, svc, health(1)), healthAt(net, 2, svc, health(0)))
 		})
 

@@ -18,7 +18,7 @@ import (
 
 // noHealth demands that nobody answers for the health of the Service. Somebody else may have been given the port meanwhile, and answer.
 func noHealth(svc *corev1.Service) check.Want {
-	return check.Want{Text: "no health check of Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
+	return check.Want{Text: "no health check response for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && o.Pod.Name == "" && !ofAnother(o.HTTP, svc)
 		})
@@ -27,7 +27,7 @@ func noHealth(svc *corev1.Service) check.Want {
 
 // notWell demands that nobody says that there are endpoints of the Service.
 func notWell(svc *corev1.Service) check.Want {
-	return check.Want{Text: "no 200 for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
+	return check.Want{Text: "no HTTP 200 for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(os, func(o candidate.Outcome) bool {
 			return o.HTTP != nil && o.HTTP.Code == http.StatusOK && !ofAnother(o.HTTP, svc)
 		})
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.Expect(ctx, "the Service is created", asked(0, health(2)), asked(1, health(1)))
 			net.Unexpose(ctx, svc.Name)
 			net.Expect(ctx, "the Service is deleted", healthOfAll(net, svc, false, 2, 1)...)
-			net.ExpectNow(ctx, "its health is asked on connections that were open", asked(0, notWell(svc)), asked(1, notWell(svc)))
+			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notWell(svc)), asked(1, notWell(svc)))
 		})
 
 	check.It(spec.ProxyHealthCheckLocalEndpoints, "is opened once a program of the node that had it has gone", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Also(spec.ProxyHealthCheckPortCloses),
@@ -109,7 +109,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, check.With(func(s *corev1.Service) { s.Spec.HealthCheckNodePort = port })))
 			net.Expect(ctx, "the Service is created", healthAt(net, 0, svc, health(2)), healthAt(net, 1, svc, check.AnsweredBy(program)), healthAt(net, 2, svc, health(0)))
 			net.Remove(ctx, program)
-			net.Expect(ctx, "the program has gone", healthAt(net, 1, svc, check.NotBy(program)))
+			net.Expect(ctx, "the host process releases the port", healthAt(net, 1, svc, check.NotBy(program)))
 			net.SetReady(ctx, pods[0], false) // a change that the proxy has to follow anyway
 			net.Expect(ctx, "an endpoint is no longer ready", healthOfAll(net, svc, true, 1, 1, 0)...)
 		})
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			first := net.Expose(ctx, exposed("app", balanced(), externalLocal))
 			net.Expect(ctx, "the Service is created", healthOfAll(net, first, true, 2, 1, 0)...)
 			again := anotherHealthPort(ctx, net, first)
-			net.Expect(ctx, "the Service is given another health check node port",
+			net.Expect(ctx, "the Service gets a different healthCheckNodePort",
 				append(healthOfAll(net, again, true, 2, 1, 0), healthOfAll(net, first, false, 2, 1, 0)...)...)
 		})
 

@@ -79,9 +79,9 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0]),
 				clusterIPCalls(svc, none, clients[2], clients[2], check.Host(net.Node(2)), check.Host(net.Node(2))))...)
 			come := net.Backends(ctx, "app", net.Node(2))
-			net.Expect(ctx, "an endpoint comes to the node", clusterIPCalls(svc, onlyBy(len(all)+1, come...), clients[2], check.Host(net.Node(2)))...)
+			net.Expect(ctx, "an endpoint is added on the node", clusterIPCalls(svc, onlyBy(len(all)+1, come...), clients[2], check.Host(net.Node(2)))...)
 			net.Remove(ctx, come[0])
-			net.Expect(ctx, "the only endpoint of the node goes", append(
+			net.Expect(ctx, "the node's only endpoint is removed", append(
 				toClusterIP(svc, none, clients[2], check.Host(net.Node(2))),
 				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0])...)...)
 		})

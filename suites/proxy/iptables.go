@@ -56,12 +56,12 @@ func someFail(ctx context.Context, net *check.Network, probe candidate.Probe, al
 			break
 		}
 	}
-	check.Record("connections", "%d of %d are answered, %d fail", answered, len(probes), failed)
-	Expect(answered+failed).To(Equal(len(probes)), "connections of the %s to %s that fail or are answered by %s", probe.From, probe.To, alive.Name)
+	check.Record("connections", "%d of %d succeeded, %d failed", answered, len(probes), failed)
+	Expect(answered+failed).To(Equal(len(probes)), "connections from the %s to %s that either failed or were answered by %s", probe.From, probe.To, alive.Name)
 	Expect(answered).NotTo(BeZero(),
-		"connections of the %s to %s, out of %d, that are answered; one of two endpoints answers", probe.From, probe.To, len(probes))
+		"successful connections from the %s to %s, out of %d; one of the two endpoints responds", probe.From, probe.To, len(probes))
 	Expect(failed).NotTo(BeZero(),
-		"connections of the %s to %s, out of %d, that fail; one of two endpoints does not answer, and nobody is to try the other one then",
+		"failed connections from the %s to %s, out of %d; one of the two endpoints does not respond, and the proxy must not retry with the other",
 		probe.From, probe.To, len(probes))
 }
 
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			net.Expect(ctx, "a Service with affinity and one without are created", paths(random, same)...)
 			net.Change(ctx, free.Name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
 			net.Change(ctx, bound.Name, `{"spec":{"sessionAffinity":"None"}}`)
-			net.Expect(ctx, "the first gets affinity and the second loses it", paths(same, random)...)
+			net.Expect(ctx, "session affinity is enabled on the first Service and disabled on the second", paths(same, random)...)
 		})
 
 	check.It(spec.ProxyIptablesNoRetry, "does not try another endpoint when the chosen one is silent",

@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				net.Expect(ctx, "its endpoints change", paths(exactlyBy(3, now...))...)
 			}
 			net.Unexpose(ctx, svc.Name)
-			net.Expect(ctx, "it is deleted", append(once(paths(notBy(pods...))), caughtUp(ctx, net, pods[0], client)...)...)
+			net.Expect(ctx, "the Service is deleted", append(once(paths(notBy(pods...))), caughtUp(ctx, net, pods[0], client)...)...)
 		})
 
 	check.It(spec.ProxyIPVSBalances, "directs traffic to one of the backends of the Service, and uses each",
@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 		net.Expect(ctx, "the Service is created", paths...)
 		for range 2 {
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, what))
-			net.Expect(ctx, "somebody interferes: "+string(what), paths...)
+			net.Expect(ctx, "the node's rules are modified externally: "+string(what), paths...)
 		}
 	}
 
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 	check.It(spec.ProxyIPVSDesiredState, "removes a virtual server that somebody has added, once it has synced",
 		func(ctx context.Context, net *check.Network) {
 			if net.PrimaryFamily() != corev1.IPv4Protocol {
-				check.LeaveUnjudged(check.ByAnotherRange+" of IPv4", "the check adds IPVS virtual servers for IPv4 only")
+				check.LeaveUnjudged(check.ByAnotherRange+" (IPv4)", "the check adds IPVS virtual servers for IPv4 only")
 			}
 			if net.Declared(spec.HostAccess) != "served" {
 				check.LeaveUnjudged(check.ByImplementation, "a manually added virtual server is reachable only from host processes, and host-access is not declared")
@@ -100,6 +100,6 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 					check.Abort("a virtual server was added %d times at %s but never responded", tries+1, twin)
 				}
 			}
-			net.Expect(ctx, "somebody adds a virtual server", append(served, check.Case{From: by, To: twin, Want: turnedAway()})...)
+			net.Expect(ctx, "a virtual server is added manually", append(served, check.Case{From: by, To: twin, Want: turnedAway()})...)
 		})
 })

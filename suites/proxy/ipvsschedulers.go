@@ -18,7 +18,7 @@ import (
 func inRotation(pods ...candidate.Pod) check.Want {
 	const rounds = 5
 	answered := check.AnsweredByEach(pods...)
-	return check.Want{Text: answered.Text + " in turn", Shots: rounds * len(pods), Met: func(os []candidate.Outcome) bool {
+	return check.Want{Text: answered.Text + " in round-robin order", Shots: rounds * len(pods), Met: func(os []candidate.Outcome) bool {
 		for i, o := range os {
 			if i >= len(pods) && o.Pod != os[i-len(pods)].Pod {
 				return false
@@ -51,7 +51,7 @@ func prefersIdle(scheduler string) check.TrafficBody {
 		for round := range 2 {
 			for i := range pods {
 				if len(free) == 1 {
-					net.ExpectNow(ctx, fmt.Sprintf("every endpoint but %s holds %d connections open, that one %d", free[0].Name, round+1, round),
+					net.ExpectNow(ctx, fmt.Sprintf("every endpoint except %s has %d open connections, and that endpoint has %d", free[0].Name, round+1, round),
 						check.Case{From: from, To: to, Want: check.AnsweredBy(free...), Shots: 3 * len(pods)})
 				}
 				held := check.Case{From: from, To: to, Connection: fmt.Sprintf("held-%d-%d", round, i), Want: check.AnsweredBy(free...), Shots: 1}
@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 			}
 			outcomes := net.Expect(ctx, "the Service is created", cases(check.AlwaysBySame(pods...))...)
 			chosen := candidate.Pod{PodName: outcomes[0][0].Pod}
-			net.Expect(ctx, "one client has always reached "+chosen.Name, cases(check.AnsweredBy(chosen))...)
+			net.Expect(ctx, "one client has consistently reached "+chosen.Name, cases(check.AnsweredBy(chosen))...)
 		})
 
 	check.It(spec.ProxyIPVSSchedulerSh, "sh takes one backend for all connections of a client, and not the same for all clients",
@@ -100,8 +100,8 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 			for _, name := range chosen {
 				used[name]++
 			}
-			check.Record("backends of clients", "%v", used)
-			Expect(len(used)).To(BeNumerically(">", 1), "backends that %d clients reach", len(cases))
-			stay(ctx, net, "every client has found its backend", cases, chosen)
+			check.Record("backends reached by the clients", "%v", used)
+			Expect(len(used)).To(BeNumerically(">", 1), "backends reached by %d clients", len(cases))
+			stay(ctx, net, "every client is pinned to a backend", cases, chosen)
 		})
 })

@@ -58,14 +58,14 @@ var _ = ginkgo.Describe("the removal of an endpoint", func() {
 				slice.Endpoints = net.Slice(svc, left).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 			}, func(o candidate.Outcome) bool { return o.Pod != left.PodName })
-			check.Record("an endpoint is removed", "the last connection that the other one does not answer %s later", took.Round(time.Millisecond))
+			check.Record("an endpoint is removed", "connections missed the remaining endpoint for %s", took.Round(time.Millisecond))
 			if ended {
 				fastest = min(fastest, took)
 			}
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			slice = net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "the endpoint is there again", toClusterIP(svc, check.AnsweredByEach(pods...), client)...)
+			net.Expect(ctx, "the endpoint is restored", toClusterIP(svc, check.AnsweredByEach(pods...), client)...)
 		}
-		Expect(fastest).To(BeNumerically("<=", net.Patiently(changeLatency)), "the fastest of %d removals of an endpoint has had effect after this time", changesTimed)
+		Expect(fastest).To(BeNumerically("<=", net.Patiently(changeLatency)), "shortest programming latency of %d endpoint removals", changesTimed)
 	})
 })

@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			svc := net.Expose(ctx, exposed("app", balanced()))
 			addresses := []netip.Addr{net.ExternalAddress(), net.ExternalAddress()}
 			announce(ctx, net, svc, addresses...)
-			net.Expect(ctx, "ingress points are set", throughEach(net, addresses, check.AnsweredByEach(all...))...)
+			net.Expect(ctx, "load balancer ingress addresses are set", throughEach(net, addresses, check.AnsweredByEach(all...))...)
 		})
 
 	check.It(spec.ProxyLoadBalancerReachable, "leads to the Service whose status names it now", check.Long(),
@@ -47,16 +47,16 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			b := []netip.Addr{net.ExternalAddress()}
 			announce(ctx, net, first, a...)
 			announce(ctx, net, second, b...)
-			net.Expect(ctx, "ingress points are set", append(
+			net.Expect(ctx, "load balancer ingress addresses are set", append(
 				throughEach(net, a, check.AnsweredByEach(one...)), throughEach(net, b, check.AnsweredByEach(two...))...)...)
 			// First both give theirs up: what happens while two Services have one address is nobody's promise.
 			announce(ctx, net, first)
 			announce(ctx, net, second)
-			net.Expect(ctx, "ingress points are taken away", append(
+			net.Expect(ctx, "the load balancer ingress addresses are removed", append(
 				throughEach(net, a, notBy(one...)), throughEach(net, b, notBy(two...))...)...)
 			announce(ctx, net, first, b...)
 			announce(ctx, net, second, a...)
-			net.Expect(ctx, "two Services exchange their ingress points", append(
+			net.Expect(ctx, "two Services swap their load balancer IPs", append(
 				throughEach(net, b, check.AnsweredByEach(one...)), throughEach(net, a, check.AnsweredByEach(two...))...)...)
 		})
 
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				from := check.Outside(net.Node(i))
 				cases = append(cases, calls(from, a, check.AllOf(check.AnsweredByEach(all...), check.NotSeenFrom(ownAddress(ctx, net, from, all[0]))))...)
 			}
-			net.Expect(ctx, "an ingress point is set", cases...)
+			net.Expect(ctx, "a load balancer IP is set", cases...)
 		})
 
 	check.It(spec.ProxyLoadBalancerWithoutNodePorts, "works without node ports",
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			a, b := []netip.Addr{net.ExternalAddress()}, []netip.Addr{net.ExternalAddress()}
 			announce(ctx, net, cluster, a...)
 			announce(ctx, net, local, b...)
-			net.Expect(ctx, "ingress points are set", slices.Concat(
+			net.Expect(ctx, "load balancer ingress addresses are set", slices.Concat(
 				throughEach(net, a, check.AnsweredByEach(all...)),
 				calls(check.Outside(net.Node(0)), b, check.AnsweredByEach(first...)),
 				calls(check.Outside(net.Node(1)), b, onlyBy(len(all), second...)))...)
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			announce(ctx, net, different, b)
 			from := check.Outside(net.Node(0))
 			each := check.AnsweredByEach(pods...)
-			net.Expect(ctx, "ingress points are set",
+			net.Expect(ctx, "load balancer ingress addresses are set",
 				check.Case{From: from, To: exposedAt(a), Want: each},
 				check.Case{From: from, To: exposedAt(a), Protocol: corev1.ProtocolUDP, Want: each},
 				check.Case{From: from, To: exposedAt(b), Want: check.OnPort(check.BackendPort)},
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			svc := net.Expose(ctx, exposed("app", balanced()))
 			a := []netip.Addr{net.ExternalAddress()}
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeVIP, a...)
-			net.Expect(ctx, "an ingress point with ipMode VIP is set", throughEach(net, a, check.AnsweredByEach(all...))...)
+			net.Expect(ctx, "a load balancer IP with ipMode VIP is set", throughEach(net, a, check.AnsweredByEach(all...))...)
 		})
 
 	check.It(spec.ProxyLoadBalancerFromCluster, "VIP lets every node serve the address for its pods and itself",
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			for i := range clients {
 				cases = append(append(cases, calls(clients[i], a, each)...), calls(check.Host(net.Node(i)), a, each)...)
 			}
-			net.Expect(ctx, "an ingress point is set", cases...)
+			net.Expect(ctx, "a load balancer IP is set", cases...)
 		})
 
 	check.It(spec.ProxyLoadBalancerIPModeProxy, "Proxy leaves the address to the load balancer",
@@ -153,7 +153,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			svc := net.Expose(ctx, exposed("app", balanced()))
 			a := []netip.Addr{check.AddressOf(balancer.Addresses, net.PrimaryFamily())}
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeProxy, a...)
-			net.Expect(ctx, "an ingress point with ipMode Proxy is set", slices.Concat(
+			net.Expect(ctx, "a load balancer IP with ipMode Proxy is set", slices.Concat(
 				calls(clients[0], a, check.AnsweredBy(balancer)), calls(clients[1], a, check.AnsweredBy(balancer)),
 				calls(check.Host(net.Node(1)), a, check.AnsweredBy(balancer)), calls(check.Host(net.Node(2)), a, check.AnsweredBy(balancer)),
 				throughEach(net, a, check.AnsweredBy(balancer)),
@@ -172,7 +172,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			}
 			served := outside(check.AnsweredByEach(all...))
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeVIP, a...)
-			check.Deciding(func() { net.Expect(ctx, "an ingress point with ipMode VIP is set", served...) }, spec.ProxyLoadBalancerIPModeVIP)
+			check.Deciding(func() { net.Expect(ctx, "a load balancer IP with ipMode VIP is set", served...) }, spec.ProxyLoadBalancerIPModeVIP)
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeProxy, a...)
 			check.Deciding(func() {
 				net.Expect(ctx, "ipMode becomes Proxy", append(outside(notBy(all...)), calls(client, a, notBy(all...))...)...)

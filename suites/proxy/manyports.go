@@ -43,18 +43,18 @@ var _ = ginkgo.Describe("a Service of many ports", func() {
 			net.Expect(ctx, what, cases...)
 		}
 		few := net.Expose(ctx, check.Service("few", selecting("app"), withManyPorts(3, numbers)))
-		served("a Service of 3 ports is created", few)
+		served("a Service with 3 ports is created", few)
 		if made := net.Create(ctx, check.Service("many", selecting("app"), withManyPorts(manyPorts, numbers))); made.Accepted() {
-			served(fmt.Sprintf("a Service of %d ports is created", manyPorts), made.Service)
+			served(fmt.Sprintf("a Service with %d ports is created", manyPorts), made.Service)
 		}
 		more := check.Service(few.Name, withManyPorts(manyPorts, numbers))
 		grown := net.Get(ctx, few.Name)
 		Expect(grown).To(check.BeAccepted())
 		grown.Service.Spec.Ports = more.Spec.Ports
 		if updated := net.Update(ctx, grown.Service); updated.Accepted() {
-			served(fmt.Sprintf("it grows to %d ports", manyPorts), updated.Service)
+			served(fmt.Sprintf("the Service is updated to %d ports", manyPorts), updated.Service)
 		} else {
-			served("an update to more ports is refused", few)
+			served("an update that adds ports is rejected", few)
 		}
 	})
 })
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 p
 					g.Expect(addressesOfObject(ctx, net, svc)).To(HaveLen(n), "addresses of the Endpoints object")
 					object, err := net.Client().CoreV1().Endpoints(svc.Namespace).Get(ctx, svc.Name, metav1.GetOptions{})
 					check.Must(err)
-					g.Expect(object.Annotations[corev1.EndpointsOverCapacity] == "truncated").To(Equal(truncated), "the annotation %s says truncated: %v", corev1.EndpointsOverCapacity, object.Annotations)
+					g.Expect(object.Annotations[corev1.EndpointsOverCapacity] == "truncated").To(Equal(truncated), "whether the annotation %s is set to truncated: %v", corev1.EndpointsOverCapacity, object.Annotations)
 				})
 				lists(ctx, net, svc, what, pods...)
 			}
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 p
 			}
 			holds("a Service with 1002 pods is created", objectCapacity, true)
 			remove(1)
-			holds("one of 1002 pods goes", objectCapacity, true)
+			holds("one of 1002 pods is deleted", objectCapacity, true)
 			remove(2)
 			holds("999 of 1002 pods are left", objectCapacity-1, false)
 		})

@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			var gaps []time.Duration
 			check.Deciding(func() { gaps = s.pace(ctx, node.Name, 2, period+check.ConvergenceBound) }, spec.ProxySyncMinPeriodDelay)
 			check.Deciding(func() {
-				Expect(slices.Min(gaps)).To(BeNumerically(">=", period), "the time between syncs that brought two changes, at most; minSyncPeriod is %s", period)
+				Expect(slices.Min(gaps)).To(BeNumerically(">=", period), "upper bound on the interval between the syncs of two changes; minSyncPeriod is %s", period)
 			}, spec.ProxySyncMinPeriod)
 		})
 
@@ -105,12 +105,12 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			unnamedAfter, zeroAfter := metricsOf(ctx, net, unnamed.node), metricsOf(ctx, net, zero.node)
 			check.Deciding(func() {
 				shortest := slices.Min(unnamed.gaps)
-				Expect(shortest).To(BeNumerically(">=", second), "the time between syncs that brought two changes, at most; minSyncPeriod is not set")
+				Expect(shortest).To(BeNumerically(">=", second), "upper bound on the interval between the syncs of two changes; minSyncPeriod is not set")
 				if shortest >= 2*second {
 					unnamed.mustHaveWaited(unnamedBefore, unnamedAfter, unnamed.gaps, 2*second-second/4)
 				}
 				Expect(shortest).To(BeNumerically("<", 2*second),
-					"the shortest time between syncs that brought two changes, out of %d; minSyncPeriod is not set", unnamed.changes)
+					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is not set", unnamed.changes)
 			}, spec.ProxySyncMinPeriodDefault)
 			check.Deciding(func() {
 				shortest := slices.Min(zero.gaps)
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 					zero.mustHaveWaited(zeroBefore, zeroAfter, zero.gaps, waiting/2)
 				}
 				Expect(shortest).To(BeNumerically("<", waiting),
-					"the shortest time between syncs that brought two changes, out of %d, with a minSyncPeriod of 0s", zero.changes)
+					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is 0s", zero.changes)
 			}, spec.ProxySyncMinPeriodZero)
 		})
 

@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 			_, err = objects.Update(ctx, object, metav1.UpdateOptions{})
 			return err
 		}))
-		generated(ctx, net, svc, "its Endpoints object is changed by hand", func(g Gomega, found []discoveryv1.EndpointSlice) {
+		generated(ctx, net, svc, "its Endpoints object is edited manually", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(addressesIn(found)).To(ContainElement(byHand), "addresses of its EndpointSlices")
 		})
 	})
@@ -114,11 +114,11 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		skip := map[string]string{discoveryv1.LabelSkipMirror: "true"}
 		skipped, _ := endpointsByHand(ctx, net, "skipped", 2, skip)
 		svc, object := endpointsByHand(ctx, net, "later", 2, nil)
-		mirrors(ctx, net, svc, "a later Endpoints object is created", object)
-		Expect(addressesIn(slicesNaming(ctx, net, skipped))).To(BeEmpty(), "endpoints that are mirrored although the label skip-mirror says no")
+		mirrors(ctx, net, svc, "another Endpoints object is created", object)
+		Expect(addressesIn(slicesNaming(ctx, net, skipped))).To(BeEmpty(), "endpoints mirrored despite the skip-mirror label")
 		object.Labels = skip
 		replaceEndpoints(ctx, net, object)
-		mirrored(ctx, net, svc, "the Endpoints object gets the label skip-mirror", 0)
+		mirrored(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "is mirrored where it is there before its Service, and serves it", func(ctx context.Context, net *check.Network) {

@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			net.Expect(ctx, "a Service is created", served(before)...)
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
 			after := net.Expose(ctx, exposed("after", selecting("app"), onNodePorts()))
-			net.ExpectWithin(ctx, "somebody deletes the table, and another Service is created", repairBound, append(served(before), served(after)...)...)
+			net.ExpectWithin(ctx, "the nftables table is deleted externally, and another Service is created", repairBound, append(served(before), served(after)...)...)
 		})
 
 	check.It(spec.ProxyNftablesUnallocatedAddressDropped, "drops traffic to an address of the Service range that no Service has",
@@ -93,8 +93,8 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 				}
 				net.Expect(ctx, what, cases...)
 			}
-			serves("a node comes whose configuration does not name addresses", candidate.ProxyConfiguration{Mode: candidate.NFTables}, turnedAway())
-			serves("a node comes whose configuration names all addresses", candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: everywhere},
+			serves("a node is added whose proxy has nodePortAddresses unset", candidate.ProxyConfiguration{Mode: candidate.NFTables}, turnedAway())
+			serves("a node is added whose proxy has nodePortAddresses covering all addresses", candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: everywhere},
 				check.AnsweredByEach(pods...))
 		})
 })

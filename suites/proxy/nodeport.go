@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			declared := net.Declared(spec.NodePortLoopback)
 			switch {
 			case net.PrimaryFamily() != corev1.IPv4Protocol:
-				check.LeaveUnjudged(check.ByAnotherRange+" of IPv4", "the check uses the IPv4 loopback address")
+				check.LeaveUnjudged(check.ByAnotherRange+" (IPv4)", "the check uses the IPv4 loopback address")
 			case declared == "":
 				check.LeaveUnjudged(check.ByImplementation, "the check depends on %s, which is not declared", spec.NodePortLoopback)
 			}

@@ -43,6 +43,6 @@ var _ = ginkgo.Describe("a node port", func() {
 						check.Case{From: c, To: onNodePortOf(net, i, svc, 0, net.OtherFamily()), Want: check.ConnectionRefused()})
 				}
 			}
-			net.Expect(ctx, "a Service of one family is created", cases...)
+			net.Expect(ctx, "a single-stack Service is created", cases...)
 		})
 })

@@ -40,11 +40,11 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		toTheZone(ctx, net, node.Name, "")
 		reach("a node has no zone", check.AnsweredByEach(a, b))
 		toTheZone(ctx, net, node.Name, z.names[1])
-		reach("a node gets its zone late", onlyBy(2, b))
+		reach("a zone label is added to a running node", onlyBy(2, b))
 		toTheZone(ctx, net, node.Name, z.names[0])
-		reach("a node gets another zone", onlyBy(2, a))
+		reach("a node's zone label changes", onlyBy(2, a))
 		toTheZone(ctx, net, node.Name, "")
-		reach("a node loses its zone", check.AnsweredByEach(a, b))
+		reach("a node's zone label is removed", check.AnsweredByEach(a, b))
 	})
 
 	check.It(spec.ProxySliceZoneFollowed, "is that of its endpoints as it is at the moment", check.Long(), check.Claiming(spec.FeatureEndpointControllers), func(ctx context.Context, net *check.Network) {
@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 			ginkgo.GinkgoHelper()
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := endpointOf(found, pod)
-				g.Expect(e).NotTo(BeNil(), "the pod is no endpoint of Service %s", svc.Name)
+				g.Expect(e).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
 				said, hints := "", []string{}
 				if e.Zone != nil {
 					said = *e.Zone
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 				for _, h := range e.Hints.ForZones {
 					hints = append(hints, h.Name)
 				}
-				g.Expect(slices.Compact(hints)).To(ConsistOf(zone), "zones that the endpoint has hints for")
+				g.Expect(slices.Compact(hints)).To(ConsistOf(zone), "zone hints of the endpoint")
 			})
 		}
 		tells := func(what, zone string) {
@@ -85,8 +85,8 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		}
 		tells("a pod is on a node without a zone", "")
 		toTheZone(ctx, net, node.Name, z.names[0])
-		tells("its node gets a zone", z.names[0])
+		tells("a zone label is added to its node", z.names[0])
 		toTheZone(ctx, net, node.Name, z.names[1])
-		tells("its node gets another zone", z.names[1])
+		tells("its node's zone label changes", z.names[1])
 	})
 })

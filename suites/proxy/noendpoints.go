@@ -32,13 +32,13 @@ var _ = ginkgo.Describe("a Service without endpoints", func() {
 			answered := everyPath(net, svc, addresses, clients, check.AnsweredBy(pods...))
 			net.Expect(ctx, "a Service without endpoints is created", refused...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
-			net.Expect(ctx, "its first endpoint comes", answered...)
+			net.Expect(ctx, "its first endpoint is added", answered...)
 			slice.Endpoints = nil
 			slice = net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "its only endpoint goes", refused...)
+			net.Expect(ctx, "its only endpoint is removed", refused...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "an endpoint comes back", answered...)
+			net.Expect(ctx, "an endpoint is added again", answered...)
 			net.DeleteSlice(ctx, slice)
 			net.Expect(ctx, "its only EndpointSlice is deleted", refused...)
 		})

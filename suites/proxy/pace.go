@@ -108,7 +108,7 @@ func arrivedOf(ctx context.Context, net *check.Network, changes []*watched) []*a
 		}
 		if late := at.Sub(w.start); late > w.within {
 			ginkgo.Fail(fmt.Sprintf(
-				"the endpoint of Service %s was exchanged, and %s later the host of %s does not use the new one (%s)", w.svc.Name, late, w.node, now.Result))
+				"the endpoint of Service %s was replaced, but %s later the host of %s still does not use the new one (%s)", w.svc.Name, late, w.node, now.Result))
 		}
 		if now.Result == candidate.Answered { // else it has not shown that the change had not arrived
 			w.last = now
@@ -175,7 +175,7 @@ func paceAll(ctx context.Context, net *check.Network, series ...*paced) {
 		}
 	}
 	for _, p := range series {
-		check.Record(fmt.Sprintf("time between changes that arrive at %s, each made when the one before had arrived", p.node), "%v", p.gaps)
+		check.Record(fmt.Sprintf("intervals between changes taking effect on %s, each made after the previous one took effect", p.node), "%v", p.gaps)
 	}
 }
 

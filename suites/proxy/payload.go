@@ -143,6 +143,6 @@ var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
 		want := check.AnsweredByEach(hostsOutside...)
 		cases := toClusterIP(svc, want, append(clients, hosts(net)...)...)
 		cases = append(cases, arrivals(net, 2, svc, addresses, want)...) // a client that is no endpoint
-		net.Expect(ctx, "EndpointSlices of hosts outside are created", cases...)
+		net.Expect(ctx, "EndpointSlices that point to external hosts are created", cases...)
 	})
 })

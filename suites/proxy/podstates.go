@@ -90,10 +90,10 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 	end(pods[0], corev1.PodFailed)
 	list("a pod is evicted", pods[1:]...)
 	end(pods[1], corev1.PodSucceeded)
-	list("a pod has done its work", pods[2])
+	list("a pod runs to completion", pods[2])
 	services = append(services, net.Expose(ctx, exposed("later", selecting("app"))))
-	list("a Service is created after pods have ended", pods[2])
-	net.Expect(ctx, "two of three pods have ended", clusterIPCalls(plain, onlyBy(3, pods[2]), clients...)...)
+	list("a Service is created after pods have terminated", pods[2])
+	net.Expect(ctx, "two of three pods have terminated", clusterIPCalls(plain, onlyBy(3, pods[2]), clients...)...)
 }
 
 var _ = ginkgo.Describe("a pod that has ended", func() {
@@ -157,7 +157,7 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 					}
 					generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 						for _, p := range pods {
-							g.Expect(readiness(found, addressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions ready of pod %s among the endpoints of Service %s", p.Name, svc.Name)
+							g.Expect(readiness(found, addressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "ready conditions of pod %s in the endpoints of Service %s", p.Name, svc.Name)
 						}
 					})
 					if !oddPods[i].shares && !oddPods[i].mayServe { // which of two entries of an address counts is another requirement

@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			programs, number := hostBackends(ctx, net, "program")
 			svc := net.Expose(ctx, exposed("app"))
 			inside := append(clients, hosts(net)...)
-			net.Expect(ctx, "programs listen on the nodes", append(programsAnswer(net, programs, number, clients), toClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
+			net.Expect(ctx, "host processes listen on the nodes", append(programsAnswer(net, programs, number, clients), toClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
 			net.Expect(ctx, "the Service is created", once(eachWay(check.ServiceAddress(svc, int32(number)), check.NotBy(append(programs, pods...)...), inside...))...)
 		})
 
@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			svc = net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":[{"name":"p0","port":80,"targetPort":9092,"nodePort":%d},`+
 				`{"name":"p1","protocol":"UDP","port":81,"targetPort":9090,"nodePort":%d}]}}`, svc.Spec.Ports[0].NodePort, svc.Spec.Ports[1].NodePort))
 			check.Deciding(func() {
-				net.Expect(ctx, "two ports are removed and one gets another target",
+				net.Expect(ctx, "two ports are removed and one gets a different targetPort",
 					check.Case{From: clients[0], To: check.ServiceAddress(svc, 80), Want: onPort(9092, pods...)},
 					check.Case{From: clients[0], To: check.ServiceAddress(svc, 81), Protocol: corev1.ProtocolUDP, Want: onPort(9090, pods...)},
 					check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, 0), Want: onPort(9092, pods...)})

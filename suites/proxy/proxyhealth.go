@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 			healthy := healthOf(net, node, http.StatusOK, http.StatusOK)
 			for range 3 {
 				s.change(ctx)
-				net.Expect(ctx, "an endpoint is exchanged", append(healthy, s.call(node.Name))...)
+				net.Expect(ctx, "an endpoint is replaced", append(healthy, s.call(node.Name))...)
 			}
 			patch := func(content string) {
 				ginkgo.GinkgoHelper()
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 			patch(drainTaint)
 			net.Expect(ctx, "the node is about to be removed", append(healthOf(net, node, http.StatusServiceUnavailable, http.StatusOK), s.call(node.Name))...)
 			patch(`{"spec":{"taints":null}}`)
-			net.Expect(ctx, "the node is to stay after all", append(healthy, s.call(node.Name))...)
+			net.Expect(ctx, "the node is no longer marked for removal", append(healthy, s.call(node.Name))...)
 		})
 
 	check.It(spec.ProxyHealthz, "is bad once a change is overdue, and good again when it is made", check.Needs(spec.NFTablesMode),
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 			net.Expect(ctx, "the Service is created", healthz(http.StatusOK))
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.BlockRules))
 			s.change(ctx)
-			net.Expect(ctx, "the proxy can write no rules, and an endpoint is exchanged", healthz(http.StatusServiceUnavailable))
+			net.Expect(ctx, "an endpoint is replaced while the proxy cannot write rules", healthz(http.StatusServiceUnavailable))
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
 			net.Expect(ctx, "the proxy can write rules again", healthz(http.StatusOK), s.call(node.Name))
 		})

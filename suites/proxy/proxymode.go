@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
 				pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 				svc := net.Expose(ctx, exposed("app", onNodePorts()))
-				net.Expect(ctx, "a node in mode "+mode+" comes", slices.Concat(
+				net.Expect(ctx, "a node in mode "+mode+" is added", slices.Concat(
 					[]check.Case{runsIn(node.Name, mode)},
 					eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
 					nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))...)
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			})
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			net.Expect(ctx, "a node comes whose proxy has a file and flags", slices.Concat(
+			net.Expect(ctx, "a node is added whose proxy has both a configuration file and flags", slices.Concat(
 				[]check.Case{runsIn(node.Name, mode)},
 				eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), check.Host(node.Name)),
 				nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredBy(pods...)))...)
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			watcher := net.Watcher(ctx, check.Host(node.Name))
 			first := net.Expose(ctx, exposed("app", onNodePorts()))
 			address := primaryOf(net, node)
-			net.Expect(ctx, "a node comes", nodePortsAt(address, node.Name, first, served)...)
+			net.Expect(ctx, "a node is added", nodePortsAt(address, node.Name, first, served)...)
 
 			changed := candidate.ProxyConfiguration{NodePortAddresses: nowhere}
 			rewritten := changed
@@ -100,15 +100,15 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			second := net.Expose(ctx, exposed("second", selecting("app"), onNodePorts()))
 			// Either the proxy goes on, and serves the next Service as it did the first; or it ends, and leaves its rules as they are.
 			ended := false
-			check.Converge(ctx, "the proxy ends or serves another Service", check.ConvergenceBound, func(g Gomega) {
+			check.Converge(ctx, "the proxy exits or serves another Service", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, lookAgain)
 				state, err := net.OwnNodes().ProxyState(ctx, node.Name)
 				check.Must(err)
 				ended = !state.Running
 				o := net.Send(ctx, candidate.Probe{From: watcher, To: check.ServiceAddress(second, exposedPort), Protocol: corev1.ProtocolTCP})[0][0]
-				g.Expect(ended || o.Result == candidate.Answered).To(BeTrue(), "the proxy ended, or served another Service")
+				g.Expect(ended || o.Result == candidate.Answered).To(BeTrue(), "the proxy exited or served another Service")
 			})
-			check.Record("after its configuration was changed the proxy", "%s", map[bool]string{true: "ended", false: "went on"}[ended])
+			check.Record("the proxy after its configuration changed", "%s", map[bool]string{true: "exited", false: "kept running"}[ended])
 			net.ExpectNow(ctx, "the configuration is changed", nodePortsAt(address, node.Name, first, served)...)
 			if !ended {
 				net.Expect(ctx, "another Service is created", nodePortsAt(address, node.Name, second, served)...)
@@ -116,8 +116,8 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, changed))
 			anew := eachWay(check.ServiceAddress(second, exposedPort), served, check.Host(node.Name))
-			check.Deciding(func() { net.Expect(ctx, "the proxy is started again", anew...) }, spec.ProxyRestartKeepsTraffic)
-			net.Expect(ctx, "the proxy is started again, with node ports on addresses that the node does not have", slices.Concat(
+			check.Deciding(func() { net.Expect(ctx, "the proxy is restarted", anew...) }, spec.ProxyRestartKeepsTraffic)
+			net.Expect(ctx, "the proxy is restarted with nodePortAddresses that match none of the node's addresses", slices.Concat(
 				anew, nodePortsAt(address, node.Name, first, turned), nodePortsAt(address, node.Name, second, turned))...)
 		})
 })

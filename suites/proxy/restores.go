@@ -55,7 +55,7 @@ func churn(ctx context.Context, net *check.Network, s *switching, rounds int) {
 			net.Expect(ctx, "the port of a Service changes", to(81, check.AnsweredByEach(s.pods...)))
 		case 1:
 			net.Change(ctx, name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
-			net.Expect(ctx, "a Service becomes sticky", to(exposedPort, check.AlwaysBySame(s.pods...)))
+			net.Expect(ctx, "session affinity is enabled on a Service", to(exposedPort, check.AlwaysBySame(s.pods...)))
 		}
 		net.Unexpose(ctx, name)
 		net.DeleteSlice(ctx, slice)
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			net.Expect(ctx, "Services are created", others...)
 			settled(ctx, net, s.pods[0], steady.From)
 			unbroken(ctx, net, steady.To, steady.Want, func() { churn(ctx, net, s, 4) }, steady.From)
-			net.Expect(ctx, "other Services come, change and go", others...)
+			net.Expect(ctx, "other Services are created, updated and deleted", others...)
 		})
 
 	check.It(spec.ProxyPartialSyncComplete, "leaves the same behaviour as a proxy that starts afresh", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			slice.Endpoints = net.Slice(shrinks, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
 			gone := notBy(pods...)
-			net.Expect(ctx, "one Service changes, one goes, and one loses an endpoint", paths(node, gone, onlyBy(2, pods[1]))...)
+			net.Expect(ctx, "one Service is updated, one is deleted, and one loses an endpoint", paths(node, gone, onlyBy(2, pods[1]))...)
 			fresh := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables}) // its proxy writes everything
 			net.Expect(ctx, "another proxy starts", append(paths(fresh, gone, onlyBy(2, pods[1])), paths(node, gone, onlyBy(2, pods[1]))...)...)
 		})
@@ -136,14 +136,14 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 				}
 				net.Pass(ctx, 10*lookAgain)
 			}
-			compare(failed, ">", before, "after an update that refers to rules that somebody has flushed")
+			compare(failed, ">", before, "after an update that depends on externally flushed rules")
 			s.change(ctx)
 			net.Expect(ctx, "another change is made", s.call(node.Name), other.call(node.Name))
 			settled := metricsOf(ctx, net, node.Name)
 			for range 3 {
 				s.changeAndSee(ctx, node.Name, check.ConvergenceBound)
 			}
-			compare(metricsOf(ctx, net, node.Name), "==", settled, "after updates that succeeded")
+			compare(metricsOf(ctx, net, node.Name), "==", settled, "after successful updates")
 		})
 
 	check.It(spec.ProxyRestoreFailuresNone, "stay at zero while Services come, change and go", check.Timeout(5*time.Minute), check.Long(),

@@ -29,9 +29,9 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 			net.Expect(ctx, "the Service is created", paths(check.AnsweredByEach(pods...))...)
 			for range 2 { // the second time the proxy has seen it before
 				terminate(true)
-				net.Expect(ctx, "one of two endpoints begins to terminate", paths(onlyBy(2, pods[1]))...)
+				net.Expect(ctx, "one of two endpoints starts terminating", paths(onlyBy(2, pods[1]))...)
 				terminate(false)
-				net.Expect(ctx, "it is ready again at the same address", paths(check.AnsweredByEach(pods...))...)
+				net.Expect(ctx, "the endpoint is ready again at the same address", paths(check.AnsweredByEach(pods...))...)
 			}
 		})
 })
@@ -61,6 +61,6 @@ var _ = ginkgo.Describe("an endpoint in two slices", func() {
 				}
 				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)
 			}
-			net.Expect(ctx, "EndpointSlices list an address as ready and as not ready", append(cases, caughtUp(ctx, net, pods[1], clients...)...)...)
+			net.Expect(ctx, "EndpointSlices list the same address as both ready and not ready", append(cases, caughtUp(ctx, net, pods[1], clients...)...)...)
 		})
 })

@@ -60,11 +60,11 @@ func (r *rolling) replace(ctx context.Context, net *check.Network, i int, lossle
 			net.SetReady(ctx, next, true)
 			net.Terminate(ctx, old)
 			r.pods[i] = next
-			net.Expect(ctx, "a pod is ready and the one before it terminates", r.fresh(onlyBy(len(all), r.pods...))...)
+			net.Expect(ctx, "a new pod is ready and the pod it replaces is terminating", r.fresh(onlyBy(len(all), r.pods...))...)
 		}, r.fresh(check.AnsweredBy(all...))...)
 	}, lossless)
 	check.Deciding(func() {
-		net.ExpectNow(ctx, "a pod terminates that has connections", r.held...)
+		net.ExpectNow(ctx, "a pod with open connections is terminating", r.held...)
 	}, spec.ProxyTerminatingConnectionsKept)
 	r.held = slices.DeleteFunc(r.held, func(c check.Case) bool {
 		return c.Want.Met([]candidate.Outcome{{Result: candidate.Answered, Pod: old.PodName}})
@@ -74,8 +74,8 @@ func (r *rolling) replace(ctx context.Context, net *check.Network, i int, lossle
 	check.Deciding(func() {
 		everyShot(ctx, net, func() {
 			net.Remove(ctx, old)
-			lists(ctx, net, r.svc, "the pod that terminates has ended", r.pods...)
-			net.Expect(ctx, "the pod that terminates has ended, then another Service is created",
+			lists(ctx, net, r.svc, "the terminating pod has exited", r.pods...)
+			net.Expect(ctx, "the terminating pod has exited, then another Service is created",
 				append(r.fresh(current), caughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
 		}, r.fresh(current)...)
 	}, lossless)
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 				everyShot(ctx, net, func() {
 					net.Terminate(ctx, r.pods[0])
 					// That the node has followed shows at the cluster IP: its policy is Cluster, and another pod is ready.
-					net.Expect(ctx, "the last pod of a node begins to terminate",
+					net.Expect(ctx, "the last pod on a node starts terminating",
 						append(r.fresh(by), clusterIPCalls(svc, onlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
 				}, r.fresh(by)...)
 			}, spec.ProxyTerminatingDrains)

@@ -34,7 +34,7 @@ func relabel(ctx context.Context, net *check.Network, pod candidate.Pod, labels 
 func undisturbed(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	later := net.Expose(ctx, exposed(net.Name("later"), selecting(app)))
-	lists(ctx, net, later, "a later Service is created", pods...)
+	lists(ctx, net, later, "another Service is created", pods...)
 }
 
 // slicesByOthers are those of the Service but for mirrored ones.
@@ -78,7 +78,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		svc := net.Expose(ctx, exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
 		relabel(ctx, net, pods[0], `{"app":"other"}`)
-		lists(ctx, net, svc, "a label of a pod gets another value", pods[1])
+		lists(ctx, net, svc, "the value of a pod label changes", pods[1])
 		relabel(ctx, net, pods[1], `{"app":null}`)
 		lists(ctx, net, svc, "a label of a pod is removed")
 		relabel(ctx, net, pods[0], `{"app":"app"}`)
@@ -108,15 +108,15 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 				lists(ctx, net, svc, what, pods...)
 				net.Expect(ctx, what, clusterIPCalls(svc, onlyBy(len(all), pods...), clients...)...)
 			}
-			selects("an Endpoints object is made by hand", "", byHand)
-			selects("a Service with an Endpoints object by hand gets a selector", "first", first)
-			converge(ctx, net, "the Endpoints object", func(g Gomega) {
+			selects("an Endpoints object is created manually", "", byHand)
+			selects("a selector is added to a Service with a manually managed Endpoints object", "first", first)
+			converge(ctx, net, "a selector is added (Endpoints object)", func(g Gomega) {
 				g.Expect(addressesOfObject(ctx, net, svc)).To(ConsistOf(addressesOf(net.PrimaryFamily(), first)), "addresses of the Endpoints object %s", object.Name)
 			})
 			selects("the selector changes", "second", second)
 			net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 			undisturbed(ctx, net, "first", first) // the controllers have seen the Service without a selector
-			selects("the selector comes back as another one", "first", first)
+			selects("a different selector is set", "first", first)
 			net.Remove(ctx, first)
 			first = net.Backends(ctx, "first", net.Node(0))[0]
 			selects("its pod is replaced", "", first)
@@ -133,10 +133,10 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			net.Remove(ctx, old)
 			young := net.Backends(ctx, "app", net.Node(2))[0]
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalName":null,"selector":{"app":"app"}}}`)
-			lists(ctx, net, svc, "a Service that was an alias has a selector again", young)
+			lists(ctx, net, svc, "a former ExternalName Service has a selector again", young)
 			now := net.Get(ctx, svc.Name)
 			Expect(now).To(check.BeAccepted())
-			net.Expect(ctx, "a Service that was an alias has a selector again", clusterIPCalls(now.Service, onlyBy(2, young), client)...)
+			net.Expect(ctx, "a former ExternalName Service has a selector again", clusterIPCalls(now.Service, onlyBy(2, young), client)...)
 		})
 
 	check.It(spec.ProxyExternalNameNoEndpoints, "is ignored for an alias", func(ctx context.Context, net *check.Network) {
@@ -173,7 +173,7 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		}
 		Expect(found).To(Equal(map[string]string{unmanaged.Name: unmanaged.ResourceVersion, managed.Name: managed.ResourceVersion}),
 			"the EndpointSlices of the Service, with their resource versions")
-		Expect(slicesNaming(ctx, net, none)).To(BeEmpty(), "EndpointSlices of a Service for which nobody has made any")
+		Expect(slicesNaming(ctx, net, none)).To(BeEmpty(), "EndpointSlices of a Service for which none were created manually")
 		hasNoEndpointsObject(ctx, net, svc)
 	})
 
@@ -184,13 +184,13 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		later := net.Backends(ctx, "app", net.Node(1))[0]
 		undisturbed(ctx, net, "app", pods[0], later) // the controllers have seen the Service without a selector
-		Expect(addressesIn(slicesNaming(ctx, net, svc))).NotTo(ContainElement(addressesOf(net.PrimaryFamily(), later)[0]), "endpoints of a Service whose selector was taken away before the pod came")
+		Expect(addressesIn(slicesNaming(ctx, net, svc))).NotTo(ContainElement(addressesOf(net.PrimaryFamily(), later)[0]), "endpoints of a Service whose selector was removed before the pod was created")
 		for _, s := range slicesNaming(ctx, net, svc) { // as the external process does that manages them now
 			net.DeleteSlice(ctx, &s)
 		}
 		slice := net.CreateSlice(ctx, net.Slice(svc, later))
 		net.SetReady(ctx, pods[0], false)
 		undisturbed(ctx, net, "app", pods[0], later)
-		Expect(addressesIn(slicesByOthers(ctx, net, svc))).To(ConsistOf(addressesOf(net.PrimaryFamily(), later)), "endpoints in the slices that are not mirrored; one was made by hand: %s", slice.Name)
+		Expect(addressesIn(slicesByOthers(ctx, net, svc))).To(ConsistOf(addressesOf(net.PrimaryFamily(), later)), "endpoints in non-mirrored EndpointSlices, of which %s is manually managed", slice.Name)
 	})
 })

@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("a Service", func() {
 			if len(addresses) > 1 {
 				announce(ctx, net, second, addresses[1])
 			}
-			net.Expect(ctx, "its address is given to another Service", paths(exactlyBy(4, next...))...)
+			net.Expect(ctx, "another Service reuses its cluster IP", paths(exactlyBy(4, next...))...)
 		})
 
 	check.It(spec.ProxyFinalizerKeepsTraffic, "is served while it is being deleted, until its last finalizer is gone", check.Long(),
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("a Service", func() {
 			}
 			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(pods[0]))...)
 			net.Unexpose(ctx, svc.Name)
-			net.Expect(ctx, "its deletion is asked for, then another Service is created",
+			net.Expect(ctx, "its deletion is requested, then another Service is created",
 				append(paths(check.AnsweredBy(pods[0])), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)

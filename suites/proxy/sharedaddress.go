@@ -40,12 +40,12 @@ var _ = ginkgo.Describe("two Services on different ports of one external IP", fu
 				ofSecond(check.AnsweredByEach(two...)))...)
 			net.Change(ctx, second.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
 			net.Change(ctx, "one", `{"spec":{"externalTrafficPolicy":"Cluster","sessionAffinity":"None"}}`)
-			net.Expect(ctx, "they exchange their policies", slices.Concat(
+			net.Expect(ctx, "the Services swap their traffic policies", slices.Concat(
 				eachWay(exposedAt(shared), check.AnsweredByEach(one...), outsiders(net)...),
 				eachWay(netip.AddrPortFrom(shared, secondPort), onlyBy(2, two[0]), check.Outside(net.Node(0))))...)
 			net.Change(ctx, second.Name, `{"spec":{"externalTrafficPolicy":"Cluster"}}`)
 			net.Unexpose(ctx, "one")
-			net.Expect(ctx, "one of them is deleted", append(ofSecond(check.AnsweredByEach(two...)),
+			net.Expect(ctx, "one of the Services is deleted", append(ofSecond(check.AnsweredByEach(two...)),
 				once(eachWay(exposedAt(shared), check.NotBy(slices.Concat(one, two)...), outsiders(net)...))...)...)
 		})
 })
@@ -64,12 +64,12 @@ var _ = ginkgo.Describe("two Services on different ports of one load-balancer ad
 			at := func(port uint16, want check.Want, from ...candidate.Client) []check.Case {
 				return eachWay(netip.AddrPortFrom(shared, port), want, from...)
 			}
-			net.Expect(ctx, "one Service has source ranges, and the other has policy Local", slices.Concat(
+			net.Expect(ctx, "one Service has loadBalancerSourceRanges, and the other has externalTrafficPolicy Local", slices.Concat(
 				at(exposedPort, check.AnsweredByEach(one...), clients[0]),
 				once(at(exposedPort, turnedAway(), clients[1])),
 				at(secondPort, onlyBy(2, two[0]), clients[:]...))...)
 			net.Unexpose(ctx, first.Name)
-			net.Expect(ctx, "the Service with source ranges is deleted", append(
+			net.Expect(ctx, "the Service with loadBalancerSourceRanges is deleted", append(
 				at(secondPort, onlyBy(2, two[0]), clients[:]...),
 				once(at(exposedPort, check.NotBy(slices.Concat(one, two)...), clients[:]...))...)...)
 		})
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 			at := func(port uint16, pods []candidate.Pod) []check.Case {
 				return eachWay(netip.AddrPortFrom(shared, port), check.AnsweredByEach(pods...), clients...)
 			}
-			net.Expect(ctx, "they get the address", append(at(exposedPort, one), at(secondPort, two)...)...)
+			net.Expect(ctx, "the Services get the shared address", append(at(exposedPort, one), at(secondPort, two)...)...)
 			moved := func(svc *corev1.Service, port int32) {
 				ginkgo.GinkgoHelper()
 				ports := slices.Clone(svc.Spec.Ports)
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 			}
 			moved(first, secondPort)
 			moved(second, exposedPort)
-			net.Expect(ctx, "they swap their ports", append(at(secondPort, one), at(exposedPort, two)...)...)
+			net.Expect(ctx, "the Services swap their ports", append(at(secondPort, one), at(exposedPort, two)...)...)
 		})
 
 	check.It(spec.ProxyLoadBalancerAddressShared, "are both served by a proxy that is started anew", check.Needs(spec.OwnNodes), check.Long(),
@@ -117,10 +117,10 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 				return append(eachWay(exposedAt(shared), check.AnsweredByEach(one...), client, check.Outside(node.Name)),
 					eachWay(netip.AddrPortFrom(shared, secondPort), check.AnsweredByEach(two...), client, check.Outside(node.Name))...)
 			}
-			net.Expect(ctx, "they get the address", all()...)
+			net.Expect(ctx, "the Services get the shared address", all()...)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 			later := net.Expose(ctx, exposed("later", selecting("one")))
-			net.Expect(ctx, "the proxy is started anew", append(toClusterIP(later, check.AnsweredByEach(one...), client), all()...)...)
+			net.Expect(ctx, "the proxy is restarted", append(toClusterIP(later, check.AnsweredByEach(one...), client), all()...)...)
 		})
 
 	check.It(spec.ProxyLoadBalancerAddressShared, "do not go with a third one that is deleted while they come", check.Long(),
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 			announce(ctx, net, second, shared)
 			net.Unexpose(ctx, old.Name)
 			each := check.AnsweredByEach(pods...)
-			net.Expect(ctx, "a Service is deleted while others come", append(eachWay(exposedAt(shared), each, clients...), eachWay(netip.AddrPortFrom(shared, secondPort), each, clients...)...)...)
+			net.Expect(ctx, "a Service is deleted while others are created", append(eachWay(exposedAt(shared), each, clients...), eachWay(netip.AddrPortFrom(shared, secondPort), each, clients...)...)...)
 		})
 })
 
@@ -152,9 +152,9 @@ var _ = ginkgo.Describe("two Services on one port number of one load-balancer ad
 			at := func(protocol corev1.Protocol, want check.Want) []check.Case {
 				return fromEachOf(append(outsiders(net), clients[2]), exposedAt(shared), protocol, want)
 			}
-			net.Expect(ctx, "they get the address", append(at(corev1.ProtocolTCP, check.AnsweredByEach(one...)), at(corev1.ProtocolUDP, check.AnsweredByEach(two...))...)...)
+			net.Expect(ctx, "the Services get the shared address", append(at(corev1.ProtocolTCP, check.AnsweredByEach(one...)), at(corev1.ProtocolUDP, check.AnsweredByEach(two...))...)...)
 			net.Unexpose(ctx, first.Name)
-			net.Expect(ctx, "the one with TCP is deleted", append(
+			net.Expect(ctx, "the TCP Service is deleted", append(
 				at(corev1.ProtocolUDP, check.AnsweredByEach(two...)), once(at(corev1.ProtocolTCP, check.NotBy(slices.Concat(one, two)...)))...)...)
 		})
 })
@@ -238,10 +238,10 @@ var _ = ginkgo.Describe("an external IP that is an address of a node", func() {
 				}
 				return append(cases, eachWay(netip.AddrPortFrom(address, uint16(number)), check.AnsweredBy(program), near...)...)
 			}
-			net.Expect(ctx, "a Service with node ports is created, and a program listens on the node", besides()...)
+			net.Expect(ctx, "a Service with node ports is created, and a host process listens on the node", besides()...)
 			svc := net.Expose(ctx, exposed("app", onExternalIPs(address)))
-			net.Expect(ctx, "a Service has the address of the node as external IP", append(besides(), eachWay(exposedAt(address), each, near...)...)...)
+			net.Expect(ctx, "a Service uses the node IP as an external IP", append(besides(), eachWay(exposedAt(address), each, near...)...)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":null}}`)
-			net.Expect(ctx, "it gives the address up", append(besides(), once(eachWay(exposedAt(address), check.NotBy(pods...), near...))...)...)
+			net.Expect(ctx, "the node IP is removed from externalIPs", append(besides(), once(eachWay(exposedAt(address), check.NotBy(pods...), near...))...)...)
 		})
 })

@@ -94,7 +94,7 @@ func differences(got, want []string) string {
 	slices.Sort(missing)
 	slices.Sort(extra)
 	const some = 5
-	return fmt.Sprintf("%d missing, such as %v; %d too many, such as %v",
+	return fmt.Sprintf("%d missing, such as %v; %d unexpected, such as %v",
 		len(missing), missing[:min(some, len(missing))], len(extra), extra[:min(some, len(extra))])
 }
 
@@ -114,7 +114,7 @@ func endpointOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) (*discover
 // state tells a condition from one that is not given.
 func state(condition *bool) string {
 	if condition == nil {
-		return "not given"
+		return "unset"
 	}
 	return fmt.Sprint(*condition)
 }
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(pods...)})
 		for i, number := range []string{"http 8080/TCP", "http 9090/TCP"} {
 			e, slice := endpointOf(slicesNaming(ctx, net, svc), pods[i])
-			Expect(e).NotTo(BeNil(), "pod %s is no endpoint", pods[i].Name)
+			Expect(e).NotTo(BeNil(), "pod %s is not an endpoint", pods[i].Name)
 			Expect(portsOf([]discoveryv1.EndpointSlice{*slice})).To(ConsistOf(number), "pod %s", pods[i].Name)
 		}
 	})
@@ -271,11 +271,11 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			}
 			net.Expect(ctx, what, cases...)
 		}
-		reached("of three pods two have one port, and one has the other", []candidate.Pod{both, web}, []candidate.Pod{both}, both, web, other)
+		reached("two of three pods expose one port, and one exposes the other", []candidate.Pod{both, web}, []candidate.Pod{both}, both, web, other)
 		admin := having(1, map[string]int{"admin": 9091})
-		reached("a pod comes with one of the ports", []candidate.Pod{both, web}, []candidate.Pod{both, admin}, both, web, other, admin)
+		reached("a pod with one of the ports is added", []candidate.Pod{both, web}, []candidate.Pod{both, admin}, both, web, other, admin)
 		net.Remove(ctx, both)
-		reached("the pod goes that has both ports", []candidate.Pod{web}, []candidate.Pod{admin}, web, other, admin)
+		reached("the pod with both ports is removed", []candidate.Pod{web}, []candidate.Pod{admin}, web, other, admin)
 	})
 })
 
@@ -317,8 +317,8 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 			ginkgo.GinkgoHelper()
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := endpointOf(found, pod)
-				g.Expect(e).NotTo(BeNil(), "the pod is no endpoint of Service %s", svc.Name)
-				g.Expect(state(e.Conditions.Ready)).To(Equal(condition), "condition ready of the endpoint of Service %s", svc.Name)
+				g.Expect(e).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
+				g.Expect(state(e.Conditions.Ready)).To(Equal(condition), "ready condition of the endpoint of Service %s", svc.Name)
 			})
 			converge(ctx, net, what+", Endpoints", func(g Gomega) {
 				addresses, others := objectAddresses(endpointsObject(ctx, net, svc))
@@ -368,7 +368,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 					policy = corev1.IPFamilyPolicyRequireDualStack
 				}
 				svc := net.Expose(ctx, exposed(name, selecting("app"), check.WithPolicy(policy), check.WithFamilies(families...)))
-				generated(ctx, net, svc, fmt.Sprintf("a Service of the families %v is created", families), func(g Gomega, found []discoveryv1.EndpointSlice) {
+				generated(ctx, net, svc, fmt.Sprintf("a Service with ipFamilies %v is created", families), func(g Gomega, found []discoveryv1.EndpointSlice) {
 					byType := map[discoveryv1.AddressType][]string{}
 					for _, s := range found {
 						byType[s.AddressType] = append(byType[s.AddressType], addressesIn([]discoveryv1.EndpointSlice{s})...)
@@ -407,7 +407,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 			for _, o := range slice.OwnerReferences {
 				owners = append(owners, fmt.Sprintf("%s %s %s %s", o.APIVersion, o.Kind, o.Name, o.UID))
 			}
-			g.Expect(owners).To(ConsistOf(fmt.Sprintf("v1 Service %s %s", svc.Name, svc.UID)), "owners of the slice")
+			g.Expect(owners).To(ConsistOf(fmt.Sprintf("v1 Service %s %s", svc.Name, svc.UID)), "ownerReferences of the EndpointSlice")
 		})
 	})
 })

@@ -63,13 +63,13 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 			untouched := slices.Concat(
 				clusterIPCalls(svc, each, inside, check.Host(net.Node(1))),
 				[]check.Case{{From: clients[0], To: onNode(net, 0, svc), Want: each}, {From: clients[1], To: onNode(net, 0, svc), Want: each}})
-			net.Expect(ctx, "an ingress point with source ranges is set", slices.Concat(
+			net.Expect(ctx, "a load balancer IP is set on a Service with loadBalancerSourceRanges", slices.Concat(
 				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, turnedAway()), untouched)...)
 			net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":[%q]}}`, alone(own[1])))
-			net.Expect(ctx, "the source ranges change", slices.Concat(
+			net.Expect(ctx, "loadBalancerSourceRanges changes", slices.Concat(
 				calls(clients[0], a, turnedAway()), calls(inside, a, turnedAway()), calls(clients[1], a, each), untouched)...)
 			net.Change(ctx, svc.Name, `{"spec":{"loadBalancerSourceRanges":null}}`)
-			net.Expect(ctx, "the source ranges are taken away", slices.Concat(
+			net.Expect(ctx, "loadBalancerSourceRanges is removed", slices.Concat(
 				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, each), untouched)...)
 		})
 
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, sourceRanges(alone(own[0]))))
 			a := []netip.Addr{net.ExternalAddress()}
 			announce(ctx, net, svc, a...)
-			net.Expect(ctx, "an ingress point with source ranges is set", append(
+			net.Expect(ctx, "a load balancer IP is set on a Service with loadBalancerSourceRanges", append(
 				calls(clients[0], a, check.AnsweredByEach(first...)), calls(clients[1], a, turnedAway())...)...)
 		})
 
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 			announce(ctx, net, only, a...)
 			announce(ctx, net, among, b...)
 			each := check.AnsweredByEach(all...)
-			net.Expect(ctx, "ingress points with source ranges are set", slices.Concat(
+			net.Expect(ctx, "load balancer IPs are set on Services with loadBalancerSourceRanges", slices.Concat(
 				calls(clients[0], a, each), calls(clients[1], a, each), calls(clients[0], b, each), calls(clients[1], b, each),
 				toOutside(slices.Concat(a, b), each, net.ClientPod(ctx, net.Node(2)), check.Host(net.Node(1)), check.Outside(net.Node(2))))...)
 		})

@@ -54,13 +54,13 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			check.Converge(ctx, "the last of several syncs is counted", check.ConvergenceBound, func(g Gomega) {
 				after = metricsOf(ctx, net, node)
 				syncs = after.of(family, syncDuration+"_count", nil) - before.of(family, syncDuration+"_count", nil)
-				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted, while %d changes were made, each when the one before had arrived", changes)
+				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted during %d changes, each made after the previous one took effect", changes)
 			})
 			took := max(elapsed(begun, after), time.Since(begunHere)) // that of the candidate may be virtual
 			sum := after.of(family, syncDuration+"_sum", nil) - before.of(family, syncDuration+"_sum", nil)
 			check.Record("syncs of "+node, "%v in %s, which took %v s", syncs, took, sum)
-			Expect(sum).To(BeNumerically(">", 0), "seconds that %v syncs took", syncs)
-			Expect(sum).To(BeNumerically("<=", took.Seconds()), "seconds that %v syncs of one family took, one after the other", syncs)
+			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
+			Expect(sum).To(BeNumerically("<=", took.Seconds()), "total duration of %v consecutive syncs of one IP family, in seconds", syncs)
 		})
 
 	check.It(spec.ProxyNoLocalEndpointsMetric, "count Services with a Local policy and no local endpoint, by policy",
@@ -90,8 +90,8 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			check.Converge(ctx, "Services have no endpoint on the node", check.ConvergenceBound, func(g Gomega) {
 				others, now := localPorts(ctx, net), gauges()
 				for kind, n := range counts {
-					g.Expect(now[kind]).To(BeNumerically(">=", n), "%s, of %s: Services without a local endpoint", noLocalEndpoints, kind)
-					g.Expect(now[kind]).To(BeNumerically("<=", float64(n)+others[kind]), "%s, of %s: Services with a Local policy", noLocalEndpoints, kind)
+					g.Expect(now[kind]).To(BeNumerically(">=", n), "%s (%s), compared with the number of Services without a local endpoint", noLocalEndpoints, kind)
+					g.Expect(now[kind]).To(BeNumerically("<=", float64(n)+others[kind]), "%s (%s), compared with the number of Services with a Local policy", noLocalEndpoints, kind)
 				}
 			})
 			for svc, slice := range made {
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			check.Converge(ctx, "the Services get an endpoint on the node", check.ConvergenceBound, func(g Gomega) {
 				others, now := localPorts(ctx, net), gauges()
 				for kind := range counts {
-					g.Expect(now[kind]).To(BeNumerically("<=", others[kind]), "%s, of %s: Services of others with a Local policy", noLocalEndpoints, kind)
+					g.Expect(now[kind]).To(BeNumerically("<=", others[kind]), "%s (%s), compared with the number of unrelated Services with a Local policy", noLocalEndpoints, kind)
 				}
 			})
 		})
@@ -121,18 +121,18 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			net.Expect(ctx, "the Service is created", call())
 			before := metricsOf(ctx, net, node.Name)
 			pods = append(pods, net.Backends(ctx, "app", net.Node(1))...)
-			net.Expect(ctx, "an endpoint comes", call())
+			net.Expect(ctx, "an endpoint is added", call())
 			var after *metrics
 			var count float64
-			check.Converge(ctx, "a change of endpoints is counted", check.ConvergenceBound, func(g Gomega) {
+			check.Converge(ctx, "an endpoint change is counted", check.ConvergenceBound, func(g Gomega) {
 				after = metricsOf(ctx, net, node.Name)
 				count = after.of(family, programmingDuration+"_count", nil)
 				g.Expect(count).To(BeNumerically(">", before.of(family, programmingDuration+"_count", nil)),
-					"changes of endpoints that have arrived at %s", node.Name)
+					"endpoint changes programmed on %s", node.Name)
 			})
 			mean, longest := after.of(family, programmingDuration+"_sum", nil)/count, max(elapsed(begun, after), time.Since(begunHere))+precision
-			check.Record("changes of endpoints that have arrived", "%v, after %v s on average", count, mean)
+			check.Record("endpoint changes programmed", "%v, after %v s on average", count, mean)
 			Expect(mean).To(And(BeNumerically(">", 0), BeNumerically("<=", longest.Seconds())),
-				"seconds until a change arrived, on average; the node is %s old", longest)
+				"mean programming latency in seconds; the node is %s old", longest)
 		})
 })

@@ -74,10 +74,10 @@ var _ = ginkgo.Describe("syncPeriod", func() {
 		func(ctx context.Context, net *check.Network) {
 			i := newInterfered(ctx, net)
 			i.by(ctx, candidate.FlushRules)
-			net.ExpectWithin(ctx, "somebody flushes the rules", repairBound, i.paths...)
+			net.ExpectWithin(ctx, "the rules are flushed externally", repairBound, i.paths...)
 			net.Pass(ctx, leftAlone)
 			i.by(ctx, candidate.FlushRules)
-			net.ExpectWithin(ctx, "somebody flushes the rules once more", repairBound, i.paths...)
+			net.ExpectWithin(ctx, "the rules are flushed again", repairBound, i.paths...)
 		})
 
 	check.It(spec.ProxySyncPeriodInterference, "of two seconds brings rules back within fifteen that somebody flushes again and again", check.Long(),
@@ -91,13 +91,13 @@ var _ = ginkgo.Describe("syncPeriod", func() {
 				}
 				check.Must(net.OwnNodes().Interfere(ctx, i.node.Name, candidate.FlushRules))
 			}
-			net.ExpectWithin(ctx, "somebody flushes the rules whenever they are back", repairBound, i.paths...)
+			net.ExpectWithin(ctx, "the rules are flushed each time they are restored", repairBound, i.paths...)
 		})
 
 	check.It(spec.ProxySyncPeriodInterference, "of two seconds brings back within fifteen single rules that somebody deleted", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			i := newInterfered(ctx, net)
 			i.by(ctx, candidate.DropRules)
-			net.ExpectWithin(ctx, "somebody deletes the rules of cluster IPs", repairBound, i.paths...)
+			net.ExpectWithin(ctx, "the cluster IP rules are deleted externally", repairBound, i.paths...)
 		})
 })

@@ -120,7 +120,7 @@ func (m *mixed) expect(ctx context.Context, net *check.Network, i int, internal,
 	}
 	// That nobody answers says nothing of proxies that have not come to these Services yet.
 	cases = append(cases, caughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
-	net.Expect(ctx, fmt.Sprintf("Services are created with every mix of endpoints on a node (%s)", m.mixture), cases...)
+	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.mixture), cases...)
 }
 
 var _ = ginkgo.Describe("a terminating endpoint", func() {
@@ -174,16 +174,16 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			everyShot(ctx, net, func() {
 				net.Terminate(ctx, pods[0])
 				// That the node has followed shows at the cluster IP: its policy is Cluster, and another pod is ready.
-				net.Expect(ctx, "the last pod of a node begins to terminate", append(
+				net.Expect(ctx, "the last pod on a node starts terminating", append(
 					arrivals(net, 0, svc, addresses, onlyBy(2, pods[0])),
 					clusterIPCalls(svc, onlyBy(2, pods[1]), check.Host(net.Node(0)))...)...)
 			}, connections(arrivals(net, 0, svc, addresses, last))...)
 			net.Remove(ctx, pods[0])
 			// A pod that is gone is as silent as what is demanded: the node must have followed.
-			lists(ctx, net, svc, "the last pod of a node has ended", pods[1])
+			lists(ctx, net, svc, "the last pod on a node has exited", pods[1])
 			settled(ctx, net, pods[1], check.Host(net.Node(0)))
 			none := check.Unanswered()
-			net.Expect(ctx, "the last pod of a node has ended", arrivals(net, 0, svc, addresses, none)...)
+			net.Expect(ctx, "the last pod on a node has exited", arrivals(net, 0, svc, addresses, none)...)
 		})
 
 	check.It(spec.ProxyTerminatingHealthCheckFails, "no longer counts for the health check of its node, which it still serves",
@@ -199,10 +199,10 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			check.Deciding(func() {
 				net.Expect(ctx, "the Service is created", healthAt(net, 0, svc, health(2)), healthAt(net, 1, svc, health(1)), healthAt(net, 2, svc, health(0)))
 				check.Concurrently(2, func(i int) { net.Terminate(ctx, pods[i]) })
-				net.Expect(ctx, "all pods of a node begin to terminate", healthAt(net, 0, svc, health(0)), healthAt(net, 1, svc, health(1)))
+				net.Expect(ctx, "all pods on a node start terminating", healthAt(net, 0, svc, health(0)), healthAt(net, 1, svc, health(1)))
 			}, spec.ProxyTerminatingHealthCheckFails)
 			check.Deciding(func() {
-				net.Expect(ctx, "the health check of a node whose pods terminate fails",
+				net.Expect(ctx, "the health check fails on a node whose pods are terminating",
 					append(arrivals(net, 0, svc, addresses, check.AnsweredByEach(pods[:2]...)), healthAt(net, 0, svc, check.HTTPStatus(http.StatusServiceUnavailable)))...)
 			}, spec.ProxyTerminatingDrains)
 		})
@@ -219,7 +219,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				clusterIPCalls(local, near, client), arrivals(net, 0, local, nil, near))...)
 			net.Terminate(ctx, pods[0])
 			left, stays := check.AnsweredByEach(pods[1:]...), onlyBy(3, pods[1])
-			net.Expect(ctx, "a pod begins to terminate", slices.Concat(
+			net.Expect(ctx, "a pod starts terminating", slices.Concat(
 				clusterIPCalls(cluster, left, client), arrivals(net, 0, cluster, nil, left),
 				clusterIPCalls(local, stays, client), arrivals(net, 0, local, nil, stays))...)
 		})
@@ -233,10 +233,10 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			cases := append(clusterIPCalls(svc, each, client), arrivals(net, 2, svc, nil, each)...)
 			net.Expect(ctx, "the Service is created", cases...)
 			net.Terminate(ctx, pods[0])
-			net.Expect(ctx, "one of two pods begins to terminate", append(
+			net.Expect(ctx, "one of two pods starts terminating", append(
 				clusterIPCalls(svc, onlyBy(2, pods[1]), client), arrivals(net, 2, svc, nil, onlyBy(2, pods[1]))...)...)
 			net.Terminate(ctx, pods[1])
-			net.Expect(ctx, "every pod terminates", cases...)
+			net.Expect(ctx, "all pods are terminating", cases...)
 		})
 
 	check.It(spec.ProxyConditionUnset, "is used where serving is not set, and does not terminate where that is not set",
@@ -258,7 +258,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				net.CreateSlice(ctx, slice)
 				cases = append(cases, toClusterIP(svc, c.want, clients...)...)
 			}
-			net.Expect(ctx, "Services are created whose endpoints name some of their conditions", cases...)
+			net.Expect(ctx, "Services are created whose endpoints set only some of their conditions", cases...)
 		})
 
 	check.It(spec.ProxyTerminatingConnectionsKept, "keeps the connections that it has", check.KeepsTimeline(),
@@ -285,15 +285,15 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			settled(ctx, net, first, hosts(net)...)
 			net.ExpectNow(ctx, "connections are opened", held(check.AnsweredBy(first))...)
 			second := net.Backends(ctx, "app", net.Node(2))[0]
-			net.Expect(ctx, "a second endpoint comes", fresh(check.AnsweredByEach(first, second))...)
+			net.Expect(ctx, "a second endpoint is added", fresh(check.AnsweredByEach(first, second))...)
 			everyShot(ctx, net, func() {
 				net.Terminate(ctx, first)
-				net.Expect(ctx, "the first one begins to terminate", fresh(onlyBy(2, second))...)
+				net.Expect(ctx, "the first endpoint starts terminating", fresh(onlyBy(2, second))...)
 			}, held(check.AnsweredBy(first))...)
 			// Not serving either, the pod gets no new connection even where it is the only one.
 			net.SetReady(ctx, first, false)
 			net.SetReady(ctx, second, false)
-			net.Expect(ctx, "no endpoint is ready, and the one that terminates does not serve", fresh(check.Unanswered())...)
-			net.ExpectNow(ctx, "a pod that has connections terminates and does not serve", held(check.AnsweredBy(first))...)
+			net.Expect(ctx, "no endpoint is ready, and the terminating one is not serving", fresh(check.Unanswered())...)
+			net.ExpectNow(ctx, "a pod with open connections is terminating and not serving", held(check.AnsweredBy(first))...)
 		})
 })

@@ -117,13 +117,13 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 			}
 			check.Record("size", "%d Services with %d endpoints each, created in %s", thousand, tenEndpoints, time.Since(began).Round(time.Second/10))
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "1,000 Services of 10 endpoints are created", thousandBound, eachOnce(all, clients)...)
+				net.ExpectWithin(ctx, "1,000 Services with 10 endpoints each are created", thousandBound, eachOnce(all, clients)...)
 				some := []*oneOfMany{all[0], all[thousand-1]}
 				for range 10 {
 					some = append(some, all[net.Rand().IntN(thousand)])
 				}
 				for _, m := range some {
-					net.ExpectNow(ctx, "1,000 Services are there", m.exactly(clients...)...)
+					net.ExpectNow(ctx, "1,000 Services exist", m.exactly(clients...)...)
 				}
 			}, spec.ProxyManyServices)
 			const next = thousand
@@ -132,13 +132,13 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 				changed.replace(ctx, net, pods, next)
 				net.Expect(ctx, "the endpoints of one of 1,000 Services are replaced", changed.exactly(clients...)...)
 				added := exposeOneOfMany(ctx, net, pods, next)
-				net.Expect(ctx, "a Service is added to 1,000", added.exactly(clients...)...)
+				net.Expect(ctx, "a Service is added to the existing 1,000", added.exactly(clients...)...)
 				all[thousand-1] = added
 				net.Unexpose(ctx, last.svc.Name)
 				net.Expect(ctx, "one of 1,000 Services is deleted", once(last.calls(check.NotBy(last.pods...), clients...))...)
 			}, spec.ProxyScale)
 			check.Deciding(func() {
-				net.ExpectNow(ctx, "single Services among 1,000 have changed", eachOnce(all, clients)...)
+				net.ExpectNow(ctx, "a few of the 1,000 Services have changed", eachOnce(all, clients)...)
 			}, spec.ProxyManyServices)
 		})
 })

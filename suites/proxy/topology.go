@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			for range 2 {
 				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				net.Expect(ctx, "the proxy has started on a node of "+own, clusterIPCalls(svc, onlyBy(2, a), client)...)
+				net.Expect(ctx, "the proxy has started on a node in zone "+own, clusterIPCalls(svc, onlyBy(2, a), client)...)
 				a, b = b, a
 				slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, own), toZone(net, b, other)}
 				slice = net.UpdateSlice(ctx, slice)

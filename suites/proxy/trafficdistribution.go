@@ -61,7 +61,7 @@ func distributesByZone(ctx context.Context, net *check.Network, distribution str
 	net.Expect(ctx, "the only endpoint of a zone is no longer ready", calls(check.AnsweredByEach(pods[:2]...), check.AnsweredByEach(pods[:2]...))...)
 	net.SetReady(ctx, pods[2], true)
 	net.SetReady(ctx, pods[0], false)
-	net.Expect(ctx, "a zone has a ready endpoint again, and the other one less", calls(onlyBy(3, pods[1]), onlyBy(3, pods[2]))...)
+	net.Expect(ctx, "one zone has a ready endpoint again, and the other loses one", calls(onlyBy(3, pods[1]), onlyBy(3, pods[2]))...)
 }
 
 var _ = ginkgo.Describe("trafficDistribution", func() {
@@ -142,7 +142,7 @@ func hintedForEach(ctx context.Context, net *check.Network, svc *corev1.Service,
 	ginkgo.GinkgoHelper()
 	generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 		g.Expect(addressesIn(found)).To(HaveLen(enoughForZones))
-		g.Expect(slices.Sorted(maps.Keys(hintsByZone(found)))).To(Equal(slices.Sorted(slices.Values(zones))), "the zones that endpoints have hints for")
+		g.Expect(slices.Sorted(maps.Keys(hintsByZone(found)))).To(Equal(slices.Sorted(slices.Values(zones))), "zone hints of the endpoints")
 	})
 }
 
@@ -157,7 +157,7 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			hintedForEach(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			what := fmt.Sprintf("a Service with one endpoint for %d zones is created", len(zones))
 			generated(ctx, net, few, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(hintsByZone(found)).To(Equal(map[string]int{"without a hint": 1}), "endpoints by the zone that they have a hint for")
+				g.Expect(hintsByZone(found)).To(Equal(map[string]int{"without a hint": 1}), "endpoints per hinted zone")
 			})
 		})
 
@@ -180,6 +180,6 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 				g.Expect(addressesIn(found)).To(HaveLen(enoughForZones)) // what the controllers had begun is done
 			})
 			toTheZone(ctx, net, node.Name, zones[0])
-			hintedForEach(ctx, net, many, "the node gets its zone", zones)
+			hintedForEach(ctx, net, many, "a zone label is added to the node", zones)
 		})
 })

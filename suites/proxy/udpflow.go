@@ -42,7 +42,7 @@ func beginFlows(ctx context.Context, net *check.Network, what string, steady []c
 		fresh[i].Connection, fresh[i].Rate = "", 0
 	}
 	net.Expect(ctx, what, fresh...)
-	net.Expect(ctx, "flows begin", steady...)
+	net.Expect(ctx, "UDP flows start", steady...)
 }
 
 // settledBeside waits until the nodes of the clients have followed a change, and keeps the flows going meanwhile: a flow without datagrams ends by itself.
@@ -94,13 +94,13 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(once(steady(check.NotBy(pods...))), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			net.Expect(ctx, "its first endpoint comes", steady(check.AnsweredBy(pods[0]))...)
+			net.Expect(ctx, "its first endpoint is added", steady(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = nil
 			slice = net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "its only endpoint goes", once(steady(check.NotBy(pods...)))...)
+			net.Expect(ctx, "its only endpoint is removed", once(steady(check.NotBy(pods...)))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "another endpoint comes", steady(check.AnsweredBy(pods[1]))...)
+			net.Expect(ctx, "another endpoint is added", steady(check.AnsweredBy(pods[1]))...)
 		})
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "leaves its backend with the last endpoint, at a node port", check.KeepsTimeline(), check.Long(),
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			slice.Endpoints = nil
 			net.UpdateSlice(ctx, slice) // the pod goes on answering
 			settledBeside(ctx, net, pods[1], clients, steady)
-			net.ExpectWithin(ctx, "its only endpoint goes", flowBound, once(steady(check.NotBy(pods...)))...)
+			net.ExpectWithin(ctx, "its only endpoint is removed", flowBound, once(steady(check.NotBy(pods...)))...)
 		})
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "that meets a node whose proxy is stopped is served once it runs, and has left what went meanwhile", check.AloneUnless(spec.OwnNodes),
@@ -159,16 +159,16 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(once(atNodePort(check.NotBy(pods...))), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			net.Expect(ctx, "its first endpoint comes", atNodePort(check.AnsweredBy(pods[0]))...)
+			net.Expect(ctx, "its first endpoint is added", atNodePort(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
 			slice = net.UpdateSlice(ctx, slice) // the other goes on answering
-			net.Expect(ctx, "another endpoint takes its place", atNodePort(check.AnsweredBy(pods[1]))...)
+			net.Expect(ctx, "another endpoint replaces it", atNodePort(check.AnsweredBy(pods[1]))...)
 			slice.Endpoints = nil
 			slice = net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "its only endpoint goes", once(busy(check.NotBy(pods...)))...)
+			net.Expect(ctx, "its only endpoint is removed", once(busy(check.NotBy(pods...)))...)
 			slice.Endpoints = net.Slice(svc, pods[0]).Endpoints
 			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "an endpoint comes back", atNodePort(check.AnsweredBy(pods[0]))...)
+			net.Expect(ctx, "an endpoint is added again", atNodePort(check.AnsweredBy(pods[0]))...)
 		})
 
 	check.It(spec.ProxyUDPFlowEndsWithService, "ends with its Service", check.KeepsTimeline(), check.Long(),

@@ -85,6 +85,6 @@ var _ = ginkgo.Describe("every client", func() {
 					cases = append(cases, check.Case{From: c, To: onNodePort(net, 0, svc, k), Protocol: inTurn(k), Want: want})
 				}
 			}
-			net.Expect(ctx, "a Service of policy Local with one endpoint is created", cases...)
+			net.Expect(ctx, "a Service with a Local traffic policy and one endpoint is created", cases...)
 		})
 })

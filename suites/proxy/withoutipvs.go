@@ -39,37 +39,37 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 		func(ctx context.Context, net *check.Network) {
 			node, call := startWithoutIPVS(ctx, net)
 			ended := false
-			check.Converge(ctx, "the proxy ends or serves", check.ConvergenceBound, func(g Gomega) {
+			check.Converge(ctx, "the proxy exits or serves traffic", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, lookAgain)
 				state := proxyState(ctx, net, node)
 				if !state.Running {
-					check.Record("the proxy has ended", "%s", state.Log)
+					check.Record("the proxy exited", "%s", state.Log)
 					ended = true
 					return
 				}
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
-				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy of %s runs, and serves nothing; its log ends with %s", node.Name, state.Log)
+				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running but serves no traffic; its log ends with %s", node.Name, state.Log)
 			})
 			if !ended {
 				return
 			}
 			// A program that ends whatever the mode has verified nothing.
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{WithoutIPVS: true}))
-			check.Converge(ctx, "it is started in the mode of other nodes", check.ConvergenceBound, func(g Gomega) {
+			check.Converge(ctx, "the proxy is started in the mode that the other nodes use", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, lookAgain)
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
 				state := proxyState(ctx, net, node)
 				if !state.Running {
 					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; its log ends with %s", node.Name, state.Log)
 				}
-				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy of %s runs in the mode of other nodes, and serves nothing; its log ends with %s", node.Name, state.Log)
+				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running in the mode that the other nodes use but serves no traffic; its log ends with %s", node.Name, state.Log)
 			})
 		})
 
 	check.It(spec.ProxyIPVSExits, "ends the proxy, which does not serve",
 		func(ctx context.Context, net *check.Network) {
 			node, call := startWithoutIPVS(ctx, net)
-			check.Converge(ctx, "the proxy ends", check.ConvergenceBound, func(g Gomega) {
+			check.Converge(ctx, "the proxy exits", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, lookAgain)
 				state := proxyState(ctx, net, node)
 				if !state.Running {
@@ -78,9 +78,9 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 				}
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
 				if o.Result == candidate.Answered {
-					ginkgo.Fail("a proxy in ipvs mode serves without IPVS, where it was to end with an error")
+					ginkgo.Fail("a proxy in ipvs mode serves traffic on a node without IPVS instead of exiting with an error")
 				}
-				g.Expect(state.Running).To(BeFalse(), "the proxy of %s runs; its log ends with %s", node.Name, state.Log)
+				g.Expect(state.Running).To(BeFalse(), "the proxy on %s is still running; its log ends with %s", node.Name, state.Log)
 			})
 		})
 })

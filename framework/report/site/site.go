@@ -157,7 +157,7 @@ func (s *maker) write(name, of string, page titled) error {
 		f.Word = overviewTitle
 	}
 	if err := s.templates.ExecuteTemplate(&out, of, f); err != nil {
-		return fmt.Errorf("make %s: %w", name, err)
+		return fmt.Errorf("render %s: %w", name, err)
 	}
 	s.files[name] = out.Bytes()
 	return nil
