@@ -144,7 +144,7 @@ func TestOpenMakesAReportOfPartialResults(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, partialFile), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(dir); err == nil || !strings.Contains(err.Error(), "it ended before its first check") {
+	if _, err := Open(dir); err == nil || !strings.Contains(err.Error(), "has no run header") {
 		t.Errorf("a file without a beginning: %v", err)
 	}
 }
