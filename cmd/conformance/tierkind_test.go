@@ -46,7 +46,7 @@ func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
 		{"run --tier lab --kind-cluster x", "is for --tier kind"},
 		{"run --tier kind --kind-cluster none.yaml", "read the cluster file"},
 		{"run --tier kind --kind-cluster junk.yaml", "unknown field \"range\""},
-		{"run --tier kind --kind-cluster bad.yaml", "bad.yaml: serviceCIDR: \"10.96\" is not a range"},
+		{"run --tier kind --kind-cluster bad.yaml", "bad.yaml: serviceCIDR: \"10.96\" is not a CIDR"},
 		{"run --tier kind --kind-cluster bad.yaml", "proxyMode: unknown proxy mode \"magic\""},
 		{"run --tier kind --kind-cluster bad.yaml --service-cidr 10.96.0.0/24", "--service-cidr: with --kind-cluster"},
 		{"run --tier kind --kind-cluster bad.yaml --proxy-mode ipvs", "--proxy-mode: with --kind-cluster"},

@@ -88,7 +88,7 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 		for _, r := range f.Requirements {
 			r.Area = f.Area
 			if first, ok := origin[r.ID]; ok {
-				problems = append(problems, fmt.Errorf("%s: requirement %s stands in %s already", name, r.ID, first))
+				problems = append(problems, fmt.Errorf("%s: requirement %s is already defined in %s", name, r.ID, first))
 			}
 			origin[r.ID] = name
 			for _, f := range r.BuildsOn {
@@ -102,7 +102,7 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 		r := &c.Requirements[i]
 		c.byID[r.ID] = r
 		if r.Basis != "" || r.Profile != "" {
-			problems = append(problems, fmt.Errorf("%s: %s: basis and profile follow from sources and feature: remove them", origin[r.ID], r.ID))
+			problems = append(problems, fmt.Errorf("%s: %s: basis and profile are derived from sources and feature; remove them", origin[r.ID], r.ID))
 		}
 		r.Basis = c.basis(r)
 		r.Profile = r.profile()
@@ -118,11 +118,11 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 			problems = append(problems, fmt.Errorf("%s: document %s needs a basis (one of %v) and asOf", dir, d.ID, Bases))
 		}
 		if slices.ContainsFunc(c.Documents[:i], func(e Document) bool { return e.ID == d.ID }) {
-			problems = append(problems, fmt.Errorf("%s: document %s stands there twice", dir, d.ID))
+			problems = append(problems, fmt.Errorf("%s: document %s is listed twice", dir, d.ID))
 		}
 	}
 	if len(c.Requirements) == 0 {
-		problems = append(problems, fmt.Errorf("%s holds no requirement", dir))
+		problems = append(problems, fmt.Errorf("%s contains no requirements", dir))
 	}
 	if len(problems) > 0 {
 		return nil, errors.Join(problems...)

@@ -84,7 +84,7 @@ func TestLoadRefuses(t *testing.T) {
 		files map[string]string
 		want  string // a part of the error that tells what is wrong
 	}{
-		"basis given":              {one(map[string]string{"basis": "upstream"}), "basis and profile follow from sources and feature"},
+		"basis given":              {one(map[string]string{"basis": "upstream"}), "basis and profile are derived from sources and feature"},
 		"document without basis":   {map[string]string{"documents.yaml": "documents:\n- {id: page, title: A page, url: 'https://example.com/', asOf: v1.37}\n", "x.yaml": requirement(nil)}, "document page needs a basis"},
 		"bad YAML":                 {map[string]string{"documents.yaml": documentsFile, "x.yaml": "area: [allocation\n"}, "x.yaml: "},
 		"unknown field":            {one(map[string]string{"severity": "high"}), `unknown field "severity"`},
@@ -107,8 +107,8 @@ func TestLoadRefuses(t *testing.T) {
 		"bad versions":             {one(map[string]string{"versions": "'1.33 or so'"}), `versions "1.33 or so"`},
 		"bad versions, deviation":  {one(map[string]string{"deviations": "[{implementation: x, behavior: y, versions: '>>1.33'}]"}), `versions ">>1.33"`},
 		"document without a file":  {map[string]string{"x.yaml": requirement(nil)}, `unknown document "page"`},
-		"duplicate in one file":    {map[string]string{"documents.yaml": documentsFile, "x.yaml": requirement(nil) + strings.SplitAfter(requirement(nil), "requirements:\n")[1]}, "spec/x.yaml: requirement alloc-one stands in spec/x.yaml already"},
-		"duplicate in other file":  {map[string]string{"documents.yaml": documentsFile, "x.yaml": requirement(nil), "y.yaml": requirement(nil)}, "spec/y.yaml: requirement alloc-one stands in spec/x.yaml already"},
+		"duplicate in one file":    {map[string]string{"documents.yaml": documentsFile, "x.yaml": requirement(nil) + strings.SplitAfter(requirement(nil), "requirements:\n")[1]}, "spec/x.yaml: requirement alloc-one is already defined in spec/x.yaml"},
+		"duplicate in other file":  {map[string]string{"documents.yaml": documentsFile, "x.yaml": requirement(nil), "y.yaml": requirement(nil)}, "spec/y.yaml: requirement alloc-one is already defined in spec/x.yaml"},
 		"requirement is named":     {one(map[string]string{"level": "MIGHT"}), "spec/x.yaml: alloc-one: "},
 		"all problems are told":    {one(map[string]string{"level": "MIGHT", "needs": "[telepathy]"}), `unknown capability "telepathy"`},
 		"first of several problem": {one(map[string]string{"level": "MIGHT", "needs": "[telepathy]"}), `unknown level "MIGHT"`},

@@ -54,7 +54,7 @@ func (n CheckNames) Compare(checks []string) error {
 	var problems []error
 	for _, check := range checks {
 		if id, title, _ := strings.Cut(check, ": "); !slices.Contains(n[ID(id)], title) {
-			problems = append(problems, fmt.Errorf("fixtures/checknames.yaml lacks %q: correct its line if the check was reworded, or run make generate", check))
+			problems = append(problems, fmt.Errorf("fixtures/checknames.yaml does not list %q: correct its line if the check was reworded, or run make generate", check))
 		}
 	}
 	for id, titles := range n {
@@ -64,7 +64,7 @@ func (n CheckNames) Compare(checks []string) error {
 			case !slices.Contains(checks, string(id)+": "+title):
 				problems = append(problems, fmt.Errorf("fixtures/checknames.yaml: no check %q: correct the line if the check was reworded, or leave the text empty", string(id)+": "+title))
 			case slices.Contains(titles[:i], title):
-				problems = append(problems, fmt.Errorf("fixtures/checknames.yaml: %q stands there twice", string(id)+": "+title))
+				problems = append(problems, fmt.Errorf("fixtures/checknames.yaml: %q is listed twice", string(id)+": "+title))
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func TestAListThatDiffersFromTheChecksIsFound(t *testing.T) {
 	if err == nil {
 		t.Fatal("nothing was found")
 	}
-	for _, want := range []string{`lacks "alloc-a: new"`, `no check "alloc-a: gone"`, `"alloc-a: one" stands there twice`} {
+	for _, want := range []string{`does not list "alloc-a: new"`, `no check "alloc-a: gone"`, `"alloc-a: one" is listed twice`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%s is not in: %v", want, err)
 		}

@@ -33,14 +33,14 @@ func (c *Catalogue) build(all []building) (problems []error) {
 			problems = append(problems, fmt.Errorf("%s: %w", b, fmt.Errorf(format, args...)))
 		}
 		if b.Because == "" || len(b.Requirements) == 0 || len(b.Upon) == 0 {
-			bad("because, requirements and upon are required")
+			bad("the fields because, requirements and upon are required")
 		}
 		for _, on := range b.Upon {
 			switch r := c.byID[on]; {
 			case r == nil:
 				bad("unknown requirement %q", on)
 			case r.Unchecked != "":
-				bad("no check decides %s", on)
+				bad("no check tests %s", on)
 			}
 		}
 		for _, pattern := range b.Requirements {
@@ -59,7 +59,7 @@ func (c *Catalogue) build(all []building) (problems []error) {
 			}
 			for _, on := range all[i].Upon {
 				if !c.lay(c.byID[ID(name)], Foundation{on, all[i].Because}) {
-					problems = append(problems, fmt.Errorf("%s: %s builds on %s, which builds on it", &all[i], name, on))
+					problems = append(problems, fmt.Errorf("%s: dependency cycle between %s and %s", &all[i], name, on))
 				}
 			}
 		}

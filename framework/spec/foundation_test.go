@@ -45,13 +45,13 @@ func TestAGlobLeavesOutWhatWouldBeACircle(t *testing.T) {
 
 func TestWrongFoundationsAreRefused(t *testing.T) {
 	for want, buildsOn := range map[string]string{
-		"which builds on it":                       "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: y, requirements: [alloc-a], upon: [alloc-b]}\n",
-		"alloc-a builds on alloc-a":                "- {because: x, requirements: [alloc-a], upon: [alloc-a]}\n",
-		`alloc-b builds on alloc-a, which`:         "- {because: x, requirements: [alloc-a], upon: [alloc-b]}\n- {because: y, requirements: [alloc-b], upon: [alloc-a]}\n",
+		"dependency cycle":                         "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: y, requirements: [alloc-a], upon: [alloc-b]}\n",
+		"cycle between alloc-a and alloc-a":        "- {because: x, requirements: [alloc-a], upon: [alloc-a]}\n",
+		`cycle between alloc-b and alloc-a`:        "- {because: x, requirements: [alloc-a], upon: [alloc-b]}\n- {because: y, requirements: [alloc-b], upon: [alloc-a]}\n",
 		`unknown requirement "alloc-x"`:            "- {because: x, requirements: [alloc-a], upon: [alloc-x]}\n",
 		`unknown requirement "alloc-y"`:            "- {because: x, requirements: [alloc-y], upon: [alloc-a]}\n",
 		`no requirement with a check matches "q*"`: "- {because: x, requirements: ['q*'], upon: [alloc-a]}\n",
-		"no check decides alloc-u":                 "- {because: x, requirements: [alloc-a], upon: [alloc-u]}\n",
+		"no check tests alloc-u":                   "- {because: x, requirements: [alloc-a], upon: [alloc-u]}\n",
 		"because, requirements and upon":           "- {requirements: [alloc-a], upon: [alloc-b]}\n",
 	} {
 		if _, err := three(t, buildsOn); err == nil || !strings.Contains(err.Error(), want) {

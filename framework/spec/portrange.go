@@ -24,7 +24,7 @@ func ParsePortRange(text string) (PortRange, error) {
 	r.First, errFirst = strconv.Atoi(first)
 	r.Last, errLast = strconv.Atoi(last)
 	if errFirst != nil || errLast != nil || r.First < 1 || r.Last < r.First || r.Last > 65535 {
-		return PortRange{}, fmt.Errorf("node-port range %q: want two ports within 1-65535 such as %s", text, DefaultNodePorts)
+		return PortRange{}, fmt.Errorf("node port range %q: expected two ports within 1-65535, such as %s", text, DefaultNodePorts)
 	}
 	return r, nil
 }

@@ -31,7 +31,7 @@ func TestOpenBugsAreNoneThatAreReproduced(t *testing.T) {
 		seen[b.Issue] = true
 		for _, id := range b.Requirements {
 			if Default().Get(id) == nil {
-				t.Errorf("%s: there is no requirement %s", b.Issue, id)
+				t.Errorf("%s: unknown requirement %s", b.Issue, id)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func ParseServiceCIDRs(text string) (ServiceCIDRs, error) {
 		c = strings.TrimSpace(c)
 		p, err := netip.ParsePrefix(c)
 		if err != nil {
-			return nil, fmt.Errorf("%q is not a range like 10.96.0.0/24 or fd00:10:96::/112", c)
+			return nil, fmt.Errorf("%q is not a CIDR like 10.96.0.0/24 or fd00:10:96::/112", c)
 		}
 		if p.Masked() != p {
 			return nil, fmt.Errorf("%s has bits set beyond the prefix; write %s", c, p.Masked())
@@ -30,7 +30,7 @@ func ParseServiceCIDRs(text string) (ServiceCIDRs, error) {
 		ranges = append(ranges, p)
 	}
 	if len(ranges) > 2 || len(ranges) == 2 && ranges[0].Addr().Is4() == ranges[1].Addr().Is4() {
-		return nil, errors.New("name one range, or two of different IP families")
+		return nil, errors.New("specify one CIDR, or two of different IP families")
 	}
 	return ranges, nil
 }

@@ -12,11 +12,11 @@ func TestServiceCIDRsAreReadAndWritten(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":                             `"" is not a range like 10.96.0.0/24 or fd00:10:96::/112`,
-		"10.96.0.0":                    `"10.96.0.0" is not a range like 10.96.0.0/24 or fd00:10:96::/112`,
+		"":                             `"" is not a CIDR like 10.96.0.0/24 or fd00:10:96::/112`,
+		"10.96.0.0":                    `"10.96.0.0" is not a CIDR like 10.96.0.0/24 or fd00:10:96::/112`,
 		"10.96.0.1/24":                 "10.96.0.1/24 has bits set beyond the prefix; write 10.96.0.0/24",
-		"10.96.0.0/24,10.97.0.0/24":    "name one range, or two of different IP families",
-		"10.0.0.0/24,fd00::/112,::/64": "name one range, or two of different IP families",
+		"10.96.0.0/24,10.97.0.0/24":    "specify one CIDR, or two of different IP families",
+		"10.0.0.0/24,fd00::/112,::/64": "specify one CIDR, or two of different IP families",
 	} {
 		if _, err := ParseServiceCIDRs(text); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", text, err, want)

@@ -56,7 +56,7 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 		language := strings.Split(path.Base(name), ".")[1]
 		of := all[language]
 		if of == nil {
-			bad("%s: %q is none of the languages %v", name, language, Languages[1:])
+			bad("%s: unknown language %q; valid languages: %v", name, language, Languages[1:])
 			continue
 		}
 		data, err := fs.ReadFile(fsys, name)
@@ -73,11 +73,11 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 		for _, t := range f.Statements {
 			switch r := c.Get(t.ID); {
 			case r == nil:
-				bad("%s: there is no requirement %s", name, t.ID)
+				bad("%s: unknown requirement %s", name, t.ID)
 			case of[t.ID] != "":
-				bad("%s: %s stands there twice", name, t.ID)
+				bad("%s: %s is listed twice", name, t.ID)
 			case t.Of != Fingerprint(r.Statement):
-				bad("%s: %s is a translation of an older sentence: translate it anew, and write of: %s", name, t.ID, Fingerprint(r.Statement))
+				bad("%s: the translation of %s is out of date; update it and set of: %s", name, t.ID, Fingerprint(r.Statement))
 			case strings.TrimSpace(t.Statement) == "":
 				bad("%s: %s has no statement", name, t.ID)
 			default:

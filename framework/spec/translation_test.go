@@ -37,11 +37,11 @@ func TestTranslationsThatAreStaleOrOfNothingAreFound(t *testing.T) {
 	}{
 		"complete":   {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a, "y.zh.yaml": b}, ""},
 		"missing":    {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a}, ""},
-		"stale":      {map[string]string{"x.ja.yaml": a + entry("b", Fingerprint("2."), "二"), "x.zh.yaml": a + b}, "x.ja.yaml: b is a translation of an older sentence"},
-		"of nothing": {map[string]string{"x.ja.yaml": a + b + entry("c", "1", "三"), "x.zh.yaml": a + b}, "there is no requirement c"},
+		"stale":      {map[string]string{"x.ja.yaml": a + entry("b", Fingerprint("2."), "二"), "x.zh.yaml": a + b}, "x.ja.yaml: the translation of b is out of date"},
+		"of nothing": {map[string]string{"x.ja.yaml": a + b + entry("c", "1", "三"), "x.zh.yaml": a + b}, "unknown requirement c"},
 		"empty":      {map[string]string{"x.ja.yaml": a + entry("b", Fingerprint("Two."), " "), "x.zh.yaml": a + b}, "b has no statement"},
-		"twice":      {map[string]string{"x.ja.yaml": a + b + b, "x.zh.yaml": a + b}, "b stands there twice"},
-		"a language": {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a + b, "x.xx.yaml": a}, `"xx" is none of the languages`},
+		"twice":      {map[string]string{"x.ja.yaml": a + b + b, "x.zh.yaml": a + b}, "b is listed twice"},
+		"a language": {map[string]string{"x.ja.yaml": a + b, "x.zh.yaml": a + b, "x.xx.yaml": a}, `unknown language "xx"`},
 		"no YAML":    {map[string]string{"x.ja.yaml": a + b + "{", "x.zh.yaml": a + b}, "x.ja.yaml"},
 	} {
 		files := fstest.MapFS{"spec/x.yaml": {Data: []byte("not read")}}

@@ -39,13 +39,13 @@ var reserved = []struct {
 // servesServices says why a range cannot be a Service range, if so.
 func servesServices(p netip.Prefix) error {
 	if p.Addr().BitLen()-p.Bits() < smallest {
-		return fmt.Errorf("%s is too small: no address of it is left for a Service; name a /%d or a larger range", p, p.Addr().BitLen()-smallest)
+		return fmt.Errorf("%s is too small: it has no address left for a Service; use a /%d or larger", p, p.Addr().BitLen()-smallest)
 	}
 	for _, r := range reserved {
 		for _, addresses := range r.ranges {
 			// netip treats the IPv4-mapped addresses as IPv6, as it should here.
 			if p.Overlaps(addresses) {
-				return fmt.Errorf("%s holds addresses that no Service can have: %s (%s)", p, addresses, r.what)
+				return fmt.Errorf("%s contains addresses that cannot be cluster IPs: %s (%s)", p, addresses, r.what)
 			}
 		}
 	}

@@ -9,7 +9,7 @@ func TestRangesThatNoClusterCanHaveAreRefused(t *testing.T) {
 	for entry, want := range map[string]string{
 		"10.96.0.0/31":              "too small",
 		"10.96.0.0/32":              "too small",
-		"fd00::/127":                "name a /126",
+		"fd00::/127":                "use a /126",
 		"0.0.0.0/0":                 "this network",
 		"0.0.0.0/8":                 "this network",
 		"::/0":                      "this network",
@@ -22,8 +22,8 @@ func TestRangesThatNoClusterCanHaveAreRefused(t *testing.T) {
 		"::ffff:10.96.0.0/120":      "IPv4-mapped",
 		"10.96.0.1/24":              "write 10.96.0.0/24",
 		"10.96.0.0/24,10.97.0.0/24": "different IP families",
-		"10.96.0.0/24,":             "is not a range",
-		"":                          "is not a range",
+		"10.96.0.0/24,":             "is not a CIDR",
+		"":                          "is not a CIDR",
 	} {
 		if ranges, err := ParseUsableServiceCIDRs(entry); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v, want an error with %q", entry, ranges, err, want)

@@ -16,7 +16,7 @@ const maxVersionPart = 9999
 func ParseVersion(text string) (Version, error) {
 	v, err := semver.ParseTolerant(text)
 	if err != nil || v.Major != 1 || v.Minor > maxVersionPart || v.Patch > maxVersionPart {
-		return Version{}, fmt.Errorf("kubernetes version %q: want one such as v1.37.1", text)
+		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as v1.37.1", text)
 	}
 	return Version{Minor: int(v.Minor), Patch: int(v.Patch)}, nil
 }

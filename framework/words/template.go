@@ -26,7 +26,7 @@ func Fill(text string) (string, error) {
 	var err error
 	english := func(found, key string) string {
 		if !Has(key) {
-			err = fmt.Errorf("%s: there is no such word", found)
+			err = fmt.Errorf("%s: unknown message key", found)
 			return ""
 		}
 		return html.EscapeString(In(spec.Languages[0], key))

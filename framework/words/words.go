@@ -55,7 +55,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 		name := dir + "/" + language + ".yaml"
 		data, err := fs.ReadFile(fsys, name)
 		if err != nil {
-			return nil, fmt.Errorf("read words: %w", err)
+			return nil, fmt.Errorf("read the message translations: %w", err)
 		}
 		of := map[Section]map[string]string{}
 		if err := yaml.UnmarshalStrict(data, &of); err != nil {
@@ -65,11 +65,11 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 		in := map[string]Section{}
 		for section, texts := range of {
 			if !slices.Contains(sections, section) {
-				bad("%s: there is no section %q", name, section)
+				bad("%s: unknown section %q", name, section)
 			}
 			for key, text := range texts {
 				if other, twice := in[key]; twice {
-					bad("%s: %s stands in the sections %s and %s", name, key, other, section)
+					bad("%s: %s is defined in both sections %s and %s", name, key, other, section)
 				}
 				in[key] = section
 				english, there := all[spec.Languages[0]][section][key]
@@ -79,9 +79,9 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 				case !there:
 					bad("%s: %s is not in %s.yaml", name, key, spec.Languages[0])
 				case !slices.Equal(places(text), places(english)):
-					bad("%s: %s has the places %v, in English %v", name, key, places(text), places(english))
+					bad("%s: %s has the placeholders %v, but the English text has %v", name, key, places(text), places(english))
 				case section == Verdicts && language == spec.Languages[0] && Key(text) != key && key != renamedVerdict:
-					bad("%s: the key of verdict %q is %s", name, text, Key(text))
+					bad("%s: the key of verdict %q must be %s", name, text, Key(text))
 				}
 			}
 		}

@@ -65,11 +65,11 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 	for _, c := range []struct{ en, other, want string }{
 		{sound, "phrases: {p: \"{1} of {2}\"}", "w/ja.yaml: not-applicable is missing"},
 		{sound, sound + "page: {more: \"x\"}", "w/ja.yaml: more is not in en.yaml"},
-		{sound, strings.Replace(sound, "{2}", "{3}", 1), "w/zh.yaml: p has the places [1 3], in English [1 2]"},
+		{sound, strings.Replace(sound, "{2}", "{3}", 1), "w/zh.yaml: p has the placeholders [1 3], but the English text has [1 2]"},
 		{sound, strings.Replace(sound, "{1} of {2}", " ", 1), "w/ja.yaml: p has no text"},
-		{sound + "page: {p: \"x\"}", sound, "w/en.yaml: p stands in the sections"},
-		{sound + "more: {q: \"x\"}", sound, `w/en.yaml: there is no section "more"`},
-		{strings.Replace(sound, "\"not a", "\"never a", 1), sound, `w/en.yaml: the key of verdict "never applicable" is never-applicable`},
+		{sound + "page: {p: \"x\"}", sound, "w/en.yaml: p is defined in both sections"},
+		{sound + "more: {q: \"x\"}", sound, `w/en.yaml: unknown section "more"`},
+		{strings.Replace(sound, "\"not a", "\"never a", 1), sound, `w/en.yaml: the key of verdict "never applicable" must be never-applicable`},
 		{"verdicts: [", sound, "w/en.yaml:"},
 	} {
 		if err := load(c.en, c.other); err == nil || !strings.Contains(err.Error(), c.want) {

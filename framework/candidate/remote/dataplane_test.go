@@ -418,7 +418,7 @@ func TestCallEndsWithTheCauseOfItsContext(t *testing.T) {
 	go func() { ended <- plane.Pass(ctx, time.Hour) }()
 	<-r.wait
 	cancel(late)
-	if err := <-ended; !errors.Is(err, late) || strings.Contains(err.Error(), "does not answer") {
+	if err := <-ended; !errors.Is(err, late) || strings.Contains(err.Error(), "is not responding") {
 		t.Errorf("got %v", err)
 	}
 	<-r.wait

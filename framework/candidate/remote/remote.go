@@ -274,7 +274,7 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 		return ended // the caller gave up, which says nothing about the program
 	}
 	if err != nil {
-		return fmt.Errorf("the program that holds the candidate does not answer: %w", err)
+		return fmt.Errorf("the process that serves the implementation under test is not responding: %w", err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
