@@ -184,6 +184,9 @@ type Probe struct {
 	// has answered on it. If it met a stranger, it is closed, and the next shot opens another one. Empty opens one for
 	// each shot and closes it.
 	Connection string `json:"connection,omitempty"`
+	// Unconnected sends UDP with sendto from a socket that is never connected. A reply counts only if it comes from To.
+	// The socket does not share its source port, and a Connection names one socket per destination. It excludes Reversed.
+	Unconnected bool `json:"unconnected,omitempty"`
 	// Path makes each shot an HTTP GET (with TCP).
 	Path string `json:"path,omitempty"`
 	// Payload is how many bytes of content each shot carries there, and as many back: in a stream, or as one datagram of this size. At most MaxPayload.

@@ -38,6 +38,9 @@ func foldCases(cases []Case, outcomes [][]candidate.Outcome) []row {
 		if c.SourcePort != 0 {
 			r.with += fmt.Sprintf(" from port %d", c.SourcePort)
 		}
+		if c.Unconnected {
+			r.with += " from an unconnected socket"
+		}
 		if c.Connection != "" {
 			r.with += fmt.Sprintf(" on connection %q", c.Connection)
 		}

@@ -34,11 +34,14 @@ type Case struct {
 	Rate       int
 	// Aside cases tell nothing about what the check is about: that nodes have followed all changes, for example. Its timeline leaves them out.
 	Aside bool
+	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
+	Unconnected bool
 }
 
 func (c *Case) probe() candidate.Probe {
 	p := candidate.Probe{
 		From: c.From, To: c.To, Protocol: c.Protocol, Count: c.Shots, SourcePort: c.SourcePort, Connection: c.Connection, Path: c.Path, Interval: c.Interval, Payload: c.Payload, Reversed: c.Reversed, Rate: c.Rate,
+		Unconnected: c.Unconnected,
 	}
 	if p.Protocol == "" {
 		p.Protocol = corev1.ProtocolTCP

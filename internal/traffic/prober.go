@@ -47,6 +47,7 @@ type connectionName struct {
 	from     candidate.Client
 	protocol corev1.Protocol
 	name     string
+	to       netip.AddrPort // set only for an unconnected socket
 }
 
 // flow is what datagrams with a fixed source port belong to. The kernel lets a second socket take it, which gets all answers then.
@@ -134,6 +135,8 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 		return fmt.Errorf("unsupported payload size of %d bytes for %s", probe.Payload, probe.Protocol)
 	case probe.Reversed && (probe.Protocol != corev1.ProtocolUDP || probe.Payload == 0):
 		return fmt.Errorf("cannot reverse the fragment order of a %d-byte %s request", probe.Payload, probe.Protocol)
+	case probe.Unconnected && (probe.Protocol != corev1.ProtocolUDP || probe.Reversed):
+		return errors.New("an unconnected socket requires UDP and cannot reverse the fragment order")
 	case probe.Rate < 0 || probe.Rate > candidate.MaxRate || probe.Rate > 0 && (probe.Protocol != corev1.ProtocolUDP || probe.Connection == ""):
 		return fmt.Errorf("cannot send %d background datagrams per second over %s on connection %q; this requires UDP, a named connection and a rate up to candidate.MaxRate", probe.Rate, probe.Protocol, probe.Connection)
 	case probe.Path != "" && (probe.Protocol != corev1.ProtocolTCP || !strings.HasPrefix(probe.Path, "/")):
@@ -198,7 +201,10 @@ func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
 	if probe.Connection == "" {
 		return newConnection(), nil
 	}
-	name := connectionName{probe.From, probe.Protocol, probe.Connection}
+	name := connectionName{from: probe.From, protocol: probe.Protocol, name: probe.Connection}
+	if probe.Unconnected {
+		name.to = probe.To
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {

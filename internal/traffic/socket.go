@@ -124,12 +124,14 @@ func fromReceiver(control []byte) []byte {
 	return nil
 }
 
-// socket is a connected socket of the prober. Its methods but close are for one goroutine at a time.
+// socket is a socket of the prober. Its methods but close are for one goroutine at a time.
 type socket struct {
 	file    *os.File
 	raw     syscall.RawConn
 	ctx     context.Context // of the shot that uses it
 	timeout time.Duration
+	// to is the destination of an unconnected socket, and invalid for a connected one.
+	to netip.AddrPort
 	// fragments sends packets that are made here; nil where the kernel makes them.
 	fragments *os.File
 	// repeated is how often SYN was sent again until the connection was established.
@@ -145,8 +147,8 @@ func (e networkError) Error() string { return "network: " + e.errno.Error() }
 var errSilence = errors.New("no answer")
 
 // open makes a socket in the namespace and binds it. Port 0 of the source is a fresh one, an invalid address the kernel's choice.
-func open(in Namespace, protocol corev1.Protocol, source, to netip.AddrPort) (fd int, err error) {
-	family := unix.AF_INET
+func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd int, err error) {
+	family, protocol := unix.AF_INET, probe.Protocol
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
 	}
@@ -163,10 +165,10 @@ func open(in Namespace, protocol corev1.Protocol, source, to netip.AddrPort) (fd
 		}
 	}()
 	var options [][3]int
-	if protocol != corev1.ProtocolUDP || source.Port() != 0 {
+	if protocol != corev1.ProtocolUDP || source.Port() != 0 && !probe.Unconnected {
 		// Ports are shared by sockets that are connected to different peers. The end of a connection is a reset, which leaves no
 		// TIME_WAIT behind: the port is free for the next shot. With this option the kernel would choose a port of UDP that is
-		// in use, even with the same peer.
+		// in use, even with the same peer. Unconnected sockets that shared a port would receive each other's replies.
 		options = append(options, [3]int{unix.SOL_SOCKET, unix.SO_REUSEADDR, 1})
 	}
 	if family == unix.AF_INET6 {
@@ -211,20 +213,21 @@ func sockaddr(a netip.AddrPort) unix.Sockaddr {
 	return &unix.SockaddrInet4{Addr: a.Addr().As4(), Port: int(a.Port())}
 }
 
-// dial opens a socket and connects it.
+// dial opens a socket and connects it, unless the probe asks for an unconnected one.
 func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to netip.AddrPort, timeout time.Duration) (*socket, error) {
-	fd, err := open(in, probe.Protocol, source, to)
+	fd, err := open(in, probe, source, to)
 	if err != nil {
 		return nil, err
 	}
-	switch err := unix.Connect(fd, sockaddr(to)); err {
-	case nil, unix.EINPROGRESS, unix.EINTR:
-	default:
+	var destination netip.AddrPort
+	if probe.Unconnected {
+		destination = to
+	} else if err := unix.Connect(fd, sockaddr(to)); err != nil && !errors.Is(err, unix.EINPROGRESS) && !errors.Is(err, unix.EINTR) {
 		unix.Close(fd)
 		return nil, fmt.Errorf("connect to %s: %w", to, asNetworkError(err))
 	}
 	// Only now does the runtime wait for the socket: before connect it would be told of an end of no connection.
-	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout}
+	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, to: destination}
 	if s.raw, err = s.file.SyscallConn(); err == nil && probe.Protocol != corev1.ProtocolUDP {
 		err = s.established(ctx)
 	}
@@ -344,12 +347,22 @@ func (s *socket) forget() error {
 	})
 }
 
+// destination is the address to send to, or nil for a connected socket. Package unix writes to it, so it is not shared.
+func (s *socket) destination() unix.Sockaddr {
+	if !s.to.IsValid() {
+		return nil
+	}
+	return sockaddr(s.to)
+}
+
 // keepBusy sends an empty datagram each time the interval has passed, until the socket is closed. What comes of it is of no interest.
 func (s *socket) keepBusy(interval time.Duration) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for range tick.C {
-		if err := s.raw.Control(func(fd uintptr) { _, _ = unix.SendmsgN(int(fd), nil, nil, nil, unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT) }); err != nil {
+		if err := s.raw.Control(func(fd uintptr) {
+			_, _ = unix.SendmsgN(int(fd), nil, nil, s.destination(), unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT)
+		}); err != nil {
 			return
 		}
 	}
@@ -361,7 +374,11 @@ func (s *socket) Write(b []byte) (int, error) {
 	for written < len(b) {
 		n, err := 0, error(nil)
 		waited := s.wait(s.raw.Write, func(fd int) bool {
-			n, err = unix.SendmsgN(fd, b[written:], nil, nil, unix.MSG_NOSIGNAL)
+			if to := s.destination(); to != nil {
+				n, err = len(b), unix.Sendto(fd, b, unix.MSG_NOSIGNAL, to)
+			} else {
+				n, err = unix.SendmsgN(fd, b[written:], nil, nil, unix.MSG_NOSIGNAL)
+			}
 			return !errors.Is(err, unix.EAGAIN)
 		})
 		if waited != nil {
@@ -375,12 +392,16 @@ func (s *socket) Write(b []byte) (int, error) {
 	return written, nil
 }
 
-// Read waits for the next bytes, or for the next datagram.
+// Read waits for the next bytes, or for the next datagram from the destination.
 func (s *socket) Read(b []byte) (int, error) {
 	n, err := 0, error(nil)
 	waited := s.wait(s.raw.Read, func(fd int) bool {
-		n, _, err = unix.Recvfrom(fd, b, 0)
-		return !errors.Is(err, unix.EAGAIN)
+		for {
+			var from unix.Sockaddr
+			if n, from, err = unix.Recvfrom(fd, b, 0); err != nil || !s.to.IsValid() || addrPortOf(from) == s.to {
+				return !errors.Is(err, unix.EAGAIN)
+			}
+		}
 	})
 	switch {
 	case waited != nil:
