@@ -33,6 +33,8 @@ type implementation struct {
 	Suites []string
 	// Declarations say what it does where the specification leaves room. They replace those of the candidate.
 	Declarations map[spec.Declarable]string
+	// LoadBalancer is what its own load balancer needs on a Service.
+	LoadBalancer candidate.LoadBalancerSettings
 }
 
 // suiteNames are the suites of this program.
@@ -144,7 +146,7 @@ func texts(n *yaml.Node, what string, known []string) (all []string, err error) 
 }
 
 func (i *implementation) read(root *yaml.Node) error {
-	var both *yaml.Node
+	var both, balancer *yaml.Node
 	var declared []*yaml.Node // the names of declarations
 	var submitter report.Submitter
 	parts := map[string]*string{"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL, "variant": &submitter.Variant}
@@ -194,6 +196,9 @@ func (i *implementation) read(root *yaml.Node) error {
 			}
 		case "suites":
 			i.Suites, err = texts(value, "suite", suiteNames)
+		case "loadBalancer":
+			balancer = key
+			i.LoadBalancer, err = readLoadBalancer(value)
 		case "declarations":
 			i.Declarations = map[spec.Declarable]string{}
 			err = fields(value, "declarations", func(name, value *yaml.Node) error {
@@ -201,7 +206,7 @@ func (i *implementation) read(root *yaml.Node) error {
 				return i.declare(name, value)
 			})
 		default:
-			return wrong(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles and declarations", key.Value)
+			return wrong(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles, declarations and loadBalancer", key.Value)
 		}
 		return err
 	})
@@ -220,6 +225,12 @@ func (i *implementation) read(root *yaml.Node) error {
 		i.Submitter = &submitter
 	}
 	claims := runner.Selection{Features: i.Features, Profiles: i.Profiles}
+	if balancer != nil && !claims.Claims(spec.FeatureLoadBalancer) {
+		return wrong(balancer, "loadBalancer is set, but the feature %s is not claimed", spec.FeatureLoadBalancer)
+	}
+	if provisioner := i.Declarations[spec.LoadBalancers]; balancer != nil && (provisioner == "" || provisioner == "none") {
+		return wrong(balancer, "loadBalancer has no effect unless declarations sets %s to service-controller or another-way", spec.LoadBalancers)
+	}
 	for _, name := range declared {
 		if f := declaredOf[spec.Declarable(name.Value)]; f != "" && !claims.Claims(f) {
 			return wrong(name, "%s is declared, but the feature %s is not claimed", name.Value, f)
@@ -268,7 +279,7 @@ func (i *implementation) declare(name, value *yaml.Node) error {
 
 // claim is what reports of the implementation must follow.
 func (i *implementation) claim() bundle.Claim {
-	c := bundle.Claim{Suites: i.Suites, Features: i.Features, ControlPlane: i.ControlPlane, DataPlane: i.DataPlane}
+	c := bundle.Claim{Suites: i.Suites, Features: i.Features, ControlPlane: i.ControlPlane, DataPlane: i.DataPlane, LoadBalancer: i.LoadBalancer}
 	if i.Submitter != nil {
 		c.Submitter = *i.Submitter
 	}
@@ -302,5 +313,6 @@ func (d declared) Describe() candidate.Description {
 	if d.implementation.Declarations != nil {
 		what.Declarations = d.implementation.Declarations
 	}
+	what.LoadBalancer = d.implementation.LoadBalancer
 	return what
 }

@@ -45,6 +45,8 @@ type Description struct {
 	Capabilities []spec.Capability `json:"capabilities"`
 	// Declarations say what the implementation does where the specification leaves room, see spec.Declarables.
 	Declarations map[spec.Declarable]string `json:"declarations,omitempty"`
+	// LoadBalancer is what the implementation's own load balancer needs on a Service.
+	LoadBalancer LoadBalancerSettings `json:"loadBalancer,omitzero"`
 	// Careful says that others use the candidate, and could feel what goes beyond pods and ordinary Services. No
 	// request may have it make load balancers, which cost something.
 	Careful bool `json:"careful,omitempty"`

@@ -50,7 +50,7 @@ func (n *Network) noted(svc *corev1.Service) *corev1.Service {
 // create creates a Service whose name no other one of the check has.
 func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	svc = n.claimedForm(svc)
+	svc = n.withLoadBalancerSettings(n.claimedForm(svc))
 	path := n.servicePath(svc)
 	a, again := n.insist(ctx, http.MethodPost, path, "application/json", encode(svc))
 	if again && !a.Accepted() { // because of the name, or of an address or node port that it names
@@ -65,7 +65,7 @@ func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Servi
 func (n *Network) Change(ctx context.Context, name, patch string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	n.shots.changing()
-	svc := n.noted(n.patch(ctx, n.Path(name), patch))
+	svc := n.noted(n.patch(ctx, n.Path(name), n.patchWithLoadBalancerSettings(ctx, name, patch)))
 	n.belong(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
 	return svc
 }

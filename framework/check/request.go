@@ -178,7 +178,7 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
 	ginkgo.GinkgoHelper()
 	if cp.careful && makesLoadBalancer(body, options) {
-		LeaveUnjudged(ByDisruptive, "it provisions a load balancer, which may cost money and affect other workloads")
+		withholdLoadBalancer()
 	}
 	if method != http.MethodGet {
 		needClaimed(featuresOf(contentType, body, options))

@@ -31,7 +31,7 @@ const (
 	shotsForEachNode = 4
 )
 
-// ofBalancers makes the type LoadBalancer, and leaves the Service to the default implementation. It has one port: not all of them serve several protocols.
+// ofBalancers makes the type LoadBalancer, and leaves the Service to the implementation under test. It has one port: not all of them serve several protocols.
 func ofBalancers(name string, options ...check.ServiceOption) *corev1.Service {
 	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.OfType(corev1.ServiceTypeLoadBalancer)}, options...)...)
@@ -45,6 +45,15 @@ func needBalancers(net *check.Network) {
 		check.LeaveUnjudged(check.ByImplementation, "the check requires load-balancers to be declared as %s or another-way", serviceController)
 	case "none":
 		check.DoesNotBind("the implementation does not provision load balancers (load-balancers: none)")
+	}
+}
+
+// needDefaultBalancers skips the check unless the implementation under test handles Services without a class.
+func needDefaultBalancers(net *check.Network) {
+	ginkgo.GinkgoHelper()
+	needBalancers(net)
+	if class, _ := net.LoadBalancerSettings(); class != nil {
+		check.DoesNotBind("applies to the default load balancer implementation, not to that of class %s", *class)
 	}
 }
 
@@ -172,12 +181,12 @@ func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 }
 
 var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
-	check.It(spec.ProxyLoadBalancerCreated, "leads to its endpoints", check.Also(spec.ProxyLoadBalancerClassDefault), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCreated, "leads to its endpoints", check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, ofBalancers("app"))
-			addresses := balancerOf(ctx, net, svc, nil, spec.ProxyLoadBalancerClassDefault)
+			addresses := balancerOf(ctx, net, svc, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, check.AnsweredByEach(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -230,9 +239,16 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
+	check.It(spec.ProxyLoadBalancerClassDefault, "is provisioned for a Service without a class", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			needDefaultBalancers(net)
+			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
+			balancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
+		})
+
 	check.It(spec.ProxyLoadBalancerClassIgnored, "is not made by the default implementation where the Service names a class of another one", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			needDefaultBalancers(net)
 			classed := net.Expose(ctx, ofBalancers("classed", balanced()))
 			plain := net.Expose(ctx, ofBalancers("plain")) // it shows that the implementation has come to later Services
 			balancerOf(ctx, net, plain, nil)

@@ -122,6 +122,7 @@ type Claim struct {
 	Declarations map[string]string
 	// ControlPlane and DataPlane are empty unless the file names them.
 	ControlPlane, DataPlane candidate.Implementation
+	LoadBalancer            candidate.LoadBalancerSettings
 }
 
 // Suite is what Verify needs to know of the suites of this program.

@@ -26,6 +26,7 @@ func Compare(a, b *report.Report) (findings []string) {
 	same("catalogues", a.Catalogue, b.Catalogue)
 	same("control planes", a.Candidate.Implementation+" "+a.Candidate.Version, b.Candidate.Implementation+" "+b.Candidate.Version)
 	same("service proxies", a.Candidate.DataPlane.String(), b.Candidate.DataPlane.String())
+	same("load balancer settings", a.Candidate.LoadBalancer, b.Candidate.LoadBalancer)
 	same("proxy modes", a.Candidate.ProxyMode, b.Candidate.ProxyMode)
 	for _, d := range slices.Sorted(maps.Keys(spec.Declarables)) {
 		same("declaration "+string(d), a.Candidate.Declarations[d], b.Candidate.Declarations[d])

@@ -39,6 +39,7 @@ var reasons = []reason{
 		"it is judged where %s is declared to be %q; here it is %q"),
 	newReason(skip.noLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
 		"nobody makes load balancers here (load-balancers)"),
+	newReason(skip.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
 	newReason(skip.unusableCIDR,
 		"kube-apiserver takes no primary Service CIDR of fewer than %d addresses such as %s",
 		"kube-apiserver allocates from no IPv6 Service CIDR with a prefix shorter than 64 bits such as %s",
@@ -188,6 +189,10 @@ func (s skip) declaredOtherwise() bool {
 }
 
 func (s skip) noLoadBalancers() bool { return s.observe(s.declared(spec.LoadBalancers, "none")) }
+
+func (s skip) hasLoadBalancerClass() bool {
+	return s.values[0] != "" && s.values[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")
+}
 
 // cidr returns the Service CIDR that ends the reason, if the check could have run on it.
 func (s skip) cidr() (netip.Prefix, bool) {

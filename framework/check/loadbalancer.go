@@ -1,0 +1,80 @@
+package check
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// LoadBalancerSettings returns a copy of the class and annotations with which a Service gets a load balancer from the
+// implementation. Either may be nil. Expose and Change add them to a Service that becomes a LoadBalancer without a class.
+//
+// It ends the check as not tested if the run may not provision load balancers, because the safeguards for single
+// requests assume that nothing implements a class.
+func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]string) {
+	ginkgo.GinkgoHelper()
+	if n.what.Careful {
+		withholdLoadBalancer()
+	}
+	if name := n.what.LoadBalancer.Class; name != "" {
+		class = &name
+	}
+	return class, maps.Clone(n.what.LoadBalancer.Annotations)
+}
+
+func withholdLoadBalancer() {
+	ginkgo.GinkgoHelper()
+	LeaveUnjudged(ByDisruptive, "it provisions a load balancer, which may cost money and affect other workloads")
+}
+
+func (n *Network) needsLoadBalancerSettings(svc *corev1.Service) bool {
+	return !n.what.LoadBalancer.IsZero() && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
+}
+
+// withLoadBalancerSettings adds the settings to a copy of a Service that needs them. Its own annotations take precedence.
+func (n *Network) withLoadBalancerSettings(svc *corev1.Service) *corev1.Service {
+	ginkgo.GinkgoHelper()
+	if !n.needsLoadBalancerSettings(svc) {
+		return svc
+	}
+	class, annotations := n.LoadBalancerSettings()
+	svc = svc.DeepCopy()
+	svc.Spec.LoadBalancerClass = class
+	for key, value := range annotations {
+		if !metav1.HasAnnotation(svc.ObjectMeta, key) {
+			metav1.SetMetaDataAnnotation(&svc.ObjectMeta, key, value)
+		}
+	}
+	return svc
+}
+
+// patchWithLoadBalancerSettings is withLoadBalancerSettings for a JSON merge patch.
+func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch string) string {
+	ginkgo.GinkgoHelper()
+	var partial corev1.Service
+	if json.Unmarshal([]byte(patch), &partial) != nil || !n.needsLoadBalancerSettings(&partial) {
+		return patch
+	}
+	if arranged(n.Get(ctx, name)).Service.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		return patch // its class is immutable
+	}
+	var fields map[string]any
+	Must(json.Unmarshal([]byte(patch), &fields))
+	complete := n.withLoadBalancerSettings(&partial)
+	if class := complete.Spec.LoadBalancerClass; class != nil {
+		Must(unstructured.SetNestedField(fields, *class, "spec", "loadBalancerClass"))
+	}
+	for key, value := range complete.Annotations {
+		if !metav1.HasAnnotation(partial.ObjectMeta, key) {
+			Must(unstructured.SetNestedField(fields, value, "metadata", "annotations", key))
+		}
+	}
+	merged, err := json.Marshal(fields)
+	Must(err)
+	return string(merged)
+}
