@@ -71,11 +71,17 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 	ginkgo.GinkgoHelper()
 	var before, after atomic.Int64
 	var begun, done atomic.Bool
+	// Before 1.33, kube-apiserver becomes ready only once it has rewritten the allocation bitmap. Each concurrent create
+	// makes that write conflict, and it gives up after four tries (runOnce in ipallocator/controller/repair.go).
+	// So each client creates just one Service on such a server while it starts.
+	needsPause := cp.OfVersion("<1.33")
+	ready := make(chan struct{})
 	warm := make(chan struct{})
 	stopped := make(chan struct{})
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() { cancel(); <-stopped }()
 	storm := func(int) {
+		sawOutage := false
 		for after.Load() < stormCreates && ctx.Err() == nil {
 			_, err := cp.Client().CoreV1().Services(cp.Namespace()).Create(ctx, check.Service(cp.Name("storm")), metav1.CreateOptions{})
 			refused := apierrors.IsInvalid(err) || apierrors.IsInternalError(err) && !begun.Load()
@@ -85,12 +91,18 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 			case err != nil && !begun.Load() && !check.Transient(err):
 				check.Must(err) // nothing has happened to the server yet, and the next answer will be the same
 			case err != nil:
+				sawOutage = begun.Load()
 				select {
 				case <-ctx.Done():
 				case <-time.After(retryCreate):
 				}
 			case done.Load():
 				after.Add(1)
+			case sawOutage && needsPause:
+				select {
+				case <-ctx.Done():
+				case <-ready:
+				}
 			case before.Add(1) == stormCreates:
 				close(warm)
 			}
@@ -110,6 +122,7 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 	begun.Store(true)
 	do(ctx)
 	done.Store(true)
+	close(ready)
 	select {
 	case <-stopped:
 	case <-ctx.Done():
