@@ -33,6 +33,7 @@ const (
 var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocUpperBandFirst, "gives no address of the lower band to Services that come and go, a few at a time", check.OnEachServiceCIDR("10.96.0.0/24"),
 		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom), check.Long(), check.Timeout(fillTimeout),
+		check.AloneUnless(spec.ExhaustibleRange), // only there are samples large, and other checks would prolong the churn
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := primaryRange(cp)
 			b := check.BandsOf(cidr)
