@@ -137,7 +137,7 @@ type ControlPlane interface {
 	ServiceCIDRs() []netip.Prefix
 	// NodePorts is its node-port range, both ends included.
 	NodePorts() (first, last int)
-	// Release gives the lease back. The caller has removed what it created.
+	// Release gives the lease back. The caller has removed what it created, unless Access is Discardable.
 	Release()
 }
 
@@ -157,6 +157,8 @@ type Access struct {
 	Context string `json:"context,omitempty"`
 	// Insecure skips verification of the server's certificate: only for servers on loopback that the suite started.
 	Insecure bool `json:"insecure,omitempty"`
+	// Discardable says that the server is emptied or replaced before its next lease, so a check need not clean up.
+	Discardable bool `json:"discardable,omitempty"`
 	// Direct, if set, answers requests to URL in this process, without a connection; other processes use the connection.
 	Direct http.RoundTripper `json:"-"`
 }

@@ -215,11 +215,17 @@ func (cp *ControlPlane) live(lent string) {
 	cp.spaces, cp.lent = []string{lent}, lent
 }
 
+// worthDeleting is how many Services kube-apiserver deletes in the CPU time that a new server needs to start.
+const worthDeleting = 300
+
 // clean removes what the check created. An interruption does not stop it.
 func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), cleanTimeout)
 	defer cancel()
-	err := cp.removeNamespaces(ctx)
+	var err error
+	if cp.serial.Load() <= worthDeleting || !cp.lease.Access().Discardable {
+		err = cp.removeNamespaces(ctx)
+	}
 	if cp.exclusive {
 		disconnect(cp.lease.Access())
 	}

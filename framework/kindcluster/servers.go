@@ -23,6 +23,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/apiservers"
 	"github.com/service-conformance/conformance/internal/containerengine"
+	"github.com/service-conformance/conformance/internal/memory"
 )
 
 // Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port
@@ -54,8 +55,9 @@ const (
 	serverPrefix = "conformance-server-"
 	// firstServerPort is the port of the first server; nothing on a node of kind listens there.
 	firstServerPort = 16500
-	// mostServers bounds how many servers run at a time. Each takes some 300 MB.
-	mostServers = 6
+	// minServers and maxServers bound the size of the pool, and serverMemory is what one server needs.
+	minServers, maxServers = 6, 20
+	serverMemory           = 400 << 20
 	// serverWithin bounds how long a server may take to become usable.
 	serverWithin = 2 * time.Minute
 )
@@ -113,7 +115,7 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 		return nil, err
 	}
 	s.ports.Store(firstServerPort - 1)
-	s.pool = apiservers.NewPool(mostServers, func(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
+	s.pool = apiservers.NewPool(s.poolSize(ctx), func(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
 		server, err := s.start(ctx, r)
 		if err != nil {
 			return nil, err // not a nil *server in an interface
@@ -121,6 +123,20 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 		return server, nil
 	})
 	return s, nil
+}
+
+// poolSize is how many servers fit in half of the available memory. It asks the node, which may run in a virtual machine.
+func (s *Servers) poolSize(ctx context.Context) int {
+	var kib int64
+	line, _ := s.on(ctx, "grep MemAvailable /proc/meminfo")
+	if _, err := fmt.Sscanf(line, "MemAvailable: %d", &kib); err != nil {
+		return minServers
+	}
+	available := kib << 10
+	if limit, ok := memory.Available(); ok {
+		available = min(available, limit)
+	}
+	return min(max(int(available/2/serverMemory), minServers), maxServers)
 }
 
 // read takes from the manifest of the cluster's API server what further ones are started with.
@@ -245,7 +261,7 @@ func (s *Servers) run(ctx context.Context, name, image string, command []string,
 	var script strings.Builder
 	// ctr ignores the CRI plugin's snapshotter, which kind changes on rootless engines and on ZFS.
 	script.WriteString(`snapshotter=$(sed -n 's/^ *snapshotter = "\(.*\)"/\1/p' /etc/containerd/config.toml | head -n 1)` + "\n")
-	fmt.Fprintf(&script, "mkdir -p /var/log/%[1]s\nctr -n k8s.io run -d --snapshotter ${snapshotter:-overlayfs} --env GOGC=200 --net-host --log-uri file:///var/log/%[1]s/%[2]s.log", strings.TrimSuffix(serverPrefix, "-"), name)
+	fmt.Fprintf(&script, "mkdir -p /var/log/%[1]s\nctr -n k8s.io run -d --snapshotter ${snapshotter:-overlayfs} --env GOGC=300 --net-host --log-uri file:///var/log/%[1]s/%[2]s.log", strings.TrimSuffix(serverPrefix, "-"), name)
 	for _, m := range slices.Concat(s.mounts, mounts) {
 		fmt.Fprintf(&script, " --mount type=bind,src=%[1]s,dst=%[1]s,options=rbind:ro", m)
 	}
@@ -341,10 +357,10 @@ func leanFlags(flags []string, version spec.Version) []string {
 		return flags
 	}
 	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
-	if version.Minor != 37 { // which admission plugins wait for a disabled API group varies by release
+	if version.Minor > 37 { // a new admission plugin may wait for a disabled API group
 		return slices.Concat(flags, unqueued)
 	}
-	return slices.Concat(lean, unqueued, apiservers.ServicesOnly())
+	return slices.Concat(lean, unqueued, apiservers.ServicesOnly(version.Minor))
 }
 
 // errGate says that a server refused a feature gate.
@@ -470,7 +486,11 @@ var (
 )
 
 // Access implements candidate.ControlPlane.
-func (l *serverLease) Access() candidate.Access { return l.server.access }
+func (l *serverLease) Access() candidate.Access {
+	access := l.server.access
+	access.Discardable = l.exclusive
+	return access
+}
 
 // ServiceCIDRs implements candidate.ControlPlane.
 func (l *serverLease) ServiceCIDRs() []netip.Prefix { return l.ranges.ServiceCIDRs() }

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Server is what the pool manages.
@@ -24,7 +25,7 @@ type Server interface {
 // Pool leases servers. A server is used either by any number of shared leases or by one exclusive lease. One that
 // nobody uses can go over to either kind. For each ranges at most one server is kept for each kind. Exclusive users of
 // the same ranges wait for each other, which is faster than another server. At most max servers run; idle ones make
-// room, the longest unused first.
+// room, the longest unused first, and stop after idleTimeout.
 type Pool struct {
 	start func(context.Context, Ranges) (Server, error)
 	max   int
@@ -39,7 +40,7 @@ type Pool struct {
 	changed chan struct{} // closed and replaced whenever a waiting request may succeed
 	clock   int           // counts leases, to tell how long a server is unused
 	closed  bool
-	busy    sync.WaitGroup // starts and resets under way
+	busy    sync.WaitGroup // starts, resets and stops under way
 }
 
 // member is a server of the pool, its fields under the pool's lock.
@@ -272,5 +273,23 @@ func (l *Lease) Release() {
 		l.member.leases--
 		l.member.dirty = l.member.dirty || l.member.exclusive
 		p.notify()
+		if l.member.leases == 0 {
+			lastUse := l.member.lastUse
+			time.AfterFunc(idleTimeout, func() { p.expire(l.member, lastUse) })
+		}
 	})
+}
+
+// idleTimeout is how long an unused server is kept. With its watches on etcd it takes 2% of a core, so by then it has
+// cost as much as a new start.
+const idleTimeout = time.Minute
+
+// expire stops a server that has not been leased since lastUse.
+func (p *Pool) expire(m *member, lastUse int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.closed && m.lastUse == lastUse && slices.Contains(p.members, m) {
+		p.remove(m)
+		p.busy.Go(m.Server.Stop)
+	}
 }

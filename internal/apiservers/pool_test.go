@@ -427,3 +427,23 @@ func TestLeaseRules(t *testing.T) {
 		})
 	})
 }
+
+func TestIdleServersStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakePool(2)
+		defer f.Close()
+		lease, server := f.get(t, 0, false)
+		lease.Release()
+		time.Sleep(idleTimeout / 2)
+		lease, _ = f.get(t, 0, false)
+		time.Sleep(2 * idleTimeout)
+		if server.stops.Load() != 0 {
+			t.Fatal("a leased server was stopped")
+		}
+		lease.Release()
+		time.Sleep(2 * idleTimeout)
+		if _, next := f.get(t, 0, false); next == server || server.stops.Load() != 1 {
+			t.Errorf("the idle server was stopped %d times; reused: %t", server.stops.Load(), next == server)
+		}
+	})
+}

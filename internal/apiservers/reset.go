@@ -20,7 +20,7 @@ const (
 const resetTimeout = 10 * time.Second
 
 // resetLimit is how many objects are worth deleting: more take longer than a new server.
-const resetLimit = 1000
+const resetLimit = 300
 
 // resetWorkers is how many deletions are sent at a time.
 const resetWorkers = 8

@@ -142,7 +142,7 @@ func TestResetGivesUp(t *testing.T) {
 		server *objectServer
 		want   string
 	}{
-		"too many objects":        {many, "1001 objects"},
+		"too many objects":        {many, "301 objects"},
 		"deletion refused":        {refusing, "403"},
 		"without its own Service": {headless, "is missing"},
 	} {

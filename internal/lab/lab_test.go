@@ -136,7 +136,7 @@ func TestServersForChecksServeServicesOnly(t *testing.T) {
 		{"checks", 37, netip.Addr{}, false, "AlwaysAllow", "apps/v1=false"},
 		{"nodes", 37, netip.MustParseAddr("10.0.0.1"), false, "RBAC", ""},
 		{"lab up", 37, netip.Addr{}, true, "RBAC", ""},
-		{"checks, of a version that starts later that way", 31, netip.Addr{}, false, "RBAC", ""},
+		{"checks on an older version", 31, netip.Addr{}, false, "AlwaysAllow", "apps/v1=false"},
 	} {
 		s := controlplane.APIServer{Version: programs.Version{Minor: c.minor}, Binaries: mine.Binaries, Etcd: mine.Etcd, Ranges: mine.Ranges, Reach: c.reach, Detached: c.detached}
 		flags := fakes.ServerFlags(s.Args())

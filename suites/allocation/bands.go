@@ -16,6 +16,7 @@ import (
 )
 
 var _ = ginkgo.Describe("bands", func() {
+	declareBandEdges()  // next to the fills, which reuse its API servers
 	var others []string // ranges of which no numbers are stated
 	for _, cidr := range check.ServiceCIDRMatrix(check.Fill) {
 		if statedOf(cidr) == nil {

@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultEdited, "does not become what no API server is configured with", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocServiceCIDRDefaultEdited, "does not become what no API server is configured with", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(deleted),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			was, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})

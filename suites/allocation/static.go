@@ -30,38 +30,6 @@ var _ = ginkgo.Describe("static assignment", func() {
 			})
 	}
 
-	check.It(spec.AllocStaticExact, "assigns the addresses at the edges of the bands, and none beyond the range", check.Exclusive(), check.OnEachServiceCIDR(check.ServiceCIDRMatrix(check.Sample)...),
-		check.Also(spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand, spec.AllocStaticNetworkOrBroadcast, spec.AllocStaticOutOfRange),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			b := check.BandsOf(cp.CIDR())
-			edges := []netip.Addr{b.StaticLast, b.DynamicFirst}
-			if b.Usable.Cmp(big.NewInt(largestFill)) < 0 { // the last address of a larger range is a requirement of its own
-				edges = append(edges, b.Last)
-			}
-			used := cp.AddressesInUse(ctx, cp.CIDR())
-			for _, addr := range edges {
-				if !addr.IsValid() || used[addr] { // no bands; or the address of the Service "kubernetes"
-					continue
-				}
-				a := cp.Create(ctx, check.Service(cp.Name("edge"), check.WithClusterIP(addr.String())))
-				nameable := spec.AllocStaticUpperBand
-				if addr == b.StaticLast {
-					nameable = spec.AllocStaticWholeLowerBand
-				}
-				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
-				check.Deciding(func() { Expect(clusterIP(a)).To(Equal(addr)) }, spec.AllocStaticExact)
-			}
-			size := new(big.Int).Lsh(big.NewInt(1), uint(cp.CIDR().Addr().BitLen()-cp.CIDR().Bits()))
-			for _, addr := range []netip.Addr{b.Network.Prev(), check.AddressPlus(b.Network, size)} {
-				check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticOutOfRange)
-			}
-			for _, addr := range []netip.Addr{b.Network, b.Broadcast} {
-				if addr.IsValid() { // IPv6 has no broadcast address
-					check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticNetworkOrBroadcast)
-				}
-			}
-		})
-
 	check.It(spec.AllocStaticNetworkOrBroadcast, "refuses the network address and the broadcast address",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(primaryRange(cp))
@@ -124,4 +92,39 @@ func assignExactly(ctx context.Context, cp *check.ControlPlane, t corev1.Service
 func refuseAddress(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(addr.String())))).To(check.BeRefused())
+}
+
+// declareBandEdges declares the check that needs an API server for each Service CIDR of the matrix.
+func declareBandEdges() {
+	check.It(spec.AllocStaticExact, "assigns the addresses at the edges of the bands, and none beyond the range", check.Exclusive(), check.OnEachServiceCIDR(check.ServiceCIDRMatrix(check.Sample)...),
+		check.Also(spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand, spec.AllocStaticNetworkOrBroadcast, spec.AllocStaticOutOfRange),
+		func(ctx context.Context, cp *check.ControlPlane) {
+			b := check.BandsOf(cp.CIDR())
+			edges := []netip.Addr{b.StaticLast, b.DynamicFirst}
+			if b.Usable.Cmp(big.NewInt(largestFill)) < 0 { // the last address of a larger range is a requirement of its own
+				edges = append(edges, b.Last)
+			}
+			used := cp.AddressesInUse(ctx, cp.CIDR())
+			for _, addr := range edges {
+				if !addr.IsValid() || used[addr] { // no bands; or the address of the Service "kubernetes"
+					continue
+				}
+				a := cp.Create(ctx, check.Service(cp.Name("edge"), check.WithClusterIP(addr.String())))
+				nameable := spec.AllocStaticUpperBand
+				if addr == b.StaticLast {
+					nameable = spec.AllocStaticWholeLowerBand
+				}
+				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
+				check.Deciding(func() { Expect(clusterIP(a)).To(Equal(addr)) }, spec.AllocStaticExact)
+			}
+			size := new(big.Int).Lsh(big.NewInt(1), uint(cp.CIDR().Addr().BitLen()-cp.CIDR().Bits()))
+			for _, addr := range []netip.Addr{b.Network.Prev(), check.AddressPlus(b.Network, size)} {
+				check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticOutOfRange)
+			}
+			for _, addr := range []netip.Addr{b.Network, b.Broadcast} {
+				if addr.IsValid() { // IPv6 has no broadcast address
+					check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticNetworkOrBroadcast)
+				}
+			}
+		})
 }

@@ -156,8 +156,8 @@ func (s *APIServer) Args() []string {
 		}
 	}
 	serves := everything()
-	if !s.Reach.IsValid() && !s.Detached && s.Version.ServesServicesOnly() && !s.Binaries.Servers.Replaced() { // neither nodes nor people use it
-		serves = apiservers.ServicesOnly()
+	if !s.Reach.IsValid() && !s.Detached && !s.Binaries.Servers.Replaced() { // neither nodes nor people use it
+		serves = apiservers.ServicesOnly(s.Version.Minor)
 	}
 	serves = append(serves,
 		"--etcd-servers="+s.Etcd.endpoint,

@@ -28,7 +28,11 @@ type ControlPlane struct {
 }
 
 // Access implements candidate.ControlPlane.
-func (c *ControlPlane) Access() candidate.Access { return c.Server.Client.Access }
+func (c *ControlPlane) Access() candidate.Access {
+	access := c.Server.Client.Access
+	access.Discardable = c.Exclusive
+	return access
+}
 
 // ServiceCIDRs implements candidate.ControlPlane.
 func (c *ControlPlane) ServiceCIDRs() []netip.Prefix { return c.Ranges.ServiceCIDRs() }

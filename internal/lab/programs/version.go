@@ -68,7 +68,3 @@ func (v Version) stamps() string {
 	}
 	return b.String()
 }
-
-// ServesServicesOnly reports whether API servers of this version start sooner that way. Those of 1.37 do, while a run
-// on 1.31 took half as long again. The versions between were not tried.
-func (v Version) ServesServicesOnly() bool { return v.Minor >= 37 }
