@@ -113,7 +113,7 @@ verify: build
 
 ## generate: write ID constants, check names, docs/specification.md, docs/differential.md and the pages of reports/
 generate:
-	go generate ./framework/spec
+	go generate ./framework/spec ./internal/rulebook
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue

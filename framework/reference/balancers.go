@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // balancers are the load balancers of the world, and the controller that makes them: it writes to the API as that of a cloud does.
@@ -37,12 +37,12 @@ var balancerRanges = map[corev1.IPFamily]netip.Prefix{
 
 // balance makes, changes and cleans up load balancers, and reports whether it wrote to the API.
 func (w *world) balance(services []*corev1.Service) (wrote bool) {
-	return !w.absent.Has(spec.FeatureLoadBalancer) && w.book.balancersMade.Do(w, services)
+	return !w.absent.Has(spec.FeatureLoadBalancer) && balancersMade.In(w.book).Do(w, services)
 }
 
 // Rules for load balancers (document "Service", type LoadBalancer; KEP-980).
 var (
-	balancersMade = rule.New("load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
+	balancersMade = rulebook.Rule(registry, "load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
 		left := map[types.UID]bool{}
 		for _, svc := range services {
 			left[svc.UID] = true
@@ -57,35 +57,35 @@ var (
 	}, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault)
 
 	// A class names another implementation.
-	balancerWanted = rule.New("load-balancer-of-default-class", func(_ *world, svc *corev1.Service) bool {
+	balancerWanted = rulebook.Rule(registry, "load-balancer-of-default-class", func(_ *world, svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
 	}, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerClassIgnored)
 
 	// The finalizer is there before the load balancer is.
-	finalizerFirst = rule.New("load-balancer-finalizer-first", func(svc *corev1.Service) bool {
+	finalizerFirst = rulebook.Rule(registry, "load-balancer-finalizer-first", func(svc *corev1.Service) bool {
 		return !slices.Contains(svc.Finalizers, candidate.BalancerCleanup)
 	}, spec.ProxyLoadBalancerCleanupFinalizer)
 
-	deletedCleanedUp = rule.New("load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
+	deletedCleanedUp = rulebook.Rule(registry, "load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
 		return svc.DeletionTimestamp != nil
 	}, spec.ProxyLoadBalancerCleanupDeletion)
 
-	retypedCleanedUp = rule.New("load-balancer-of-other-type-cleaned-up", func(svc *corev1.Service) bool {
+	retypedCleanedUp = rulebook.Rule(registry, "load-balancer-of-other-type-cleaned-up", func(svc *corev1.Service) bool {
 		return svc.DeletionTimestamp == nil
 	}, spec.ProxyLoadBalancerCleanupType)
 
 	// A load balancer follows the Nodes and its Service.
-	balancerUpdated = rule.New("load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
+	balancerUpdated = rulebook.Rule(registry, "load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
 		b.nodes, b.ports, b.health = nodes, svc.Spec.Ports, int(svc.Spec.HealthCheckNodePort)
 	}, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerLocal, spec.ProxyLoadBalancerNodeDeleted)
 
 	// The finalizer goes after the load balancer has gone.
-	balancerDeleted = rule.New("load-balancer-deleted", func(w *world, of *corev1.Service) {
+	balancerDeleted = rulebook.Rule(registry, "load-balancer-deleted", func(w *world, of *corev1.Service) {
 		delete(w.balancers.of, of.UID)
 	}, spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCleanupType)
 
 	// A node without endpoints fails its health check.
-	balancerAsks = rule.New("load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
+	balancerAsks = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
 		like := netip.IPv4Unspecified()
 		if ipv6 {
 			like = netip.IPv6Unspecified()
@@ -94,10 +94,10 @@ var (
 		return answer != nil && answer.Code == http.StatusOK
 	}, spec.ProxyLoadBalancerLocal)
 
-	balancedNodes = rule.New("load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
+	balancedNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
 
 	// KEP-1143.
-	balancesAmong = rule.New("load-balancer-nodes", func(node *corev1.Node) bool {
+	balancesAmong = rulebook.Rule(registry, "load-balancer-nodes", func(node *corev1.Node) bool {
 		_, excluded := node.Labels[corev1.LabelNodeExcludeBalancers]
 		return !excluded
 	}, spec.ProxyLoadBalancerNodeExclusion)
@@ -107,8 +107,8 @@ var (
 func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 	holds, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.of[svc.UID]
 	switch {
-	case svc.DeletionTimestamp == nil && w.book.balancerWanted.Do(w, svc):
-		if w.book.finalizerFirst.Do(svc) {
+	case svc.DeletionTimestamp == nil && balancerWanted.In(w.book).Do(w, svc):
+		if finalizerFirst.In(w.book).Do(svc) {
 			if wrote = true; !w.patchFinalizers(svc, append(slices.Clone(svc.Finalizers), candidate.BalancerCleanup)) {
 				return true
 			}
@@ -116,16 +116,16 @@ func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 		if b == nil {
 			b = w.newBalancer(svc)
 		}
-		w.book.balancerUpdated.Do(b, w.book.balancedNodes.Do(w), svc)
+		balancerUpdated.In(w.book).Do(b, balancedNodes.In(w.book).Do(w), svc)
 		return w.showIngress(svc, b.addresses) || wrote
-	case holds && (w.book.deletedCleanedUp.Do(svc) || w.book.retypedCleanedUp.Do(svc)):
-		w.book.balancerDeleted.Do(w, svc)
+	case holds && (deletedCleanedUp.In(w.book).Do(svc) || retypedCleanedUp.In(w.book).Do(svc)):
+		balancerDeleted.In(w.book).Do(w, svc)
 		if w.patchFinalizers(svc, slices.DeleteFunc(slices.Clone(svc.Finalizers), func(f string) bool { return f == candidate.BalancerCleanup })) {
 			w.showIngress(svc, nil)
 		}
 		return true
 	case b != nil && !holds:
-		w.book.balancerDeleted.Do(w, svc)
+		balancerDeleted.In(w.book).Do(w, svc)
 	}
 	return false
 }
@@ -150,7 +150,7 @@ func (w *world) nodesForBalancers() (names []string) {
 		if node == nil || node.DeletionTimestamp != nil {
 			continue
 		}
-		if w.book.balancesAmong.Do(node) {
+		if balancesAmong.In(w.book).Do(node) {
 			names = append(names, name)
 		}
 	}
@@ -213,7 +213,7 @@ func (d *dataPlane) balancedBy(p *candidate.Probe, k int) (by *host, to netip.Ad
 			if h == nil || d.nodes[name] != h && !slices.Contains(d.world.shared, h) {
 				continue
 			}
-			if b.health == 0 || d.world.book.balancerAsks.Do(h, b.health, p.To.Addr().Is6()) {
+			if b.health == 0 || balancerAsks.In(d.world.book).Do(h, b.health, p.To.Addr().Is6()) {
 				known = append(known, h)
 			}
 		}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/proxy"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // carriage is a shot with content on its way between a client and a backend.
@@ -24,11 +24,11 @@ type carriage struct {
 }
 
 // What a Service redirects arrives as what is sent straight to a pod does (document "Virtual IPs": clients need not know).
-var payloadCarried = rule.New("payload-carried", func(*carriage) bool { return true },
+var payloadCarried = rulebook.Rule(registry, "payload-carried", func(*carriage) bool { return true },
 	spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks)
 
 // Endpoints need be neither pods nor nodes (document "Service": Services without selectors).
-var outsideReached = rule.New("outside-backends-reached", func(*sender) bool { return true }, spec.ProxyOutsideBackends)
+var outsideReached = rulebook.Rule(registry, "outside-backends-reached", func(*sender) bool { return true }, spec.ProxyOutsideBackends)
 
 // carried is the outcome of a shot on a flow: that of its answer, or silence where its content is lost.
 func (d *dataPlane) carried(f *flow, p *candidate.Probe) candidate.Outcome {
@@ -40,7 +40,7 @@ func (d *dataPlane) carried(f *flow, p *candidate.Probe) candidate.Outcome {
 		if sender := d.pods[p.From.Pod]; sender != nil {
 			c.fromNarrow = sender.Narrow
 		}
-		if !d.world.book.payloadCarried.Do(&c) {
+		if !payloadCarried.In(d.world.book).Do(&c) {
 			return candidate.Outcome{Result: candidate.Dropped}
 		}
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // DataPlane implements candidate.Candidate. All leases share one world, but for Options.Apart; each has a clock of its own.
@@ -117,12 +117,12 @@ func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) (
 		said[i] = zone.Resolve(q)
 		if q.Type == candidate.PTR && said[i].Said == candidate.Found {
 			if before, asked := d.reversed[q.Name]; asked {
-				said[i] = d.world.book.reverseForgotten.Do(before, said[i])
+				said[i] = reverseForgotten.In(d.world.book).Do(before, said[i])
 			} else {
 				d.reversed[q.Name] = said[i]
 			}
 		}
-		if at, before := d.missed[q.Name]; before && said[i].Said == candidate.Found && !d.world.book.missForgotten.Do(d.now.Sub(at)) {
+		if at, before := d.missed[q.Name]; before && said[i].Said == candidate.Found && !missForgotten.In(d.world.book).Do(d.now.Sub(at)) {
 			said[i] = candidate.Resolution{Said: candidate.NoName}
 		}
 		if _, before := d.missed[q.Name]; !before && said[i].Said == candidate.NoName {
@@ -162,8 +162,8 @@ func (d *dataPlane) advance() {
 	}
 	for _, h := range d.nodes {
 		object := d.world.server.Node(h.Name)
-		d.world.book.zoneFollowed.Do(h, object)
-		if d.world.book.servesBeforeNode.Do(object) {
+		zoneFollowed.In(d.world.book).Do(h, object)
+		if servesBeforeNode.In(d.world.book).Do(object) {
 			h.Advance(d.now, current)
 		}
 		h.Draining = d.world.draining(object)
@@ -171,18 +171,18 @@ func (d *dataPlane) advance() {
 }
 
 // A node is in the zone that its object says at the moment.
-var zoneFollowed = rule.New("node-zone-followed", func(h *host, object *corev1.Node) {
+var zoneFollowed = rulebook.Rule(registry, "node-zone-followed", func(h *host, object *corev1.Node) {
 	if object != nil {
 		h.Zone = object.Labels[corev1.LabelTopologyZone]
 	}
 }, spec.ProxyNodeZoneFollowed)
 
 // Cluster IPs are served whatever is known of the node: who gives it its addresses may need them.
-var servesBeforeNode = rule.New("proxy-serves-before-node", func(*corev1.Node) bool { return true }, spec.ProxyStartBeforeNode)
+var servesBeforeNode = rulebook.Rule(registry, "proxy-serves-before-node", func(*corev1.Node) bool { return true }, spec.ProxyStartBeforeNode)
 
 // draining reports whether a node is about to be removed (KEP-3836).
 func (w *world) draining(n *corev1.Node) bool {
-	if n == nil || w.book.deletedNodeDrains.Do(n) {
+	if n == nil || deletedNodeDrains.In(w.book).Do(n) {
 		return true
 	}
 	for _, t := range n.Spec.Taints {
@@ -250,7 +250,7 @@ func (d *dataPlane) SetReady(_ context.Context, name candidate.PodName, ready bo
 
 // AnswerReadiness implements candidate.DataPlane: the kubelet notices at once.
 func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName, ready bool) error {
-	return d.SetReady(ctx, name, d.world.book.probeDecides.Do(ready))
+	return d.SetReady(ctx, name, probeDecides.In(d.world.book).Do(ready))
 }
 
 // Environment implements candidate.DataPlane.
@@ -268,7 +268,7 @@ const gracePeriod = 3600
 // Terminate implements candidate.DataPlane.
 func (d *dataPlane) Terminate(_ context.Context, name candidate.PodName) error {
 	return d.withPod(name, func(p *pod) error {
-		p.life = d.world.book.terminatingLives.Do(p.life)
+		p.life = terminatingLives.In(d.world.book).Do(p.life)
 		return d.world.changePod(p, func(o *corev1.Pod) {
 			end := metav1.NewTime(d.now.Add(gracePeriod * time.Second))
 			grace := int64(gracePeriod)

@@ -12,6 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/proxy"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Faults are the deliberate bugs that are switched on.
@@ -24,14 +26,16 @@ type wrong fault.Edit[book]
 var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wayFaults)
 
 // bookWith makes the rules of one world with the deliberate bugs that are switched on.
-func bookWith(faults Faults) *book { return fault.Apply(newBook(), wrongs, faults) }
+func bookWith(faults Faults) *book { return fault.Apply(registry.NewBook(), wrongs, faults) }
 
 // What can be wrong with load balancers.
 var balancerFaults = []wrong{
-	{fault.BalancersNeverMade, func(b *book) { b.balancersMade.Off() }},
-	{fault.BalancersOfAnyClass, func(b *book) {
+	{rulebook.Fault("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
+		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { balancersMade.In(b).Off() }},
+	{rulebook.Fault("load-balancers-of-any-class", "The default implementation provisions load balancers regardless of loadBalancerClass.",
+		spec.ProxyLoadBalancerClassIgnored), func(b *book) {
 		foreign := map[types.UID]bool{} // Services whose status somebody else has set
-		b.balancerWanted.Wrap(func(right wanting) wanting {
+		balancerWanted.In(b).Wrap(func(right wanting) wanting {
 			return func(w *world, svc *corev1.Service) bool {
 				if svc.Spec.Type != corev1.ServiceTypeLoadBalancer || svc.Spec.LoadBalancerClass == nil {
 					return right(w, svc)
@@ -43,25 +47,32 @@ var balancerFaults = []wrong{
 			}
 		})
 	}},
-	{fault.BalancerFinalizerMissing, func(b *book) { b.finalizerFirst.Off() }},
-	{fault.BalancerFinalizerStays, func(b *book) { b.deletedCleanedUp.Off() }},
-	{fault.BalancerOutlivesType, func(b *book) { b.retypedCleanedUp.Off() }},
-	{fault.BalancerLeftBehind, balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
-	{fault.BalancerServesOn, balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp == nil })},
-	{fault.BalancerNotRemade, func(b *book) {
+	{rulebook.Fault("load-balancer-finalizer-missing", "A Service with a load balancer has no cleanup finalizer.",
+		spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { finalizerFirst.In(b).Off() }},
+	{rulebook.Fault("load-balancer-finalizer-stays", "The load balancer finalizer is never removed from a deleted Service.",
+		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) { deletedCleanedUp.In(b).Off() }},
+	{rulebook.Fault("load-balancer-outlives-type", "A Service keeps its load balancer and finalizer after a type change.",
+		spec.ProxyLoadBalancerCleanupType), func(b *book) { retypedCleanedUp.In(b).Off() }},
+	{rulebook.Fault("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.",
+		spec.ProxyLoadBalancerCleanupDeletion), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
+	{rulebook.Fault("load-balancer-serves-on", "After a type change, the load balancer keeps forwarding although the status and finalizer are cleared.",
+		spec.ProxyLoadBalancerCleanupType), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp == nil })},
+	{rulebook.Fault("load-balancer-not-remade", "A Service that changes back to type LoadBalancer does not get a new load balancer.",
+		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerCleanupType), func(b *book) {
 		had := map[types.UID]bool{}
-		b.balancerDeleted.Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {
 				right(w, of)
 				had[of.UID] = true
 			}
 		})
-		b.balancerWanted.Wrap(func(right wanting) wanting {
+		balancerWanted.In(b).Wrap(func(right wanting) wanting {
 			return func(w *world, svc *corev1.Service) bool { return !had[svc.UID] && right(w, svc) }
 		})
 	}},
-	{fault.BalancerKeepsFirstPolicy, func(b *book) {
-		b.balancerUpdated.Wrap(func(right updating) updating {
+	{rulebook.Fault("load-balancer-keeps-first-policy", "After externalTrafficPolicy changes to Local, a load balancer keeps using nodes that have no local endpoints.",
+		spec.ProxyLoadBalancerLocal), func(b *book) {
+		balancerUpdated.In(b).Wrap(func(right updating) updating {
 			return func(b *balancer, nodes []string, svc *corev1.Service) {
 				was := *b
 				right(b, nodes, svc)
@@ -71,9 +82,9 @@ var balancerFaults = []wrong{
 			}
 		})
 	}},
-	{fault.BalancerKeepsDeletedNodes, func(b *book) {
+	{rulebook.Fault("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.", spec.ProxyLoadBalancerNodeDeleted), func(b *book) {
 		used := map[string]bool{}
-		b.balancedNodes.Wrap(func(right func(*world) []string) func(*world) []string {
+		balancedNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
 			return func(w *world) []string {
 				names := right(w)
 				for _, name := range names {
@@ -89,26 +100,27 @@ var balancerFaults = []wrong{
 			}
 		})
 	}},
-	{fault.BalancerRemadeByNodes, func(b *book) {
+	{rulebook.Fault("load-balancer-remade-by-nodes", "A Node change recreates the load balancer of a Service that is being deleted.",
+		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) {
 		type former struct {
 			*balancer
 			nodes []string
 		}
 		gone := map[types.UID]former{}
-		b.balancerDeleted.Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {
 				if was := w.balancers.of[of.UID]; was != nil && gone[of.UID].balancer == nil {
-					gone[of.UID] = former{was, w.book.balancedNodes.Do(w)}
+					gone[of.UID] = former{was, balancedNodes.In(w.book).Do(w)}
 				}
 				right(w, of)
 			}
 		})
-		b.balancersMade.Wrap(func(right func(*world, []*corev1.Service) bool) func(*world, []*corev1.Service) bool {
+		balancersMade.In(b).Wrap(func(right func(*world, []*corev1.Service) bool) func(*world, []*corev1.Service) bool {
 			return func(w *world, services []*corev1.Service) bool {
 				wrote := right(w, services)
 				for _, svc := range services {
 					was := gone[svc.UID]
-					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, w.book.balancedNodes.Do(w)) {
+					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, balancedNodes.In(w.book).Do(w)) {
 						w.balancers.of[svc.UID] = was.balancer
 					}
 				}
@@ -116,15 +128,17 @@ var balancerFaults = []wrong{
 			}
 		})
 	}},
-	{fault.BalancerAsksNobody, func(b *book) { b.balancerAsks.Replace(func(*host, int, bool) bool { return true }) }},
-	{fault.BalancerAsksOnce, func(b *book) {
+	{rulebook.Fault("load-balancer-asks-no-health-check", "With externalTrafficPolicy Local, load balancers use nodes that have no local endpoints.",
+		spec.ProxyLoadBalancerLocal), func(b *book) { balancerAsks.In(b).Replace(func(*host, int, bool) bool { return true }) }},
+	{rulebook.Fault("load-balancer-asks-health-check-once", "With externalTrafficPolicy Local, a load balancer keeps using a node that has lost its endpoints.",
+		spec.ProxyLoadBalancerLocal), func(b *book) {
 		type place struct {
 			node string
 			port int
 			ipv6 bool
 		}
 		said := map[place]bool{} // of nodes that had endpoints
-		b.balancerAsks.Wrap(func(right asked) asked {
+		balancerAsks.In(b).Wrap(func(right asked) asked {
 			return func(h *host, port int, ipv6 bool) bool {
 				at := place{h.Name, port, ipv6}
 				said[at] = said[at] || right(h, port, ipv6)
@@ -132,34 +146,51 @@ var balancerFaults = []wrong{
 			}
 		})
 	}},
-	{fault.BalancerUsesExcluded, func(b *book) { b.balancesAmong.Replace(func(*corev1.Node) bool { return true }) }},
+	{rulebook.Fault("load-balancer-uses-excluded-nodes", "Load balancers use nodes that are labeled as excluded.",
+		spec.ProxyLoadBalancerNodeExclusion), func(b *book) { balancesAmong.In(b).Replace(func(*corev1.Node) bool { return true }) }},
 }
 
 // What can be wrong with nodes and pods.
 var podFaults = []wrong{
-	{fault.ProxyAwaitsAddress, func(b *book) {
-		b.servesBeforeNode.Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
+	{rulebook.Fault("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.", spec.ProxyStartBeforeNode), func(b *book) {
+		servesBeforeNode.In(b).Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
 	}},
-	{fault.ProxyAwaitsNode, func(b *book) { b.servesBeforeNode.Replace(func(n *corev1.Node) bool { return n != nil }) }},
-	{fault.ZoneChangeMissed, func(b *book) { b.zoneFollowed.Off() }},
-	{fault.NodeDeletionIgnored, func(b *book) { b.deletedNodeDrains.Off() }},
-	{fault.ReadinessProbeIgnored, func(b *book) { b.probeDecides.Replace(func(bool) bool { return true }) }},
-	{fault.TerminatingCut, func(b *book) { b.terminatingLives.Replace(func(life int) int { return life + 1 }) }},
+	{rulebook.Fault("proxy-awaits-node", "The proxy programs nothing until its Node exists.",
+		spec.ProxyStartBeforeNode), func(b *book) { servesBeforeNode.In(b).Replace(func(n *corev1.Node) bool { return n != nil }) }},
+	{rulebook.Fault("zone-change-missed", "The proxy ignores changes to its Node's zone after startup.",
+		spec.ProxyNodeZoneFollowed), func(b *book) { zoneFollowed.In(b).Off() }},
+	{rulebook.Fault("node-deletion-ignored", "The proxy health check still passes on a node that is being deleted.",
+		spec.ProxyNodeDrainHealth), func(b *book) { deletedNodeDrains.In(b).Off() }},
+	{rulebook.Fault("readiness-probe-ignored", "A Pod stays ready when its readiness probe fails.",
+		spec.ProxyUnreadyEndpointAvoided), func(b *book) { probeDecides.In(b).Replace(func(bool) bool { return true }) }},
+	{rulebook.Fault("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
+		spec.ProxyTerminatingConnectionsKept), func(b *book) { terminatingLives.In(b).Replace(func(life int) int { return life + 1 }) }},
 }
 
 // What can be wrong with packets.
 var packetFaults = []wrong{
-	{fault.OutsideBackendsUnserved, func(b *book) { b.outsideReached.Off() }},
-	{fault.OutsideBackendsFromOutside, func(b *book) { b.outsideReached.Replace(func(from *sender) bool { return from.inside }) }},
-	{fault.FragmentsLost, losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolUDP && c.payload > packetRoom })},
-	{fault.FragmentsNeedFirst, losing(func(c *carriage) bool { return c.reversed && c.served })},
-	{fault.FragmentsLostBetweenNodes, losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolUDP && c.payload > packetRoom && c.away })},
-	{fault.DirectReturnTooBig, losing(func(c *carriage) bool { return c.outward && c.away && c.payload > packetRoom })},
-	{fault.StreamsCut, losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolTCP && c.payload > streamRoom })},
-	{fault.TooBigUntoldToClients, losing(func(c *carriage) bool { return c.toNarrow && c.payload > candidate.NarrowMTU })},
-	{fault.TooBigUntoldToBackends, losing(func(c *carriage) bool { return c.fromNarrow && c.payload > candidate.NarrowMTU })},
-	{fault.HeadlessProxied, func(b *book) {
-		b.headlessPassed.Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
+	{rulebook.Fault("outside-backends-unserved", "Endpoints that are neither Pods nor nodes get no connections.",
+		spec.ProxyOutsideBackends), func(b *book) { outsideReached.In(b).Off() }},
+	{rulebook.Fault("outside-backends-from-outside", "External clients cannot reach endpoints outside the cluster.",
+		spec.ProxyOutsideBackends), func(b *book) { outsideReached.In(b).Replace(func(from *sender) bool { return from.inside }) }},
+	{rulebook.Fault("fragments-lost", "Fragmented datagrams sent through a Service are dropped.",
+		spec.ProxyLargeDatagrams), losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolUDP && c.payload > packetRoom })},
+	{rulebook.Fault("fragments-need-first", "Fragments sent through a Service are dropped if they arrive before the first fragment.",
+		spec.ProxyLargeDatagrams), losing(func(c *carriage) bool { return c.reversed && c.served })},
+	{rulebook.Fault("fragments-lost-between-nodes", "Fragmented datagrams are dropped if the backend is on another node.",
+		spec.ProxyLargeDatagrams), losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolUDP && c.payload > packetRoom && c.away })},
+	{rulebook.Fault("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.",
+		spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks),
+		losing(func(c *carriage) bool { return c.outward && c.away && c.payload > packetRoom })},
+	{rulebook.Fault("streams-cut", "A stream through a Service stalls after 64 KiB.",
+		spec.ProxyLargeStreams), losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolTCP && c.payload > streamRoom })},
+	{rulebook.Fault("too-big-untold-to-clients", "A client gets no ICMP error when its packets exceed the MTU of the backend's link.",
+		spec.ProxyNarrowLinks), losing(func(c *carriage) bool { return c.toNarrow && c.payload > candidate.NarrowMTU })},
+	{rulebook.Fault("too-big-untold-to-backends", "A backend gets no ICMP error when its packets exceed the MTU of the client's link.",
+		spec.ProxyNarrowLinks), losing(func(c *carriage) bool { return c.fromNarrow && c.payload > candidate.NarrowMTU })},
+	{rulebook.Fault("headless-service-proxied", "Traffic to the Pods of a headless Service is translated from port to targetPort.",
+		spec.ProxyHeadlessNotProxied), func(b *book) {
+		headlessPassed.In(b).Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
 			if d.world.byAddr[p.To.Addr()] != nil {
 				if to, ok := d.world.current().HeadlessTarget(p.To, p.Protocol); ok {
 					return to
@@ -168,35 +199,50 @@ var packetFaults = []wrong{
 			return p.To
 		})
 	}},
-	{fault.ReplyFromPod, func(b *book) { b.replyFromVIP.Off() }}, // and the client does not know who answers there
-	{fault.BusyFlowStale, func(b *book) { b.flowLookedAt.Replace(func(f *flow, busy bool) bool { return f == nil || !busy }) }},
-	{fault.UDPFlowOlderThanProxyStale, func(b *book) {
-		b.flowLookedAt.Replace(func(f *flow, _ bool) bool { return f == nil || f.starts == f.node.Starts() })
+	{rulebook.Fault("reply-from-the-pod", "The reply comes from the endpoint's own address.",
+		spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable),
+		func(b *book) { replyFromVIP.In(b).Off() }}, // and the client does not know who answers there
+	{rulebook.Fault("busy-udp-flow-stale", "A UDP flow that is never idle stays pinned to a removed endpoint.",
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy }) }},
+	{rulebook.Fault("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
+		flowLookedAt.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.starts == f.node.Starts() })
 	}},
-	{fault.RestartCutsFurtherSlices, func(b *book) {
-		b.connectionKept.Replace(func(f *flow, six bool) bool {
+	{rulebook.Fault("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",
+		spec.ProxyRestartKeepsTraffic), func(b *book) {
+		connectionKept.In(b).Replace(func(f *flow, six bool) bool {
 			return f.decision.Answer != proxy.Forward || f.starts == f.node.Starts() || f.node.IsFirst(f.decision, six)
 		})
 	}},
-	{fault.HealthOfConnectedKept, func(b *book) { b.healthLookedAt.Replace(func(connected bool) bool { return !connected }) }},
-	{fault.EndedConnectionRemembered, func(b *book) { b.endedForgotten.Off() }},
-	{fault.FlowsOfOnePortConfused, func(b *book) { b.flowsToldApart.Off() }},
-	{fault.DNSReverseRemembered, func(b *book) {
-		b.reverseForgotten.Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
+	{rulebook.Fault("health-of-connected-kept", "Open connections to a health check node port keep getting 200 after the Service is deleted.",
+		spec.ProxyHealthCheckPortCloses), func(b *book) { healthLookedAt.In(b).Replace(func(connected bool) bool { return !connected }) }},
+	{rulebook.Fault("ended-connection-remembered", "A connection that reuses a client source port goes to the previous connection's endpoint, even if it was removed.",
+		spec.ProxyEndpointRemoved), func(b *book) { endedForgotten.In(b).Off() }},
+	{rulebook.Fault("flows-of-one-port-confused", "If a client uses one source port for several addresses with the same endpoint, only the first connection succeeds.",
+		spec.ProxyRedirectTransparent), func(b *book) { flowsToldApart.In(b).Off() }},
+	{rulebook.Fault("dns-reverse-remembered", "A PTR record keeps its first name after the cluster IP is reassigned to another Service.",
+		spec.ProxyDNSReverse), func(b *book) {
+		reverseForgotten.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
 	}},
-	{fault.DNSMissRemembered, func(b *book) { b.missForgotten.Replace(func(ago time.Duration) bool { return ago > time.Minute }) }},
-	{fault.EqualPortsUnanswered, func(b *book) {
-		b.replyFromVIP.Replace(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })
+	{rulebook.Fault("dns-miss-remembered", "A name that was queried before it existed does not resolve for another minute.",
+		spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames),
+		func(b *book) { missForgotten.In(b).Replace(func(ago time.Duration) bool { return ago > time.Minute }) }},
+	{rulebook.Fault("equal-ports-unanswered", "A client whose source port equals the Service port gets no response.",
+		spec.ProxyRedirectTransparent), func(b *book) {
+		replyFromVIP.In(b).Replace(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })
 	}},
-	{fault.BusyFlowLost, func(b *book) { b.flowLookedAt.Replace(func(f *flow, busy bool) bool { return f != nil || !busy }) }},
-	{fault.UDPFlowBegunEarlyLost, func(b *book) { b.flowLookedAt.Replace(func(f *flow, _ bool) bool { return f != nil }) }},
-	{fault.NFTablesRangeNotAdded, func(b *book) { b.rangesForNFTables.Replace((*apiserver.Server).ServiceCIDRs) }},
+	{rulebook.Fault("busy-udp-flow-lost", "A UDP flow that is never idle does not recover if it started before the Service had endpoints.",
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, busy bool) bool { return f != nil || !busy }) }},
+	{rulebook.Fault("udp-flow-begun-early-lost", "A UDP flow that started while the Service had no endpoints does not recover when one is added.",
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, _ bool) bool { return f != nil }) }},
+	{rulebook.Fault("nftables-range-not-added", "In nftables mode, traffic to unallocated addresses in an added ServiceCIDR is not dropped.",
+		spec.ProxyNftablesUnallocatedRangeAdded), func(b *book) { rangesForNFTables.In(b).Replace((*apiserver.Server).ServiceCIDRs) }},
 }
 
 // balancerKept is a fault: the load balancers of some Services are not deleted.
 func balancerKept(of func(*corev1.Service) bool) func(*book) {
 	return func(b *book) {
-		b.balancerDeleted.Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, svc *corev1.Service) {
 				if !of(svc) {
 					right(w, svc)
@@ -211,5 +257,5 @@ const packetRoom, streamRoom = 1472, 64 << 10
 
 // losing is a fault: some of what Services redirect is lost.
 func losing(lost func(*carriage) bool) func(*book) {
-	return func(b *book) { b.payloadCarried.Replace(func(c *carriage) bool { return !c.served || !lost(c) }) }
+	return func(b *book) { payloadCarried.In(b).Replace(func(c *carriage) bool { return !c.served || !lost(c) }) }
 }

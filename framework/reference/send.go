@@ -150,7 +150,7 @@ func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
 	if p.SourcePort != 0 && f != nil {
 		d.ended[ended] = f
 	}
-	if f == nil && lasting && p.Protocol == corev1.ProtocolUDP && !d.world.book.flowLookedAt.Do(nil, p.Rate > 0) {
+	if f == nil && lasting && p.Protocol == corev1.ProtocolUDP && !flowLookedAt.In(d.world.book).Do(nil, p.Rate > 0) {
 		f = &flow{nowhere: true}
 	}
 	if lasting && f != nil {
@@ -163,11 +163,11 @@ func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
 // confused reports whether what came from the same port of a client before keeps a connection from being answered.
 func (d *dataPlane) confused(k flowKey) bool {
 	book := d.world.book
-	if was := d.ended[k]; was != nil && !book.endedForgotten.Do() {
+	if was := d.ended[k]; was != nil && !endedForgotten.In(book).Do() {
 		return !was.node.KeepsFlow(was.decision, k.to.Addr().Is6())
 	}
 	for other := range d.ended {
-		if other.from == k.from && other.protocol == k.protocol && other.port == k.port && other.to != k.to && !book.flowsToldApart.Do() {
+		if other.from == k.from && other.protocol == k.protocol && other.port == k.port && other.to != k.to && !flowsToldApart.In(book).Do() {
 			return true
 		}
 	}
@@ -182,13 +182,13 @@ func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) 
 	f.busy = f.busy || p.Rate > 0
 	alive := f.life == f.backend.life
 	if p.Protocol != corev1.ProtocolUDP {
-		if !alive || f.broken || !d.world.book.connectionKept.Do(f, p.To.Addr().Is6()) {
+		if !alive || f.broken || !connectionKept.In(d.world.book).Do(f, p.To.Addr().Is6()) {
 			f.broken = true
 			return candidate.Outcome{Result: candidate.Reset}, true
 		}
 		return d.carried(f, p), true
 	}
-	if f.decision.Answer == proxy.Forward && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && d.world.book.flowLookedAt.Do(f, f.busy) {
+	if f.decision.Answer == proxy.Forward && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && flowLookedAt.In(d.world.book).Do(f, f.busy) {
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.at, p.Protocol); backend != f.backend {
@@ -238,7 +238,7 @@ func (d *dataPlane) open(p *candidate.Probe, from *sender, source netip.AddrPort
 		if o, ok := d.ownPorts(p, from, node); ok {
 			return nil, o
 		}
-		f.at = w.book.headlessPassed.Do(d, p)
+		f.at = headlessPassed.In(w.book).Do(d, p)
 	}
 	backend, exists := w.backendAt(f.at, p.Protocol)
 	switch {
@@ -250,14 +250,14 @@ func (d *dataPlane) open(p *candidate.Probe, from *sender, source netip.AddrPort
 	default:
 		return nil, candidate.Outcome{Result: candidate.Dropped}
 	}
-	if decision.Answer == proxy.Forward && !w.book.wayOpen.Do(&way{from: from, entry: node, at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
+	if decision.Answer == proxy.Forward && !wayOpen.In(w.book).Do(&way{from: from, entry: node, at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
 		return nil, candidate.Outcome{Result: candidate.Dropped}
 	}
-	if decision.Answer == proxy.Forward && backend.Outside && !w.book.outsideReached.Do(from) {
+	if decision.Answer == proxy.Forward && backend.Outside && !outsideReached.In(w.book).Do(from) {
 		return nil, candidate.Outcome{Result: candidate.Dropped}
 	}
 	f.backend, f.life = backend, backend.life
-	if decision.Answer == proxy.Forward && !w.book.replyFromVIP.Do(source, p.To) {
+	if decision.Answer == proxy.Forward && !replyFromVIP.In(w.book).Do(source, p.To) {
 		return nil, candidate.Outcome{Result: candidate.Dropped}
 	}
 	return f, d.carried(f, p)
@@ -284,7 +284,7 @@ func (d *dataPlane) ownPorts(p *candidate.Probe, from *sender, entered *host) (c
 	answer := node.HealthCheck(p.To, p.Path, program != nil)
 	if key := (flowKey{from: p.From, name: p.Connection, to: p.To}); p.Connection != "" {
 		d.healthAsked[key] = d.healthAsked[key] || answer != nil
-		if answer == nil && !d.world.book.healthLookedAt.Do(d.healthAsked[key]) {
+		if answer == nil && !healthLookedAt.In(d.world.book).Do(d.healthAsked[key]) {
 			answer = &candidate.HTTPAnswer{Code: http.StatusOK}
 		}
 	}

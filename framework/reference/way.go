@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"github.com/service-conformance/conformance/framework/reference/proxy"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // way is that of a connection which a proxy has sent to an endpoint.
@@ -19,7 +19,7 @@ type way struct {
 }
 
 // It does not matter where client and endpoint are, or in whose network (document "Virtual IPs").
-var wayOpen = rule.New("every-way-open", func(*way) bool { return true }, spec.ProxyEveryWay, spec.ProxyEveryWayLocal,
+var wayOpen = rulebook.Rule(registry, "every-way-open", func(*way) bool { return true }, spec.ProxyEveryWay, spec.ProxyEveryWayLocal,
 	spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyExternalLocalFromCluster)
 
 // byPod, byHost and byOutside say who the client is.

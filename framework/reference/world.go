@@ -169,7 +169,7 @@ func (w *world) current() *proxy.Objects {
 		version, services, slices = w.server.ProxySnapshot()
 	}
 	services, slices = proxy.Without(w.absent, services, slices)
-	w.objects = w.proxy.NewObjects(version, services, slices, w.book.rangesForNFTables.Do(w.server))
+	w.objects = w.proxy.NewObjects(version, services, slices, rangesForNFTables.In(w.book).Do(w.server))
 	return w.objects
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Faults are the deliberate bugs that are switched on.
@@ -34,26 +36,45 @@ func ofPorts(f *fault.Fault, edit func(*bandRules)) portWrong {
 // A book with faults is of one range: what a fault remembers, it remembers of that range.
 var addressWrongs = []addressWrong{
 	// How large the lower band is.
-	ofAddresses(fault.BandOffsetOneLess, offsetOf(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
-	ofAddresses(fault.BandOffset255, offsetOf(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
-	ofAddresses(fault.BandOffsetCoarse, offsetOf(func(offset, _, _ uint64) uint64 {
-		switch {
-		case offset < 64:
-			return min(offset, 16)
-		case offset < 256:
-			return 64
-		}
-		return offset
-	})),
-	ofAddresses(fault.BandOffsetFromUsable, offsetOf(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
-	ofAddresses(fault.BandOffsetNoMinimum, offsetOf(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
-	ofAddresses(fault.BandOffsetNoMaximum, offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
-	ofAddresses(fault.OnePool, offsetOf(noOffset)),
+	ofAddresses(rulebook.Fault("band-offset-one-less", "The static band is counted from the network address and ends one address early.",
+		spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
+		spec.AllocExample24DynamicCount, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
+		offsetOf(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
+	ofAddresses(rulebook.Fault("band-offset-255", "The static band has at most 255 addresses.",
+		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
+		spec.AllocUpperBandFirst), offsetOf(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
+	ofAddresses(rulebook.Fault("band-offset-coarse", "The static band has 16, 64 or 256 addresses.",
+		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst),
+		offsetOf(func(offset, _, _ uint64) uint64 {
+			switch {
+			case offset < 64:
+				return min(offset, 16)
+			case offset < 256:
+				return 64
+			}
+			return offset
+		})),
+	ofAddresses(rulebook.Fault("band-offset-from-usable", "The band offset is calculated from the number of usable addresses instead of the CIDR size.",
+		spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetSteps, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample20Offset,
+		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), offsetOf(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
+	ofAddresses(rulebook.Fault("band-offset-no-minimum", "The static band is one sixteenth of the Service CIDR, with no minimum.",
+		spec.AllocBandOffsetMinimum, spec.AllocBandOffsetFormula, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
+		offsetOf(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
+	ofAddresses(rulebook.Fault("band-offset-no-maximum", "The static band is one sixteenth of the Service CIDR, with no maximum.",
+		spec.AllocBandOffsetMaximum, spec.AllocExample16Offset, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocExample16StaticEnd,
+		spec.AllocExample16Size), offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
+	ofAddresses(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
+		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
+		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper), offsetOf(noOffset)),
 
 	// Which band is used.
-	ofAddresses(fault.LowerBandFirst, lowerFirst),
-	ofAddresses(fault.LowerBandUnused, lowerUnused),
-	ofAddresses(fault.LowerBandKept, func(r *bandRules) {
+	ofAddresses(rulebook.Fault("lower-band-first", "Dynamic allocation uses the static band before the dynamic band.",
+		spec.AllocUpperBandFirst, spec.AllocUpperBandAgain, spec.AllocDNSAddressDynamic, spec.AllocDNSAddressNotReserved, spec.AllocDualStackEachFamily,
+		spec.AllocLowerBandAfterUpper), lowerFirst),
+	ofAddresses(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the dynamic band is full.",
+		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), lowerUnused),
+	ofAddresses(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the dynamic band after falling back to the static band.",
+		spec.AllocUpperBandAgain), func(r *bandRules) {
 		inLower := false // the address before was of the lower band
 		r.next.Wrap(func(right banding) banding {
 			return func(b *bands) *pool {
@@ -68,15 +89,21 @@ var addressWrongs = []addressWrong{
 	}),
 
 	// Which address is given.
-	ofAddresses(fault.DynamicAscending, ascending),
-	ofAddresses(fault.ClusterIPsInOrder, ascending),
-	ofAddresses(fault.DynamicIgnoresTaken, giveAnyOfUpper(func(b *bands, n uint64) bool {
+	ofAddresses(rulebook.Fault("dynamic-ascending", "Dynamic allocation picks the first free address of a band.",
+		spec.AllocDynamicRandom, spec.APIClusterIPRandom, spec.AllocRangeIPv664), ascending),
+	ofAddresses(rulebook.Fault("cluster-ips-in-order", "Cluster IPs are allocated sequentially.",
+		spec.APIClusterIPRandom, spec.AllocDynamicRandom, spec.AllocRangeIPv664), ascending),
+	ofAddresses(rulebook.Fault("dynamic-ignores-taken", "Dynamic allocation picks any address in the dynamic band, even an allocated one.",
+		spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocUnique), giveAnyOfUpper(func(b *bands, n uint64) bool {
 		b.take(n)
 		return true
 	})),
-	ofAddresses(fault.DynamicStopsAtTaken, giveAnyOfUpper((*bands).take)),
-	ofAddresses(fault.ExhaustedGivesTaken, givesTaken),
-	ofAddresses(fault.ExhaustedForever, func(r *bandRules) {
+	ofAddresses(rulebook.Fault("dynamic-stops-at-taken", "Dynamic allocation fails if the first address that it tries is already allocated.",
+		spec.AllocDynamicSkipsStatic, spec.AllocLowerBandAfterUpper), giveAnyOfUpper((*bands).take)),
+	ofAddresses(rulebook.Fault("exhausted-gives-taken", "An exhausted Service CIDR allocates addresses that are already in use.",
+		spec.AllocExhaustedRefused, spec.AllocConcurrentLastAddress, spec.AllocExhaustedOthersUnaffected, spec.AllocUnique, spec.AllocDynamicFree,
+		spec.AllocDynamicSkipsStatic), givesTaken),
+	ofAddresses(rulebook.Fault("exhausted-forever", "Once exhausted, a Service CIDR stays exhausted.", spec.AllocExhaustedRefused), func(r *bandRules) {
 		full := false
 		r.gives.Wrap(func(right giving) giving {
 			return func(b *bands) (n uint64, ok bool) {
@@ -88,19 +115,27 @@ var addressWrongs = []addressWrong{
 			}
 		})
 	}),
-	ofAddresses(fault.DynamicRepeated, repeated),
-	{fault.DynamicOutOfRange, func(b *addressBook) {
+	ofAddresses(rulebook.Fault("dynamic-repeated", "Every eighth dynamically allocated cluster IP repeats the previous one.",
+		spec.AllocConcurrentDynamic, spec.AllocDynamicFree, spec.AllocUnique), repeated),
+	{rulebook.Fault("dynamic-out-of-range", "Dynamically allocated cluster IPs come from the CIDR that follows the configured one.",
+		spec.AllocDynamicInRange), func(b *addressBook) {
 		b.inRange.Replace(func(a *addresses, n uint64) netip.Addr { return a.address(n + a.usable + 2) })
 	}},
 
 	// Which address can be chosen.
-	ofAddresses(fault.StaticOnlyLowerBand, func(r *bandRules) {
+	ofAddresses(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the static band can be requested.",
+		spec.AllocStaticExact, spec.AllocStaticUpperBand, spec.AllocWellKnownStays, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
+		spec.AllocExample16RangeEnd), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return b.offset == 0 || n < b.offset })
 	}),
-	ofAddresses(fault.StaticOnlyUpperBand, func(r *bandRules) {
+	ofAddresses(rulebook.Fault("static-only-upper-band", "Cluster IPs in the static band cannot be requested.",
+		spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.AllocExample24StaticEnd, spec.AllocExample20StaticEnd, spec.AllocExample16StaticEnd,
+		spec.AllocDNSManifest, spec.APIClusterIPChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset || n == 0 })
 	}),
-	{fault.TenthAddressReserved, func(b *addressBook) {
+	{rulebook.Fault("tenth-address-reserved", "The 10th address of a Service CIDR is reserved for DNS and never allocated.",
+		spec.AllocDNSAddressNotReserved, spec.AllocDNSManifest, spec.AllocDNSAddressDynamic, spec.AllocStaticWholeLowerBand, spec.AllocLowerBandAfterUpper,
+		spec.AllocRangeIPv6123), func(b *addressBook) {
 		b.atStart.Replace(func(b *bands) {
 			if b.free() >= 10 {
 				b.take(9)
@@ -109,42 +144,59 @@ var addressWrongs = []addressWrong{
 	}},
 
 	// Which addresses are usable.
-	usableOf(fault.TinyRangeUsable, func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
+	usableOf(rulebook.Fault("tiny-range-usable", "Addresses are allocated from CIDRs that contain only one or two addresses.",
+		spec.AllocRangeIPv43132), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if tiny(prefix) {
 			return prefix.Addr(), uint64(33 - prefix.Bits())
 		}
 		return first, n
 	}),
-	usableOf(fault.LastAddressUnused, withoutLast),
-	usableOf(fault.IPv6LastReserved, func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
+	usableOf(rulebook.Fault("last-address-unused", "The last usable address of a Service CIDR is never allocated.",
+		spec.AllocStaticExact, spec.AllocExample24Size, spec.AllocExample24RangeEnd, spec.AllocExample20Size, spec.AllocExample20RangeEnd,
+		spec.AllocExample16Size, spec.AllocExample16RangeEnd, spec.AllocRangeIPv428, spec.AllocRangeIPv429, spec.AllocRangeIPv430, spec.AllocRangeIPv6112108,
+		spec.AllocRangeIPv664, spec.AllocRangeIPv6123), withoutLast),
+	usableOf(rulebook.Fault("ipv6-last-reserved", "The last address of an IPv6 Service CIDR is treated as a broadcast address.",
+		spec.AllocRangeIPv6124, spec.AllocRangeIPv6123), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if prefix.Addr().Is4() {
 			return first, n
 		}
 		return withoutLast(prefix, first, n)
 	}),
-	usableOf(fault.BroadcastUsable, func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
+	usableOf(rulebook.Fault("broadcast-usable", "The broadcast address of an IPv4 Service CIDR can be allocated.",
+		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
+		spec.AllocExample16RangeEnd, spec.AllocRangeIPv430), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if prefix.Addr().Is4() && !tiny(prefix) {
 			n++
 		}
 		return first, n
 	}),
-	usableOf(fault.NetworkUsable, func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
+	usableOf(rulebook.Fault("network-usable", "The network address of a Service CIDR can be allocated.",
+		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24StaticStart, spec.AllocExample20StaticStart,
+		spec.AllocExample16StaticStart), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if tiny(prefix) {
 			return first, n
 		}
 		return prefix.Addr(), n + 1
 	}),
-	usableOf(fault.RangeLimited, func(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) { return first, min(n, 1<<16) }),
+	usableOf(rulebook.Fault("range-limited", "Only the first 65536 addresses of a Service CIDR are used.",
+		spec.AllocRangeIPv6112108, spec.AllocRangeIPv664, spec.AllocRangeIPv4Large),
+		func(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) { return first, min(n, 1<<16) }),
 }
 
 var portWrongs = []portWrong{
-	ofPorts(fault.PortRangeOnePool, offsetOf(noOffset)),
-	ofPorts(fault.PortRangeLowerBandFirst, lowerFirst),
-	ofPorts(fault.PortRangeLowerUnused, lowerUnused),
-	ofPorts(fault.PortRangeAscending, ascending),
-	ofPorts(fault.PortRangeExhaustedGives, givesTaken),
-	ofPorts(fault.PortRangeRepeated, repeated),
-	ofPorts(fault.PortRangeOnlyUpperBand, func(r *bandRules) {
+	ofPorts(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
+		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), offsetOf(noOffset)),
+	ofPorts(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the static band before the dynamic band.",
+		spec.AllocNodePortUpperBandFirst), lowerFirst),
+	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the dynamic band is full.",
+		spec.AllocNodePortLowerBandAfterUpper), lowerUnused),
+	ofPorts(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), ascending),
+	ofPorts(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
+		spec.AllocNodePortExhaustedRefused), givesTaken),
+	ofPorts(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
+		spec.AllocNodePortConcurrentDynamic), repeated),
+	ofPorts(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the static band cannot be requested.",
+		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset })
 	}),
 }

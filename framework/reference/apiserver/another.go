@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/reference/service"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Feature gates of Kubernetes that a second server may be started with.
@@ -42,7 +42,7 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 	}
 	s.shared.Store(true)
 	a.shared.Store(true)
-	rules, err := s.cluster.recordShared.Do(s, a, gates)
+	rules, err := recordShared.In(s.cluster).Do(s, a, gates)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 }
 
 // All API servers of a cluster know what is in use, whatever they keep it in, and none frees what a Service has.
-var recordShared = rule.New("record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
+var recordShared = rulebook.Rule(clusterRules, "record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
 	config := another.rulesConfig()
 	config.Beside = s.rules.Load()
 	return service.New(config)

@@ -6,21 +6,18 @@ import (
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apimachinery/pkg/watch"
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/reference/service"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The kinds of rules for requests.
@@ -76,162 +73,9 @@ type (
 )
 
 // requestBook is the rules for requests on the objects of one resource. It is read only once it is in use.
-type requestBook struct {
-	pure rule.Pure
+type requestBook rulebook.Book
 
-	// Requests of any kind.
-	mediaNegotiated   rule.Rule[negotiating]
-	methodRefused     rule.Rule[func() error]
-	warningWritten    rule.Rule[func(text string) (string, error)]
-	warned            rule.Rule[warning]
-	serviceSeen       rule.Rule[seeing]
-	noEndpointAnswers rule.Rule[func(name string) error]
-	discovered        rule.Rule[discovering]
-
-	// Parameters and bodies.
-	dryRunValue       rule.Rule[func(dryRun []string) field.ErrorList]
-	validationValue   rule.Rule[func(validation string) field.ErrorList]
-	validationDefault rule.Rule[func(validation string) string]
-	unknownRefused    rule.Rule[func(validation string) bool]
-	unknownWarnedOf   rule.Rule[func(validation string) bool]
-	mediaRead         rule.Rule[func(media string, accepted []string) (string, error)]
-	objectRead        rule.Rule[reading]
-	bodyRefused       rule.Rule[func(message string) error]
-	versionRead       rule.Rule[func(version string) (uint64, error)]
-	nameOfURL         rule.Rule[identifying]
-	namespaceOfURL    rule.Rule[identifying]
-
-	// Creates.
-	dryRunCreate   rule.Rule[dryRunning]
-	creates        []rule.Rule[making]
-	nameGenerated  rule.Rule[func(object)]
-	createAccepted rule.Rule[accepting]
-	nameUnique     rule.Rule[conflicting]
-	putCreates     rule.Rule[func(*request) bool]
-
-	// Updates and patches.
-	dryRunUpdate       rule.Rule[dryRunning]
-	putReplaces        rule.Rule[func(sent, old object) object]
-	changeOfLatest     rule.Rule[func(rq *request, stored object) object]
-	updates            []rule.Rule[changing]
-	updateOwned        rule.Rule[func(s *Server, res *resource, old *entry, obj *object, subresource, manager string) error]
-	unchangedStays     rule.Rule[func(obj, old object) bool]
-	storedBeforeFreed  rule.Rule[committing]
-	changeStored       rule.Rule[storing]
-	lastFinalizerFrees rule.Rule[func(s *Server, res *resource, obj object, subresource string)]
-	changeAnswered     rule.Rule[func(rq *request, view object) object]
-
-	// Patches and server-side apply.
-	patchApplied          rule.Rule[modifying]
-	operationsHaveValues  rule.Rule[func(jsonpatch.Patch) error]
-	operationsApplied     rule.Rule[operating]
-	mergeApplied          rule.Rule[merging]
-	strategicMerge        rule.Rule[func(p *patcher, old object) (object, error)]
-	strategicMergeApplied rule.Rule[strategicMerging]
-	strategicMergeRefused rule.Rule[func(error) error]
-	applyCreates          rule.Rule[func(*request) bool]
-	applyManagerNamed     rule.Rule[func(o *metav1.PatchOptions, patchType types.PatchType) field.ErrorList]
-	configurationRead     rule.Rule[func(data []byte) (map[string]any, error)]
-	configurationTyped    rule.Rule[func(*unstructured.Unstructured) error]
-	configurationRefused  rule.Rule[func(message string) error]
-	configurationApplied  rule.Rule[applying]
-
-	// Deletions.
-	dryRunDelete       rule.Rule[dryRunning]
-	dryRunDeleted      rule.Rule[func(s *Server, e *entry) object]
-	missingNotDeleted  rule.Rule[func(s *Server, res *resource, namespace, name string) (object, error)]
-	preconditionsMet   rule.Rule[func(res *resource, obj object, p *metav1.Preconditions) error]
-	nothingHolds       rule.Rule[func(object) bool]
-	deletionMarked     rule.Rule[marking]
-	goneBeforeFreed    rule.Rule[removing]
-	collectionSelected rule.Rule[matching]
-	collectionDeleted  rule.Rule[deleting]
-
-	// Lists and watches.
-	fieldsSelectable   rule.Rule[selecting]
-	listNamespace      rule.Rule[func(*request) string]
-	listSelected       rule.Rule[matching]
-	listContinued      rule.Rule[continuing]
-	watchBeginsWithAll rule.Rule[func(version uint64) bool]
-	watchFromVersion   rule.Rule[func(s *store, res *resource, version uint64) (uint64, error)]
-	changeSeen         rule.Rule[noticing]
-}
-
-func newRequestBook() *requestBook {
-	return &requestBook{
-		pure: requestKinds,
-
-		mediaNegotiated:   mediaNegotiated,
-		methodRefused:     methodRefused,
-		warningWritten:    warningWritten,
-		warned:            warned,
-		serviceSeen:       serviceSeen,
-		noEndpointAnswers: noEndpointAnswers,
-		discovered:        discovered,
-
-		dryRunValue:       dryRunValue,
-		validationValue:   validationValue,
-		validationDefault: validationDefault,
-		unknownRefused:    unknownRefused,
-		unknownWarnedOf:   unknownWarnedOf,
-		mediaRead:         mediaRead,
-		objectRead:        objectRead,
-		bodyRefused:       bodyRefused,
-		versionRead:       versionRead,
-		nameOfURL:         nameOfURL,
-		namespaceOfURL:    namespaceOfURL,
-
-		dryRunCreate:   dryRunCreate,
-		creates:        []rule.Rule[making]{versionUnset, systemMetadata, namespaceExists},
-		nameGenerated:  nameGenerated,
-		createAccepted: createAccepted,
-		nameUnique:     nameUnique,
-		putCreates:     putCreates,
-
-		dryRunUpdate:       dryRunUpdate,
-		putReplaces:        putReplaces,
-		changeOfLatest:     changeOfLatest,
-		updates:            []rule.Rule[changing]{uidOfUpdate, versionCurrent, systemMetadataKept},
-		updateOwned:        updateOwned,
-		unchangedStays:     unchangedStays,
-		storedBeforeFreed:  storedBeforeFreed,
-		changeStored:       changeStored,
-		lastFinalizerFrees: lastFinalizerFrees,
-		changeAnswered:     changeAnswered,
-
-		patchApplied:          patchApplied,
-		operationsHaveValues:  operationsHaveValues,
-		operationsApplied:     operationsApplied,
-		mergeApplied:          mergeApplied,
-		strategicMerge:        strategicMerge,
-		strategicMergeApplied: strategicMergeApplied,
-		strategicMergeRefused: strategicMergeRefused,
-		applyCreates:          applyCreates,
-		applyManagerNamed:     applyManagerNamed,
-		configurationRead:     configurationRead,
-		configurationTyped:    configurationTyped,
-		configurationRefused:  configurationRefused,
-		configurationApplied:  configurationApplied,
-
-		dryRunDelete:       dryRunDelete,
-		dryRunDeleted:      dryRunDeleted,
-		missingNotDeleted:  missingNotDeleted,
-		preconditionsMet:   preconditionsMet,
-		nothingHolds:       nothingHolds,
-		deletionMarked:     deletionMarked,
-		goneBeforeFreed:    goneBeforeFreed,
-		collectionSelected: collectionSelected,
-		collectionDeleted:  collectionDeleted,
-
-		fieldsSelectable:   fieldsSelectable,
-		listNamespace:      listNamespace,
-		listSelected:       listSelected,
-		listContinued:      listContinued,
-		watchBeginsWithAll: watchBeginsWithAll,
-		watchFromVersion:   watchFromVersion,
-		changeSeen:         changeSeen,
-	}
-}
+var requestRules = rulebook.NewRegistry[requestBook](requestKinds)
 
 // The kinds of rules of a control plane.
 type (
@@ -245,73 +89,14 @@ type (
 
 // clusterBook is the rules of a control plane that are not about requests: what it makes by itself, and what the objects behind
 // allocation do. It is read only once it is in use.
-type clusterBook struct {
-	pure rule.Pure
+type clusterBook rulebook.Book
 
-	// Starts and restarts.
-	recordRestored     rule.Rule[func(s *Server, rules *service.Rules) error]
-	recordShared       rule.Rule[recording]
-	rangesChanged      rule.Rule[func(s *Server, prefixes []netip.Prefix)]
-	kubernetesAddress  rule.Rule[func(primary netip.Prefix) netip.Addr]
-	schemaPublished    rule.Rule[publishing]
-	podsInReach        rule.Rule[func(namespace string) string]
-	slicesRestored     rule.Rule[func(*discoveryv1.EndpointSlice) bool]
-	controllersCatchUp rule.Rule[func(*Server)]
-
-	// ServiceCIDRs.
-	newCIDRs            rule.Rule[ranging]
-	cidrsKept           rule.Rule[func(texts, old []string) ([]netip.Prefix, field.ErrorList)]
-	rangeAdded          rule.Rule[func(s *Server, cidr *networkingv1.ServiceCIDR, prefixes []netip.Prefix)]
-	leavingGivesNothing rule.Rule[func(s *Server, name string)]
-	leavingWaits        rule.Rule[func(s *Server, leaving *networkingv1.ServiceCIDR) bool]
-	defaultReady        rule.Rule[func(*networkingv1.ServiceCIDR)]
-	defaultRestored     rule.Rule[func(*Server)]
-	defaultKept         rule.Rule[func(s *Server, prefixes []netip.Prefix) bool]
-
-	// IPAddresses.
-	ipAddressName     rule.Rule[func(name string, prefix bool) []string]
-	ipAddressReserves rule.Rule[func(s *Server, ip netip.Addr, address *networkingv1.IPAddress) (transaction, error)]
-	ipAddressParent   rule.Rule[func(parent, old *networkingv1.ParentReference) field.ErrorList]
-	ipAddressLabels   rule.Rule[func(netip.Addr) map[string]string]
-	missingRestored   rule.Rule[func(s *Server, ip netip.Addr, owner *corev1.Service)]
-	unusedRemoved     rule.Rule[func(s *Server, name string)]
-}
-
-func newClusterBook() *clusterBook {
-	return &clusterBook{
-		pure: clusterKinds,
-
-		recordRestored:     recordRestored,
-		recordShared:       recordShared,
-		rangesChanged:      rangesChanged,
-		kubernetesAddress:  kubernetesAddress,
-		schemaPublished:    schemaPublished,
-		podsInReach:        podsInReach,
-		slicesRestored:     slicesRestored,
-		controllersCatchUp: controllersCatchUp,
-
-		newCIDRs:            newCIDRs,
-		cidrsKept:           cidrsKept,
-		rangeAdded:          rangeAdded,
-		leavingGivesNothing: leavingGivesNothing,
-		leavingWaits:        leavingWaits,
-		defaultReady:        defaultReady,
-		defaultRestored:     defaultRestored,
-		defaultKept:         defaultKept,
-
-		ipAddressName:     ipAddressName,
-		ipAddressReserves: ipAddressReserves,
-		ipAddressParent:   ipAddressParent,
-		ipAddressLabels:   ipAddressLabels,
-		missingRestored:   missingRestored,
-		unusedRemoved:     unusedRemoved,
-	}
-}
+var clusterRules = rulebook.NewRegistry[clusterBook](clusterKinds)
 
 // Book returns the rules of the API server with the requirements that they follow, sorted by name.
 func Book() []rule.Entry {
 	return rule.Entries(struct {
 		requestBook
 		clusterBook
-	}{*newRequestBook(), *newClusterBook()})
+	}{*requestRules.NewBook(), *clusterRules.NewBook()})
 }

@@ -6,6 +6,6 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule/ruletest"
 )
 
-func TestRequestBook(t *testing.T) { ruletest.Book(t, newRequestBook, requestWrongs) }
+func TestRequestBook(t *testing.T) { ruletest.Book(t, requestRules.NewBook, requestWrongs) }
 
-func TestClusterBook(t *testing.T) { ruletest.Book(t, newClusterBook, clusterWrongs) }
+func TestClusterBook(t *testing.T) { ruletest.Book(t, clusterRules.NewBook, clusterWrongs) }

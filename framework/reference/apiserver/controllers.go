@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controller "github.com/service-conformance/conformance/framework/reference/endpoints"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The endpoint controllers run inside the request that changes what they look at, before its response. A client that
@@ -111,7 +111,7 @@ func (s *Server) control(res *resource, was, is object) {
 		if before != nil && after != nil && !controller.Concerns(before, after) {
 			return
 		}
-		s.controlServices(s.cluster.podsInReach.Do(namespace), func(svc *corev1.Service) bool {
+		s.controlServices(podsInReach.In(s.cluster).Do(namespace), func(svc *corev1.Service) bool {
 			return before != nil && s.endpointRules.Selects(svc, before) || after != nil && s.endpointRules.Selects(svc, after)
 		})
 	case nodes:
@@ -123,7 +123,7 @@ func (s *Server) control(res *resource, was, is object) {
 	case endpoints:
 		s.controlService(namespace, changed.GetName())
 	case endpointSlices: // somebody has changed or removed what the controllers have made
-		if slice := changed.(*discoveryv1.EndpointSlice); s.cluster.slicesRestored.Do(slice) {
+		if slice := changed.(*discoveryv1.EndpointSlice); slicesRestored.In(s.cluster).Do(slice) {
 			s.controlService(namespace, slice.Labels[discoveryv1.LabelServiceName])
 		}
 	}
@@ -132,12 +132,12 @@ func (s *Server) control(res *resource, was, is object) {
 // RunControllers starts the endpoint controllers, or stops them as a crash would. Those that start look at everything.
 func (s *Server) RunControllers(run bool) {
 	if s.controllersDown.Swap(!run) && run {
-		s.cluster.controllersCatchUp.Do(s)
+		controllersCatchUp.In(s.cluster).Do(s)
 	}
 }
 
 // Controllers that start find what has changed while none ran.
-var controllersCatchUp = rule.New("controllers-catch-up", func(s *Server) {
+var controllersCatchUp = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
 	s.controlServices("", func(*corev1.Service) bool { return true })
 }, spec.ProxyEndpointsSettle)
 
@@ -165,7 +165,7 @@ func (s *Server) controlService(namespace, name string) {
 	if e := s.store.get(endpoints, namespace, name); e != nil {
 		state.Endpoints = e.stored.(*corev1.Endpoints)
 	}
-	near, _ := s.store.list(pods, s.cluster.podsInReach.Do(namespace))
+	near, _ := s.store.list(pods, podsInReach.In(s.cluster).Do(namespace))
 	for _, e := range near {
 		state.Pods = append(state.Pods, e.stored.(*corev1.Pod))
 	}
@@ -194,10 +194,10 @@ func (s *Server) controlService(namespace, name string) {
 }
 
 // The pods that a Service may select are those of its namespace.
-var podsInReach = rule.New("pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
+var podsInReach = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
 
 // What a controller has made is looked at again when somebody has changed it.
-var slicesRestored = rule.New("slices-restored", controller.Generated, spec.ProxySlicesRestored)
+var slicesRestored = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)
 
 // slicesOf are the EndpointSlices that say that they belong to the Service or are owned by it.
 func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSlice) {

@@ -13,8 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // deleteOptions reads the options of a deletion from the body or, where there is none, from the query.
@@ -42,7 +42,7 @@ func (rq *request) deleteOptions() (*metav1.DeleteOptions, error) {
 	}
 	others := *options
 	others.DryRun = nil // there is a rule for it
-	errs := append(rq.book.dryRunValue.Do(options.DryRun), metav1validation.ValidateDeleteOptions(&others)...)
+	errs := append(dryRunValue.In(rq.book).Do(options.DryRun), metav1validation.ValidateDeleteOptions(&others)...)
 	return options, invalidOptions("DeleteOptions", errs)
 }
 
@@ -73,15 +73,15 @@ func (rq *request) delete() error {
 // last state that it reached and whether it is gone. The error is a Status.
 func (s *Server) delete(res *resource, namespace, name string, options *metav1.DeleteOptions) (object, bool, error) {
 	book := s.book(res)
-	dryRun := book.dryRunDelete.Do(len(options.DryRun) > 0)
+	dryRun := dryRunDelete.In(book).Do(len(options.DryRun) > 0)
 	for {
 		e := s.store.get(res, namespace, name)
 		if e == nil {
-			obj, err := book.missingNotDeleted.Do(s, res, namespace, name)
+			obj, err := missingNotDeleted.In(book).Do(s, res, namespace, name)
 			return obj, err == nil, err
 		}
 		if p := options.Preconditions; p != nil {
-			if err := book.preconditionsMet.Do(res, e.stored, p); err != nil {
+			if err := preconditionsMet.In(book).Do(res, e.stored, p); err != nil {
 				return nil, false, err
 			}
 		}
@@ -100,22 +100,22 @@ func (s *Server) delete(res *resource, namespace, name string, options *metav1.D
 
 // Rules for deletions.
 var (
-	dryRunDelete = rule.New("dry-run-delete", asked, spec.APIDryRunDelete, spec.APIDryRunSilent, spec.AllocDryRunDeleteKeepsAddress)
+	dryRunDelete = rulebook.Rule(requestRules, "dry-run-delete", asked, spec.APIDryRunDelete, spec.APIDryRunSilent, spec.AllocDryRunDeleteKeepsAddress)
 
-	missingNotDeleted = rule.New("missing-not-deleted", func(_ *Server, res *resource, namespace, name string) (object, error) {
+	missingNotDeleted = rulebook.Rule(requestRules, "missing-not-deleted", func(_ *Server, res *resource, namespace, name string) (object, error) {
 		return nil, storeError(errNotFound, res, namespace, name)
 	}, spec.APINotFound, spec.APIDeleteRemoves)
 
-	preconditionsMet = rule.New("preconditions-met", func(res *resource, obj object, p *metav1.Preconditions) error {
+	preconditionsMet = rulebook.Rule(requestRules, "preconditions-met", func(res *resource, obj object, p *metav1.Preconditions) error {
 		return checkPreconditions(res, obj, p.UID, p.ResourceVersion)
 	}, spec.APIDeletePreconditions)
 
-	nothingHolds = rule.New("nothing-holds", deletable, spec.APIFinalizerHolds, spec.APIDeleteRemoves)
+	nothingHolds = rulebook.Rule(requestRules, "nothing-holds", deletable, spec.APIFinalizerHolds, spec.APIDeleteRemoves)
 
-	dryRunDeleted = rule.New("dry-run-deleted", func(_ *Server, e *entry) object { return e.view }, spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
+	dryRunDeleted = rulebook.Rule(requestRules, "dry-run-deleted", func(_ *Server, e *entry) object { return e.view }, spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
 
 	// What an object holds is free when nobody sees the object any more.
-	goneBeforeFreed = rule.New("gone-before-freed", func(s *Server, res *resource, e *entry) (object, error) {
+	goneBeforeFreed = rulebook.Rule(requestRules, "gone-before-freed", func(s *Server, res *resource, e *entry) (object, error) {
 		view, err := s.store.remove(res, e, nil, s.viewer(res))
 		if err != nil {
 			return nil, err
@@ -125,7 +125,7 @@ var (
 	}, spec.AllocHistoryExplained, spec.APIDeleteRemoves)
 
 	// What is held keeps all that it has.
-	deletionMarked = rule.New("deletion-marked", func(s *Server, res *resource, e *entry, marked object) (*entry, error) {
+	deletionMarked = rulebook.Rule(requestRules, "deletion-marked", func(s *Server, res *resource, e *entry, marked object) (*entry, error) {
 		updated, err := s.store.update(res, e, marked, s.viewer(res), e.writes)
 		if err != nil {
 			return nil, err
@@ -134,9 +134,9 @@ var (
 		return updated, nil
 	}, spec.APIFinalizerHolds, spec.APINodePortOwner, spec.AllocFinalizerKeeps)
 
-	collectionSelected = rule.New("collection-selected", (*request).matcher, spec.APIDeleteCollection)
+	collectionSelected = rulebook.Rule(requestRules, "collection-selected", (*request).matcher, spec.APIDeleteCollection)
 
-	collectionDeleted = rule.New("collection-deleted", func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error) {
+	collectionDeleted = rulebook.Rule(requestRules, "collection-deleted", func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error) {
 		obj, _, err := rq.server.delete(rq.resource, e.stored.GetNamespace(), e.stored.GetName(), options)
 		return obj, err
 	}, spec.APIDeleteCollection, spec.AllocDeleteCollectionReleases)
@@ -148,11 +148,11 @@ func (s *Server) deleteEntry(res *resource, e *entry, options *metav1.DeleteOpti
 	marked := e.stored.DeepCopyObject().(object)
 	holdForDependents(res, marked, options)
 	markDeleted(res, marked, options.GracePeriodSeconds)
-	if book.nothingHolds.Do(marked) {
+	if nothingHolds.In(book).Do(marked) {
 		if dryRun {
-			return book.dryRunDeleted.Do(s, e), true, nil
+			return dryRunDeleted.In(book).Do(s, e), true, nil
 		}
-		view, err := book.goneBeforeFreed.Do(s, res, e)
+		view, err := goneBeforeFreed.In(book).Do(s, res, e)
 		return view, err == nil, err
 	}
 	if dryRun {
@@ -160,7 +160,7 @@ func (s *Server) deleteEntry(res *resource, e *entry, options *metav1.DeleteOpti
 	}
 	if !sameDeletion(marked, e.stored) {
 		var err error
-		if e, err = book.deletionMarked.Do(s, res, e, marked); err != nil {
+		if e, err = deletionMarked.In(book).Do(s, res, e, marked); err != nil {
 			return nil, false, err
 		}
 		s.collectDependents(res, marked)
@@ -169,7 +169,7 @@ func (s *Server) deleteEntry(res *resource, e *entry, options *metav1.DeleteOpti
 	case namespaces:
 		s.emptyNamespace(marked.GetName())
 	case serviceCIDRs:
-		s.cluster.leavingGivesNothing.Do(s, marked.GetName())
+		leavingGivesNothing.In(s.cluster).Do(s, marked.GetName())
 		s.collectServiceCIDRs()
 	}
 	return e.view, false, nil
@@ -233,7 +233,7 @@ func (rq *request) deleteCollection() error {
 	if err != nil {
 		return err
 	}
-	match, err := rq.book.collectionSelected.Do(rq, listOptions)
+	match, err := collectionSelected.In(rq.book).Do(rq, listOptions)
 	if err != nil {
 		return err
 	}
@@ -244,7 +244,7 @@ func (rq *request) deleteCollection() error {
 	deleted := make([]object, len(entries))
 	for i, e := range entries {
 		deleted[i] = e.view
-		if _, err := rq.book.collectionDeleted.Do(rq, e, options); err != nil && !apierrors.IsNotFound(err) {
+		if _, err := collectionDeleted.In(rq.book).Do(rq, e, options); err != nil && !apierrors.IsNotFound(err) {
 			return err
 		}
 	}

@@ -19,8 +19,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	apiversion "k8s.io/apimachinery/pkg/version"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // ServiceCIDRMinor is the first minor version of Kubernetes that serves ServiceCIDR and IPAddress as networking.k8s.io/v1 (KEP-1880).
@@ -85,12 +85,12 @@ func (s *Server) serveResources(w http.ResponseWriter, r *http.Request, gv schem
 		if res.groupVersion() != gv {
 			continue
 		}
-		list.APIResources = append(list.APIResources, s.book(res).discovered.Do(res)...)
+		list.APIResources = append(list.APIResources, discovered.In(s.book(res)).Do(res)...)
 	}
 	return s.writeDiscovery(w, r, list)
 }
 
-var discovered = rule.New("resource-discovered", func(res *resource) []metav1.APIResource {
+var discovered = rulebook.Rule(requestRules, "resource-discovered", func(res *resource) []metav1.APIResource {
 	list := []metav1.APIResource{{
 		Name: res.name, SingularName: res.singular, Namespaced: res.namespaced, Kind: res.gvk.Kind,
 		Verbs: res.verbs(), ShortNames: res.shortNames, Categories: res.categories,

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -24,8 +23,8 @@ var (
 )
 
 func (s *Server) loadBooks() {
-	s.serviceBook, s.otherBook = fault.Apply(newRequestBook(), requestWrongs, s.options.Faults), newRequestBook()
-	s.cluster = fault.Apply(newClusterBook(), clusterWrongs, s.options.Faults)
+	s.serviceBook, s.otherBook = fault.Apply(requestRules.NewBook(), requestWrongs, s.options.Faults), requestRules.NewBook()
+	s.cluster = fault.Apply(clusterRules.NewBook(), clusterWrongs, s.options.Faults)
 }
 
 // faultsOfRules are those that the rules of Services are started with. Without the feature, a server behaves as if no load balancer
@@ -36,9 +35,6 @@ func (s *Server) faultsOfRules() Faults {
 	}
 	return s.options.Faults.With(fault.HealthCheckNever)
 }
-
-// bug is a rule that a fault adds. It follows no requirement.
-func bug[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }
 
 // removeKeys removes the entries of all maps in a document that the function chooses.
 func removeKeys(document any, chosen func(key string, value any) bool) {

@@ -13,16 +13,22 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/service"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong when a server starts, and with the controllers.
 var startFaults = []clusterWrong{
-	{fault.RestartForgets, func(b *clusterBook) { b.recordRestored.Off() }},
-	{fault.SecondServerOwnRecord, func(b *clusterBook) {
-		b.recordShared.Replace(func(_, another *Server, _ map[string]bool) (*service.Rules, error) { return another.ownRecord() })
+	{rulebook.Fault("restart-forgets", "Allocations are kept only in memory and are lost on restart.",
+		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates),
+		func(b *clusterBook) { recordRestored.In(b).Off() }},
+	{rulebook.Fault("second-server-own-record", "Each API server knows only the allocations that existed at its startup and those it made itself.",
+		spec.AllocRecordShared, spec.AllocNodePortRecordShared, spec.AllocRecordMigrates), func(b *clusterBook) {
+		recordShared.In(b).Replace(func(_, another *Server, _ map[string]bool) (*service.Rules, error) { return another.ownRecord() })
 	}},
-	{fault.BitmapNotShared, func(b *clusterBook) {
-		b.recordShared.Wrap(func(right recording) recording {
+	{rulebook.Fault("bitmap-not-shared", "API servers that use a bitmap and those that use IPAddress objects do not see each other's allocations.",
+		spec.AllocRecordMigrates), func(b *clusterBook) {
+		recordShared.In(b).Wrap(func(right recording) recording {
 			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
 				if _, otherRecord := gates[ipAddressGate]; otherRecord {
 					return another.ownRecord()
@@ -31,8 +37,9 @@ var startFaults = []clusterWrong{
 			}
 		})
 	}},
-	{fault.RepairFreesNew, func(b *clusterBook) {
-		b.recordShared.Wrap(func(right recording) recording {
+	{rulebook.Fault("repair-frees-new", "On startup, an API server releases the cluster IPs of Services created in the last minute.",
+		spec.AllocRepairKeepsUsed), func(b *clusterBook) {
+		recordShared.In(b).Wrap(func(right recording) recording {
 			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
 				rules, err := right(s, another, gates)
 				if err == nil {
@@ -42,9 +49,11 @@ var startFaults = []clusterWrong{
 			}
 		})
 	}},
-	{fault.SecondRangeIgnored, func(b *clusterBook) { b.rangesChanged.Off() }},
-	{fault.ExistingBecomeDualStack, func(b *clusterBook) {
-		b.rangesChanged.Wrap(func(right func(*Server, []netip.Prefix)) func(*Server, []netip.Prefix) {
+	{rulebook.Fault("second-range-ignored", "An API server restarted with dual-stack Service CIDRs keeps using its previous CIDRs.",
+		spec.APIDualStackEnabledNew), func(b *clusterBook) { rangesChanged.In(b).Off() }},
+	{rulebook.Fault("existing-become-dual-stack", "Enabling dual-stack on the cluster changes the ipFamilyPolicy of existing Services.",
+		spec.APIDualStackEnabledExisting), func(b *clusterBook) {
+		rangesChanged.In(b).Wrap(func(right func(*Server, []netip.Prefix)) func(*Server, []netip.Prefix) {
 			return func(s *Server, prefixes []netip.Prefix) {
 				right(s, prefixes)
 				stored, _ := s.store.list(services, "")
@@ -56,12 +65,14 @@ var startFaults = []clusterWrong{
 			}
 		})
 	}},
-	{fault.KubernetesNotOnFirst, func(b *clusterBook) {
-		b.kubernetesAddress.Wrap(func(right func(netip.Prefix) netip.Addr) func(netip.Prefix) netip.Addr {
+	{rulebook.Fault("kubernetes-not-on-first", "The \"kubernetes\" Service gets the second address of the Service CIDR.",
+		spec.AllocFirstAddressKubernetes, spec.AllocExample24StaticStart, spec.AllocExample20StaticStart, spec.AllocExample16StaticStart), func(b *clusterBook) {
+		kubernetesAddress.In(b).Wrap(func(right func(netip.Prefix) netip.Addr) func(netip.Prefix) netip.Addr {
 			return func(primary netip.Prefix) netip.Addr { return right(primary).Next() }
 		})
 	}},
-	{fault.SelectorAllNamespaces, func(b *clusterBook) { b.podsInReach.Replace(func(string) string { return "" }) }},
+	{rulebook.Fault("selector-all-namespaces", "Pods in other namespaces are selected.",
+		spec.ProxySelectorAllLabels), func(b *clusterBook) { podsInReach.In(b).Replace(func(string) string { return "" }) }},
 }
 
 // ownRecord makes rules that know what is in use now, and nothing that another server gives out later.
@@ -70,7 +81,7 @@ func (s *Server) ownRecord() (*service.Rules, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rules, s.cluster.recordRestored.Do(s, rules)
+	return rules, recordRestored.In(s.cluster).Do(s, rules)
 }
 
 // freeNew frees the addresses of all Services that have just been created, as if their creation had failed half-way.
@@ -85,27 +96,36 @@ func (s *Server) freeNew(rules *service.Rules) {
 
 // What can be wrong with ServiceCIDRs.
 var cidrFaults = []clusterWrong{
-	{fault.ServiceCIDRHostBits, func(b *clusterBook) {
-		b.newCIDRs.Wrap(func(right ranging) ranging {
+	{rulebook.Fault("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.", spec.AllocServiceCIDRValidation), func(b *clusterBook) {
+		newCIDRs.In(b).Wrap(func(right ranging) ranging {
 			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(masked(texts)) }
 		})
 	}},
-	{fault.ServiceCIDRMutable, func(b *clusterBook) {
-		b.cidrsKept.Replace(func(texts, _ []string) ([]netip.Prefix, field.ErrorList) { return parseCIDRs(texts) })
+	{rulebook.Fault("service-cidr-mutable", "The CIDRs of a ServiceCIDR can be changed.", spec.AllocServiceCIDRImmutable), func(b *clusterBook) {
+		cidrsKept.In(b).Replace(func(texts, _ []string) ([]netip.Prefix, field.ErrorList) { return parseCIDRs(texts) })
 	}},
-	{fault.ServiceCIDRIgnored, func(b *clusterBook) { b.rangeAdded.Off() }},
-	{fault.ServiceCIDRDeletedGives, func(b *clusterBook) { b.leavingGivesNothing.Off() }},
-	{fault.ServiceCIDRGoneInUse, func(b *clusterBook) { b.leavingWaits.Off() }},
-	{fault.ServiceCIDRNotReady, func(b *clusterBook) { b.defaultReady.Off() }},
-	{fault.ServiceCIDRNotRestored, func(b *clusterBook) { b.defaultRestored.Off() }},
-	{fault.ControllersForgetGap, func(b *clusterBook) { b.controllersCatchUp.Off() }},
-	{fault.ControllersAddAfterGap, func(b *clusterBook) {
-		b.controllersCatchUp.Replace(func(s *Server) {
+	{rulebook.Fault("service-cidr-ignored", "An added ServiceCIDR is stored but has no effect.",
+		spec.AllocServiceCIDRAddsRange, spec.AllocServiceCIDROwnBands, spec.AllocRangeIPv430), func(b *clusterBook) { rangeAdded.In(b).Off() }},
+	{rulebook.Fault("service-cidr-deleted-gives", "A terminating ServiceCIDR is still used for new allocations.",
+		spec.AllocNoRangeNoAddress, spec.AllocServiceCIDRDeletionWaits), func(b *clusterBook) { leavingGivesNothing.In(b).Off() }},
+	{rulebook.Fault("service-cidr-gone-in-use", "A deleted ServiceCIDR is removed while Services still use its addresses.",
+		spec.AllocServiceCIDRDeletionWaits), func(b *clusterBook) { leavingWaits.In(b).Off() }},
+	{rulebook.Fault("service-cidr-not-ready", "The default ServiceCIDR is never ready.",
+		spec.AllocServiceCIDRDefault), func(b *clusterBook) { defaultReady.In(b).Off() }},
+	{rulebook.Fault("service-cidr-not-restored", "The default ServiceCIDR is not recreated after deletion.",
+		spec.AllocServiceCIDRDefaultRestored), func(b *clusterBook) { defaultRestored.In(b).Off() }},
+	{rulebook.Fault("controllers-forget-gap", "After a restart, controllers do not reconcile an object until it changes.",
+		spec.ProxyEndpointsSettle), func(b *clusterBook) { controllersCatchUp.In(b).Off() }},
+	{rulebook.Fault("controllers-only-add-after-gap", "After a restart, controllers reconcile only Services that have no EndpointSlices.",
+		spec.ProxyEndpointsSettle), func(b *clusterBook) {
+		controllersCatchUp.In(b).Replace(func(s *Server) {
 			s.controlServices("", func(svc *corev1.Service) bool { return len(s.slicesOf(svc)) == 0 })
 		})
 	}},
-	{fault.SliceEditsKept, func(b *clusterBook) { b.slicesRestored.Off() }},
-	{fault.ServiceCIDREditKept, func(b *clusterBook) { b.defaultKept.Off() }},
+	{rulebook.Fault("slice-edits-kept", "A modified or deleted controller-managed EndpointSlice is not restored until a Pod or the Service changes.",
+		spec.ProxySlicesRestored), func(b *clusterBook) { slicesRestored.In(b).Off() }},
+	{rulebook.Fault("service-cidr-edit-kept", "The default ServiceCIDR stays Ready with CIDRs that the API server is not configured with.",
+		spec.AllocServiceCIDRDefaultEdited), func(b *clusterBook) { defaultKept.In(b).Off() }},
 }
 
 // masked clears the host bits of CIDRs.
@@ -121,38 +141,46 @@ func masked(texts []string) []string {
 
 // What can be wrong with IPAddresses.
 var ipAddressFaults = []clusterWrong{
-	{fault.IPAddressAnyName, func(b *clusterBook) { b.ipAddressName.Off() }},
-	{fault.IPAddressIgnored, func(b *clusterBook) {
-		b.ipAddressReserves.Replace(func(*Server, netip.Addr, *networkingv1.IPAddress) (transaction, error) { return noTransaction{}, nil })
+	{rulebook.Fault("ip-address-any-name", "The name of an IPAddress need not be in canonical form.",
+		spec.AllocIPAddressName), func(b *clusterBook) { ipAddressName.In(b).Off() }},
+	{rulebook.Fault("ip-address-ignored", "A user-created IPAddress does not reserve its address.", spec.AllocIPAddressReserves), func(b *clusterBook) {
+		ipAddressReserves.In(b).Replace(func(*Server, netip.Addr, *networkingv1.IPAddress) (transaction, error) { return noTransaction{}, nil })
 	}},
-	{fault.IPAddressTakenOver, func(b *clusterBook) {
-		b.ipAddressReserves.Replace(func(s *Server, ip netip.Addr, _ *networkingv1.IPAddress) (transaction, error) {
+	{rulebook.Fault("ip-address-taken-over", "A user-created IPAddress replaces the one that belongs to a Service.",
+		spec.AllocIPAddressDuplicateRefused), func(b *clusterBook) {
+		ipAddressReserves.In(b).Replace(func(s *Server, ip netip.Addr, _ *networkingv1.IPAddress) (transaction, error) {
 			s.addressReleased(ip)
 			return noTransaction{}, nil
 		})
 	}},
-	{fault.IPAddressMutable, func(b *clusterBook) { b.ipAddressParent.Off() }},
-	{fault.IPAddressUnlabeled, func(b *clusterBook) { b.ipAddressLabels.Off() }},
-	{fault.IPAddressNotRestored, func(b *clusterBook) { b.missingRestored.Off() }},
-	{fault.IPAddressOrphanKept, func(b *clusterBook) { b.unusedRemoved.Off() }},
+	{rulebook.Fault("ip-address-mutable", "The parent of an IPAddress can be changed.",
+		spec.AllocIPAddressParent), func(b *clusterBook) { ipAddressParent.In(b).Off() }},
+	{rulebook.Fault("ip-address-unlabeled", "The IPAddress of a Service has no labels.",
+		spec.AllocIPAddressPerClusterIP), func(b *clusterBook) { ipAddressLabels.In(b).Off() }},
+	{rulebook.Fault("ip-address-not-restored", "The IPAddress of a Service is not recreated after deletion.",
+		spec.AllocRepairMissing), func(b *clusterBook) { missingRestored.In(b).Off() }},
+	{rulebook.Fault("ip-address-orphan-kept", "An orphaned IPAddress is never deleted.",
+		spec.AllocRepairUnused), func(b *clusterBook) { unusedRemoved.In(b).Off() }},
 }
 
 // What can be wrong with the schema.
 var schemaFaults = []clusterWrong{
-	schemaWithout(fault.OpenAPIWithoutKind, "x-kubernetes-group-version-kind"),
-	schemaWithout(fault.OpenAPIWithoutIPMode, "ipMode"),
-	schemaWithout(fault.OpenAPIWithoutField, "healthCheckNodePort"),
-	schemaWithout(fault.OpenAPIWithoutRequired, "required"),
-	schemaWithout(fault.OpenAPIWithoutListTypes, "x-kubernetes-list-type"),
-	schemaWithout(fault.OpenAPIWithoutPatchKeys, "x-kubernetes-patch-merge-key"),
-	schemaWithout(fault.OpenAPIWithoutEnumeration, "enum"),
-	schemaWithout(fault.OpenAPIWithoutDefaults, "default"),
+	schemaWithout(rulebook.Fault("openapi-without-kind", "The OpenAPI schema omits the group, version and kind.",
+		spec.APIOpenapiPublished), "x-kubernetes-group-version-kind"),
+	schemaWithout(rulebook.Fault("openapi-without-ip-mode", "The OpenAPI schema omits ipMode.", spec.APIOpenapiIPMode), "ipMode"),
+	schemaWithout(rulebook.Fault("openapi-without-field", "The OpenAPI schema omits healthCheckNodePort.", spec.APIOpenapiFields), "healthCheckNodePort"),
+	schemaWithout(rulebook.Fault("openapi-without-required", "The OpenAPI schema marks no fields as required.", spec.APIOpenapiRequired), "required"),
+	schemaWithout(rulebook.Fault("openapi-without-list-types", "The OpenAPI schema omits list types.", spec.APIOpenapiListTypes), "x-kubernetes-list-type"),
+	schemaWithout(rulebook.Fault("openapi-without-patch-keys", "The OpenAPI schema omits patch merge keys.",
+		spec.APIOpenapiPatchStrategy), "x-kubernetes-patch-merge-key"),
+	schemaWithout(rulebook.Fault("openapi-without-enums", "The OpenAPI schema omits enum values.", spec.APIOpenapiEnums), "enum"),
+	schemaWithout(rulebook.Fault("openapi-without-defaults", "The OpenAPI schema omits defaults.", spec.APIOpenapiDefaults), "default"),
 }
 
 // schemaWithout is a fault: a key is missing everywhere in the schema of Services.
 func schemaWithout(f *fault.Fault, key string) clusterWrong {
 	return clusterWrong{f, func(b *clusterBook) {
-		b.schemaPublished.Wrap(func(right publishing) publishing {
+		schemaPublished.In(b).Wrap(func(right publishing) publishing {
 			return func(gv schema.GroupVersion) *openAPIDocument {
 				d := right(gv)
 				if gv != services.groupVersion() || d.err != nil {

@@ -20,14 +20,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	kjson "sigs.k8s.io/json"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with patches.
 var patchFaults = []requestWrong{
-	{fault.PatchFromCache, func(b *requestBook) {
+	{rulebook.Fault("patch-from-cache", "Patches are applied to a stale copy of the Service, cached by the first patch.",
+		spec.APIConcurrentPatches), func(b *requestBook) {
 		var first sync.Map // by UID, the state that the first patch of a Service has seen
-		b.changeOfLatest.Wrap(func(right func(*request, object) object) func(*request, object) object {
+		changeOfLatest.In(b).Wrap(func(right func(*request, object) object) func(*request, object) object {
 			return func(rq *request, stored object) object {
 				if rq.r.Method != http.MethodPatch {
 					return right(rq, stored)
@@ -38,8 +40,9 @@ var patchFaults = []requestWrong{
 		})
 		patched(func(obj, _ object) { obj.SetResourceVersion("") })(b)
 	}},
-	{fault.PatchMalformed500, func(b *requestBook) {
-		b.patchApplied.Wrap(func(right modifying) modifying {
+	{rulebook.Fault("patch-malformed-500", "A malformed patch returns 500.",
+		spec.APIPatchMalformed, spec.APIResourceVersionClientError), func(b *requestBook) {
+		patchApplied.In(b).Wrap(func(right modifying) modifying {
 			return func(rq *request, m modification) error {
 				err := right(rq, m)
 				if apierrors.IsBadRequest(err) {
@@ -49,8 +52,9 @@ var patchFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.PatchRefusalLost, func(b *requestBook) {
-		b.patchApplied.Wrap(func(right modifying) modifying {
+	{rulebook.Fault("patch-refusal-lost", "A patch with an invalid result returns the unchanged Service instead of an error.",
+		spec.APIPatchValidation, spec.APIStrategicMergeClientError), func(b *requestBook) {
+		patchApplied.In(b).Wrap(func(right modifying) modifying {
 			return func(rq *request, m modification) error {
 				err := right(rq, m)
 				if e := rq.server.store.get(rq.resource, rq.namespace, rq.name); e != nil && apierrors.IsInvalid(err) {
@@ -61,7 +65,9 @@ var patchFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.PatchedPortsByNumber, patched(func(obj, _ object) {
+	{rulebook.Fault("patched-ports-by-number", "A patch merges ports that have the same number.",
+		spec.APIJSONPatchSameNumber, spec.APIMergePatchSameNumber, spec.APIStrategicMergeSameNumber, spec.APIStrategicMergePorts, spec.APIApplyPortKeys,
+		spec.APIApplyPortProtocolDefault), patched(func(obj, _ object) {
 		svc := obj.(*corev1.Service)
 		seen := map[int32]bool{}
 		svc.Spec.Ports = slices.DeleteFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool {
@@ -71,16 +77,19 @@ var patchFaults = []requestWrong{
 		})
 	})},
 
-	{fault.JSONPatchValueNull, func(b *requestBook) { b.operationsHaveValues.Off() }},
-	{fault.JSONPatchFirstOnly, func(b *requestBook) {
-		b.operationsApplied.Wrap(func(right operating) operating {
+	{rulebook.Fault("json-patch-value-null", "A missing value in a JSON patch is treated as null.",
+		spec.APIJSONPatchValue), func(b *requestBook) { operationsHaveValues.In(b).Off() }},
+	{rulebook.Fault("json-patch-first-only", "Only the first operation of a JSON patch is applied.",
+		spec.APIJSONPatch, spec.APIJSONPatchAtomic), func(b *requestBook) {
+		operationsApplied.In(b).Wrap(func(right operating) operating {
 			return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
 				return right(patch[:min(1, len(patch))], document)
 			}
 		})
 	}},
-	{fault.JSONPatchPartial, func(b *requestBook) {
-		b.operationsApplied.Wrap(func(right operating) operating {
+	{rulebook.Fault("json-patch-partial", "When a JSON patch operation fails, the preceding operations are still applied.",
+		spec.APIJSONPatchAtomic), func(b *requestBook) {
+		operationsApplied.In(b).Wrap(func(right operating) operating {
 			return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
 				patched, err := right(patch, document)
 				for err != nil && len(patch) > 0 {
@@ -91,8 +100,8 @@ var patchFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.MergePatchNulls, func(b *requestBook) {
-		b.mergeApplied.Wrap(func(right merging) merging {
+	{rulebook.Fault("merge-patch-nulls", "A null value in a JSON merge patch does not remove the field.", spec.APIMergePatch), func(b *requestBook) {
+		mergeApplied.In(b).Wrap(func(right merging) merging {
 			return func(document, patch []byte) ([]byte, error) {
 				content := map[string]any{}
 				if _, err := kjson.UnmarshalStrict(patch, &content); err != nil {
@@ -107,12 +116,16 @@ var patchFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.StrategicMergeServerError, func(b *requestBook) { b.strategicMergeRefused.Replace(serverError) }},
-	{fault.StrategicMergePlain, func(b *requestBook) { b.strategicMerge.Replace((*patcher).mergePatch) }},
-	{fault.StrategicMergeWithout, strategic(func(patch map[string]any) {
+	{rulebook.Fault("strategic-merge-server-error", "A strategic merge patch that cannot be applied returns a server error.",
+		spec.APIStrategicMergeClientError), func(b *requestBook) { strategicMergeRefused.In(b).Replace(serverError) }},
+	{rulebook.Fault("strategic-merge-plain", "A strategic merge patch is treated as a JSON merge patch.",
+		spec.APIStrategicMergePorts, spec.APIStrategicMergeSameNumber), func(b *requestBook) { strategicMerge.In(b).Replace((*patcher).mergePatch) }},
+	{rulebook.Fault("strategic-merge-without-directives", "The directives of a strategic merge patch are dropped.",
+		spec.APIStrategicMergePorts), strategic(func(patch map[string]any) {
 		removeKeys(patch, func(k string, _ any) bool { return strings.HasPrefix(k, "$") })
 	})},
-	{fault.StrategicMergeMapWhole, strategic(func(patch map[string]any) {
+	{rulebook.Fault("strategic-merge-map-whole", "A strategic merge patch replaces labels and selector as a whole.",
+		spec.APIStrategicMergeMap), strategic(func(patch map[string]any) {
 		for parent, child := range map[string]string{"metadata": "labels", "spec": "selector"} {
 			if m, ok := patch[parent].(map[string]any); ok {
 				if whole, ok := m[child].(map[string]any); ok {
@@ -138,7 +151,7 @@ func patched(change func(obj, old object)) func(*requestBook) {
 // strategic is a fault: another strategic merge patch is applied.
 func strategic(change func(patch map[string]any)) func(*requestBook) {
 	return func(b *requestBook) {
-		b.strategicMergeApplied.Wrap(func(right strategicMerging) strategicMerging {
+		strategicMergeApplied.In(b).Wrap(func(right strategicMerging) strategicMerging {
 			return func(document, patch map[string]any, lookup strategicpatch.LookupPatchMeta) (map[string]any, error) {
 				change(patch)
 				return right(document, patch, lookup)
@@ -149,17 +162,19 @@ func strategic(change func(patch map[string]any)) func(*requestBook) {
 
 // What can be wrong with server-side apply.
 var applyFaults = []requestWrong{
-	{fault.ApplyNeedsObject, func(b *requestBook) { b.applyCreates.Off() }},
-	{fault.ApplyManagerOptional, func(b *requestBook) {
-		b.applyManagerNamed.Replace(func(o *metav1.PatchOptions, _ types.PatchType) field.ErrorList {
+	{rulebook.Fault("apply-needs-object", "Server-side apply cannot create a Service.",
+		spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) { applyCreates.In(b).Off() }},
+	{rulebook.Fault("apply-manager-optional", "A server-side apply without a fieldManager is attributed to \"unknown\".",
+		spec.APIApplyManagerRequired), func(b *requestBook) {
+		applyManagerNamed.In(b).Replace(func(o *metav1.PatchOptions, _ types.PatchType) field.ErrorList {
 			if o.FieldManager == "" {
 				o.FieldManager = "unknown"
 			}
 			return nil
 		})
 	}},
-	{fault.ApplyJSONOnly, func(b *requestBook) {
-		b.configurationRead.Wrap(func(right func([]byte) (map[string]any, error)) func([]byte) (map[string]any, error) {
+	{rulebook.Fault("apply-json-only", "Server-side apply accepts only JSON.", spec.APIApplyYaml), func(b *requestBook) {
+		configurationRead.In(b).Wrap(func(right func([]byte) (map[string]any, error)) func([]byte) (map[string]any, error) {
 			return func(data []byte) (map[string]any, error) {
 				configuration, err := right(data)
 				if err == nil && !json.Valid(data) {
@@ -169,8 +184,9 @@ var applyFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.ApplyProtocolRequired, func(b *requestBook) {
-		b.configurationTyped.Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
+	{rulebook.Fault("apply-protocol-required", "Server-side apply rejects ports that do not specify a protocol.",
+		spec.APIApplyPortProtocolDefault, spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) {
+		configurationTyped.In(b).Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
 			return func(configuration *unstructured.Unstructured) error {
 				ports, _, _ := unstructured.NestedSlice(configuration.Object, "spec", "ports")
 				for _, p := range ports {
@@ -182,26 +198,35 @@ var applyFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.ApplyDuplicateLastWins, func(b *requestBook) {
-		b.configurationTyped.Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
+	{rulebook.Fault("apply-duplicate-last-wins", "Server-side apply accepts duplicate ports and keeps the last one.",
+		spec.APIApplyPortDuplicate), func(b *requestBook) {
+		configurationTyped.In(b).Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
 			return func(configuration *unstructured.Unstructured) error {
 				keepLastPorts(configuration.Object)
 				return right(configuration)
 			}
 		})
 	}},
-	{fault.ApplyServerError, func(b *requestBook) {
-		b.configurationRefused.Replace(func(message string) error { return serverError(errors.New(message)) })
+	{rulebook.Fault("apply-server-error", "A server-side apply that does not match the schema returns a server error.",
+		spec.APIApplyClientError), func(b *requestBook) {
+		configurationRefused.In(b).Replace(func(message string) error { return serverError(errors.New(message)) })
 	}},
-	{fault.ApplyForces, apply(func(a *application) { a.force = true })},
-	{fault.ApplyForceIgnored, apply(func(a *application) { a.force = false })},
-	{fault.ApplyOneManager, apply(func(a *application) { a.manager = "apply" })},
-	{fault.ApplyKeepsOwn, apply(func(a *application) {
+	{rulebook.Fault("apply-forces", "Every server-side apply is forced.",
+		spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyUpdateConflict, spec.APIApplyAtomicLists, spec.APIApplyPortKeys, spec.APIApplyConditionsKeys),
+		apply(func(a *application) { a.force = true })},
+	{rulebook.Fault("apply-force-ignored", "Server-side apply ignores the force option.",
+		spec.APIApplyForce, spec.APIApplyAtomicLists), apply(func(a *application) { a.force = false })},
+	{rulebook.Fault("apply-one-manager", "Every server-side apply is attributed to the same field manager.",
+		spec.APIApplyManagedFields, spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys,
+		spec.APIApplyConditionsKeys), apply(func(a *application) { a.manager = "apply" })},
+	{rulebook.Fault("apply-keeps-own", "Fields that a field manager omits from its configuration are not removed.",
+		spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault), apply(func(a *application) {
 		a.live.SetManagedFields(slices.DeleteFunc(a.live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
 			return e.Manager == a.manager && e.Operation == metav1.ManagedFieldsOperationApply
 		}))
 	})},
-	{fault.ApplySelectorsGranular, patched(func(obj, old object) {
+	{rulebook.Fault("apply-selectors-granular", "Server-side apply merges the selector with the stored one.",
+		spec.APIApplyAtomicLists), patched(func(obj, old object) {
 		svc := obj.(*corev1.Service)
 		for k, v := range old.(*corev1.Service).Spec.Selector {
 			if _, ok := svc.Spec.Selector[k]; !ok && svc.Spec.Selector != nil {
@@ -214,7 +239,7 @@ var applyFaults = []requestWrong{
 // apply is a fault: a configuration is applied in another way.
 func apply(change func(*application)) func(*requestBook) {
 	return func(b *requestBook) {
-		b.configurationApplied.Wrap(func(right applying) applying {
+		configurationApplied.In(b).Wrap(func(right applying) applying {
 			return func(a application) (runtime.Object, error) {
 				change(&a)
 				return right(a)

@@ -8,25 +8,28 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/watch"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with lists.
 var listFaults = []requestWrong{
-	{fault.ListEverywhere, func(b *requestBook) { b.listNamespace.Off() }},
-	{fault.ListDefaultOnly, func(b *requestBook) {
-		b.listNamespace.Wrap(func(right func(*request) string) func(*request) string {
+	{rulebook.Fault("list-everywhere", "Listing one namespace returns Services from all namespaces.",
+		spec.APIListNamespace, spec.APIListLabels), func(b *requestBook) { listNamespace.In(b).Off() }},
+	{rulebook.Fault("list-default-only", "Listing all namespaces returns only Services in the default namespace.",
+		spec.APIListNamespace), func(b *requestBook) {
+		listNamespace.In(b).Wrap(func(right func(*request) string) func(*request) string {
 			return func(rq *request) string { return cmp.Or(right(rq), metav1.NamespaceDefault) }
 		})
 	}},
-	{fault.ListLabelsIgnored, func(b *requestBook) {
-		b.listSelected.Wrap(selectedBy(func(options *internalversion.ListOptions) { options.LabelSelector = nil }))
+	{rulebook.Fault("list-labels-ignored", "A list ignores its label selector.", spec.APIListLabels), func(b *requestBook) {
+		listSelected.In(b).Wrap(selectedBy(func(options *internalversion.ListOptions) { options.LabelSelector = nil }))
 	}},
-	{fault.ListFieldsIgnored, func(b *requestBook) {
-		b.listSelected.Wrap(selectedBy(func(options *internalversion.ListOptions) { options.FieldSelector = nil }))
+	{rulebook.Fault("list-fields-ignored", "A list ignores its field selector.", spec.APIListFields), func(b *requestBook) {
+		listSelected.In(b).Wrap(selectedBy(func(options *internalversion.ListOptions) { options.FieldSelector = nil }))
 	}},
-	{fault.ListFieldsTolerated, func(b *requestBook) {
-		b.fieldsSelectable.Wrap(func(right selecting) selecting {
+	{rulebook.Fault("list-fields-tolerated", "A field selector on an unsupported field is ignored.", spec.APIListFieldsUnsupported), func(b *requestBook) {
+		fieldsSelectable.In(b).Wrap(func(right selecting) selecting {
 			return func(res *resource, selector fields.Selector) (fields.Selector, error) {
 				selector, err := right(res, selector)
 				if err != nil {
@@ -36,8 +39,9 @@ var listFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.ContinueLatest, func(b *requestBook) {
-		b.listContinued.Wrap(func(right continuing) continuing {
+	{rulebook.Fault("continue-latest", "Later pages of a list use the latest state instead of the original snapshot.",
+		spec.APIListChunks), func(b *requestBook) {
+		listContinued.In(b).Wrap(func(right continuing) continuing {
 			return func(rq *request, token string) (entries []*entry, version uint64, after string, err error) {
 				if _, version, after, err = right(rq, token); err != nil {
 					return nil, 0, "", err
@@ -47,8 +51,8 @@ var listFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.ContinueRestarts, func(b *requestBook) {
-		b.listContinued.Wrap(func(right continuing) continuing {
+	{rulebook.Fault("continue-restarts", "An invalid continue token restarts the list.", spec.APIListContinueInvalid), func(b *requestBook) {
+		listContinued.In(b).Wrap(func(right continuing) continuing {
 			return func(rq *request, token string) (entries []*entry, version uint64, after string, err error) {
 				if _, err := parseContinueToken(token); err != nil {
 					entries, version = rq.server.store.list(rq.resource, "")
@@ -72,16 +76,19 @@ func selectedBy(change func(*internalversion.ListOptions)) func(matching) matchi
 
 // What can be wrong with watches.
 var watchFaults = []requestWrong{
-	{fault.WatchWithoutInitial, func(b *requestBook) { b.watchBeginsWithAll.Off() }},
-	{fault.WatchRepeats, func(b *requestBook) {
-		b.watchFromVersion.Wrap(func(right func(*store, *resource, uint64) (uint64, error)) func(*store, *resource, uint64) (uint64, error) {
+	{rulebook.Fault("watch-without-initial", "A watch without a resourceVersion begins with the next change.",
+		spec.APIWatchInitial), func(b *requestBook) { watchBeginsWithAll.In(b).Off() }},
+	{rulebook.Fault("watch-repeats", "A watch redelivers the event at its starting resourceVersion.",
+		spec.APIWatchFromVersion, spec.APIWatchEvents), func(b *requestBook) {
+		watchFromVersion.In(b).Wrap(func(right func(*store, *resource, uint64) (uint64, error)) func(*store, *resource, uint64) (uint64, error) {
 			return func(s *store, res *resource, version uint64) (uint64, error) {
 				return right(s, res, version-min(version, 1))
 			}
 		})
 	}},
-	{fault.WatchSelectorOfAdded, func(b *requestBook) {
-		b.changeSeen.Wrap(func(right noticing) noticing {
+	{rulebook.Fault("watch-selector-of-added", "A watch with a selector reports MODIFIED when a Service stops matching.",
+		spec.APIWatchSelector), func(b *requestBook) {
+		changeSeen.In(b).Wrap(func(right noticing) noticing {
 			return func(e *event, was, is bool) (watch.EventType, object) {
 				if was && !is && e.kind != watch.Deleted {
 					return watch.Modified, e.object
@@ -90,8 +97,8 @@ var watchFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.WatchAllAdded, func(b *requestBook) {
-		b.changeSeen.Wrap(func(right noticing) noticing {
+	{rulebook.Fault("watch-all-added", "A watch reports every change as ADDED.", spec.APIWatchEvents), func(b *requestBook) {
+		changeSeen.In(b).Wrap(func(right noticing) noticing {
 			return func(e *event, was, is bool) (watch.EventType, object) {
 				_, obj := right(e, was, is)
 				return watch.Added, obj

@@ -11,31 +11,35 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with answers of any kind.
 var answerFaults = []requestWrong{
-	{fault.AnyIsYAML, negotiated(func(r *http.Request, e encoding) (encoding, error) {
+	{rulebook.Fault("any-is-yaml", "A client that accepts any media type gets YAML.",
+		spec.APIContentJSON), negotiated(func(r *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaJSON && r.Header.Get("Accept") == "*/*" {
 			e.media = mediaYAML
 		}
 		return e, nil
 	})},
-	{fault.YAMLIsJSON, negotiated(func(_ *http.Request, e encoding) (encoding, error) {
+	{rulebook.Fault("yaml-is-json", "A client that requests YAML gets JSON.",
+		spec.APIContentYaml), negotiated(func(_ *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaYAML {
 			e.media = mediaJSON
 		}
 		return e, nil
 	})},
-	{fault.ProtobufRefused, negotiated(func(_ *http.Request, e encoding) (encoding, error) {
+	{rulebook.Fault("protobuf-refused", "Protobuf is not supported.",
+		spec.APIContentProtobuf), negotiated(func(_ *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaProtobuf {
 			return encoding{}, notAcceptable()
 		}
 		return e, nil
 	})},
-	{fault.AnyMediaIsServed, func(b *requestBook) {
-		b.mediaNegotiated.Wrap(func(right negotiating) negotiating {
+	{rulebook.Fault("any-media-is-served", "A client that accepts no supported media type gets JSON.", spec.APIAcceptUnsupported), func(b *requestBook) {
+		mediaNegotiated.In(b).Wrap(func(right negotiating) negotiating {
 			return func(r *http.Request, watch bool) (encoding, error) {
 				e, err := right(r, watch)
 				if err != nil {
@@ -45,14 +49,16 @@ var answerFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.MethodNotFound, func(b *requestBook) { b.methodRefused.Replace(unknownPath) }},
-	{fault.ProxyBadGateway, func(b *requestBook) {
-		b.noEndpointAnswers.Replace(func(name string) error {
+	{rulebook.Fault("method-not-found", "An unsupported HTTP method returns 404.",
+		spec.APIMethodNotAllowed), func(b *requestBook) { methodRefused.In(b).Replace(unknownPath) }},
+	{rulebook.Fault("proxy-bad-gateway", "The proxy subresource returns 502 if there are no endpoints.",
+		spec.APIProxyNoEndpoints, spec.APIProxyUnknownPort), func(b *requestBook) {
+		noEndpointAnswers.In(b).Replace(func(name string) error {
 			return apierrors.NewGenericServerResponse(http.StatusBadGateway, "get", services.groupResource(), name, "no endpoint answers", 0, false)
 		})
 	}},
-	{fault.WarningCode, func(b *requestBook) {
-		b.warningWritten.Wrap(func(right func(string) (string, error)) func(string) (string, error) {
+	{rulebook.Fault("warning-code", "Warnings have code 199.", spec.APIWarningForm), func(b *requestBook) {
+		warningWritten.In(b).Wrap(func(right func(string) (string, error)) func(string) (string, error) {
 			return func(text string) (string, error) {
 				header, err := right(text)
 				if err != nil {
@@ -62,15 +68,15 @@ var answerFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.WarningAlways, func(b *requestBook) {
-		b.warned.Wrap(func(right warning) warning {
+	{rulebook.Fault("warning-always", "Every create and update returns a warning.", spec.APIWarningForm), func(b *requestBook) {
+		warned.In(b).Wrap(func(right warning) warning {
 			return func(s *Server, svc *corev1.Service, subresource string) []string {
 				return append(right(s, svc, subresource), "this Service was written")
 			}
 		})
 	}},
-	{fault.ManagedFieldsHidden, func(b *requestBook) {
-		b.serviceSeen.Wrap(func(right seeing) seeing {
+	{rulebook.Fault("managed-fields-hidden", "metadata.managedFields is not returned.", spec.APIApplyManagedFields), func(b *requestBook) {
+		serviceSeen.In(b).Wrap(func(right seeing) seeing {
 			return func(s *Server, svc *corev1.Service) *corev1.Service {
 				seen := right(s, svc).DeepCopy()
 				seen.ManagedFields = nil
@@ -78,14 +84,17 @@ var answerFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.DiscoveryWithoutStatus, discover(func(list []metav1.APIResource) []metav1.APIResource {
+	{rulebook.Fault("discovery-without-status", "Discovery does not list the status subresource.",
+		spec.APIDiscoverySubresources), discover(func(list []metav1.APIResource) []metav1.APIResource {
 		return slices.DeleteFunc(list, func(r metav1.APIResource) bool { return r.Name == services.name+"/status" })
 	})},
-	{fault.DiscoveryWithoutCollection, discover(func(list []metav1.APIResource) []metav1.APIResource {
+	{rulebook.Fault("discovery-without-collection", "Discovery does not list deletecollection.",
+		spec.APIDiscoveryVerbs), discover(func(list []metav1.APIResource) []metav1.APIResource {
 		list[0].Verbs = slices.DeleteFunc(slices.Clone(list[0].Verbs), func(v string) bool { return v == "deletecollection" })
 		return list
 	})},
-	{fault.DiscoveryWithoutNames, discover(func(list []metav1.APIResource) []metav1.APIResource {
+	{rulebook.Fault("discovery-without-names", "Discovery lists neither short names nor categories.",
+		spec.APIDiscoveryNames), discover(func(list []metav1.APIResource) []metav1.APIResource {
 		list[0].ShortNames, list[0].Categories = nil, nil
 		return list
 	})},
@@ -94,7 +103,7 @@ var answerFaults = []requestWrong{
 // negotiated is a fault: what was negotiated is changed.
 func negotiated(change func(r *http.Request, e encoding) (encoding, error)) func(*requestBook) {
 	return func(b *requestBook) {
-		b.mediaNegotiated.Wrap(func(right negotiating) negotiating {
+		mediaNegotiated.In(b).Wrap(func(right negotiating) negotiating {
 			return func(r *http.Request, watch bool) (encoding, error) {
 				e, err := right(r, watch)
 				if err != nil {
@@ -109,7 +118,7 @@ func negotiated(change func(r *http.Request, e encoding) (encoding, error)) func
 // discover is a fault: discovery says something else of Services.
 func discover(change func([]metav1.APIResource) []metav1.APIResource) func(*requestBook) {
 	return func(b *requestBook) {
-		b.discovered.Wrap(func(right discovering) discovering {
+		discovered.In(b).Wrap(func(right discovering) discovering {
 			return func(res *resource) []metav1.APIResource { return change(right(res)) }
 		})
 	}
@@ -117,8 +126,8 @@ func discover(change func([]metav1.APIResource) []metav1.APIResource) func(*requ
 
 // What can be wrong with how bodies are read.
 var bodyFaults = []requestWrong{
-	{fault.AnyMediaIsRead, func(b *requestBook) {
-		b.mediaRead.Wrap(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
+	{rulebook.Fault("any-media-is-read", "The Content-Type of a request is ignored.", spec.APIContentUnsupported), func(b *requestBook) {
+		mediaRead.In(b).Wrap(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
 			return func(media string, accepted []string) (string, error) {
 				read, err := right(media, accepted)
 				if err != nil {
@@ -128,11 +137,12 @@ var bodyFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.MalformedBody500, func(b *requestBook) {
-		b.bodyRefused.Replace(func(message string) error { return apierrors.NewInternalError(errors.New(message)) })
+	{rulebook.Fault("malformed-body-500", "A request body that is not a Service returns 500.", spec.APIMalformedBody), func(b *requestBook) {
+		bodyRefused.In(b).Replace(func(message string) error { return apierrors.NewInternalError(errors.New(message)) })
 	}},
-	{fault.TypeMetaUnchecked, func(b *requestBook) {
-		b.objectRead.Replace(func(s *Server, res *resource, _ runtime.Decoder, data []byte) (object, error) {
+	{rulebook.Fault("type-meta-unchecked", "apiVersion and kind are stored without validation.",
+		spec.APIVersionReturned, spec.APIVersionUnrecognized, spec.APIKindInferred, spec.APIKindMatchesEndpoint, spec.APIKindImmutable), func(b *requestBook) {
+		objectRead.In(b).Replace(func(s *Server, res *resource, _ runtime.Decoder, data []byte) (object, error) {
 			obj := res.newObject()
 			if err := yaml.Unmarshal(data, obj); err != nil {
 				return nil, apierrors.NewBadRequest(err.Error())
@@ -141,8 +151,8 @@ var bodyFaults = []requestWrong{
 			return obj, nil
 		})
 	}},
-	{fault.UnknownFieldsStored, func(b *requestBook) {
-		b.objectRead.Wrap(func(right reading) reading {
+	{rulebook.Fault("unknown-fields-stored", "Unknown fields are kept in an annotation.", spec.APIUnknownFieldDropped), func(b *requestBook) {
+		objectRead.In(b).Wrap(func(right reading) reading {
 			return func(s *Server, res *resource, decoder runtime.Decoder, data []byte) (object, error) {
 				obj, err := right(s, res, decoder, data)
 				if obj != nil {
@@ -152,8 +162,8 @@ var bodyFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.URLNameWins, func(b *requestBook) {
-		b.nameOfURL.Wrap(func(right identifying) identifying {
+	{rulebook.Fault("url-name-wins", "The name in the URL overrides the name in the request body.", spec.APINameMatchesUrl), func(b *requestBook) {
+		nameOfURL.In(b).Wrap(func(right identifying) identifying {
 			return func(rq *request, obj object) error {
 				if obj.GetName() != "" {
 					obj.SetName(rq.name)
@@ -162,8 +172,9 @@ var bodyFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.URLNamespaceWins, func(b *requestBook) {
-		b.namespaceOfURL.Replace(func(rq *request, obj object) error {
+	{rulebook.Fault("url-namespace-wins", "The namespace in the URL overrides the namespace in the request body.",
+		spec.APINameMatchesUrl), func(b *requestBook) {
+		namespaceOfURL.In(b).Replace(func(rq *request, obj object) error {
 			obj.SetNamespace(rq.namespace)
 			return nil
 		})
@@ -186,10 +197,10 @@ func keepUnknown(obj object, data []byte) {
 
 // What can be wrong with the parameters of writes.
 var parameterFaults = []requestWrong{
-	{fault.DryRunAnyValue, func(b *requestBook) { b.dryRunValue.Off() }},
-	{fault.ValidationAnyValue, func(b *requestBook) {
-		b.validationDefault.Wrap(func(right func(string) string) func(string) string {
-			known := b.validationValue.Do
+	{rulebook.Fault("dry-run-any-value", "Any dryRun value is treated as All.", spec.APIDryRunValue), func(b *requestBook) { dryRunValue.In(b).Off() }},
+	{rulebook.Fault("field-validation-any-value", "An unknown fieldValidation value is ignored.", spec.APIFieldValidationValue), func(b *requestBook) {
+		validationDefault.In(b).Wrap(func(right func(string) string) func(string) string {
+			known := validationValue.In(b).Do
 			return func(validation string) string {
 				if len(known(validation)) > 0 {
 					validation = ""
@@ -197,14 +208,15 @@ var parameterFaults = []requestWrong{
 				return right(validation)
 			}
 		})
-		b.validationValue.Off()
+		validationValue.In(b).Off()
 	}},
-	{fault.StrictWarns, func(b *requestBook) {
-		b.unknownRefused.Off()
-		b.unknownWarnedOf.Replace(func(validation string) bool { return validation != metav1.FieldValidationIgnore })
+	{rulebook.Fault("strict-warns", "fieldValidation Strict is treated as Warn.", spec.APIFieldValidationStrict), func(b *requestBook) {
+		unknownRefused.In(b).Off()
+		unknownWarnedOf.In(b).Replace(func(validation string) bool { return validation != metav1.FieldValidationIgnore })
 	}},
-	{fault.WarnIgnores, func(b *requestBook) { b.unknownWarnedOf.Off() }},
-	{fault.IgnoreWarns, func(b *requestBook) {
-		b.unknownWarnedOf.Replace(func(validation string) bool { return validation != metav1.FieldValidationStrict })
+	{rulebook.Fault("warn-ignores", "fieldValidation Warn is treated as Ignore.",
+		spec.APIFieldValidationWarn, spec.APIWarningForm), func(b *requestBook) { unknownWarnedOf.In(b).Off() }},
+	{rulebook.Fault("ignore-warns", "fieldValidation Ignore is treated as Warn.", spec.APIFieldValidationIgnore), func(b *requestBook) {
+		unknownWarnedOf.In(b).Replace(func(validation string) bool { return validation != metav1.FieldValidationStrict })
 	}},
 }

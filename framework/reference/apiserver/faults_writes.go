@@ -14,20 +14,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with creates.
 var createFaults = []requestWrong{
-	{fault.ResourceVersionDropped, func(b *requestBook) {
-		rule.Find(b.creates, versionUnset.Name).Replace(func(_ *Server, _ *resource, obj object) error {
+	{rulebook.Fault("resource-version-dropped", "The resourceVersion of a new Service is ignored.", spec.APIResourceVersionOnCreate), func(b *requestBook) {
+		createSteps.Find(b, versionUnset).Replace(func(_ *Server, _ *resource, obj object) error {
 			obj.SetResourceVersion("")
 			return nil
 		})
 	}},
-	{fault.UIDOfClient, func(b *requestBook) {
-		rule.Find(b.creates, systemMetadata.Name).Wrap(func(right making) making {
+	{rulebook.Fault("uid-of-client", "A new Service keeps the uid that the client sent.", spec.APISystemMetadata), func(b *requestBook) {
+		createSteps.Find(b, systemMetadata).Wrap(func(right making) making {
 			return func(s *Server, res *resource, obj object) error {
 				sent := obj.GetUID()
 				err := right(s, res, obj)
@@ -38,8 +38,9 @@ var createFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.NamespaceDefaulted, func(b *requestBook) {
-		rule.Find(b.creates, namespaceExists.Name).Wrap(func(right making) making {
+	{rulebook.Fault("namespace-defaulted", "A Service for a nonexistent namespace is created in the default namespace.",
+		spec.APINamespaceExists), func(b *requestBook) {
+		createSteps.Find(b, namespaceExists).Wrap(func(right making) making {
 			return func(s *Server, res *resource, obj object) error {
 				if right(s, res, obj) != nil {
 					obj.SetNamespace(metav1.NamespaceDefault)
@@ -48,19 +49,23 @@ var createFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.OwnersDropped, made(func(obj object) { obj.SetOwnerReferences(nil) })},
-	{fault.NameOptional, made(func(obj object) {
+	{rulebook.Fault("owners-dropped", "Owner references are not stored.", spec.APIMetadataPreserved), made(func(obj object) { obj.SetOwnerReferences(nil) })},
+	{rulebook.Fault("name-optional", "A Service without a name is given one.", spec.APINameRequired), made(func(obj object) {
 		if obj.GetName() == "" && obj.GetGenerateName() == "" {
 			obj.SetGenerateName("service-")
 		}
 	})},
-	{fault.NotReadyLost, made(func(obj object) { obj.(*corev1.Service).Spec.PublishNotReadyAddresses = false })},
-	{fault.GenerateNameConstant, generate(func(obj object, suffix string) {
+	{rulebook.Fault("publish-not-ready-lost", "publishNotReadyAddresses is not stored on create.",
+		spec.APISpecPreserved, spec.APIPublishNotReadyAddresses), made(func(obj object) { obj.(*corev1.Service).Spec.PublishNotReadyAddresses = false })},
+	{rulebook.Fault("generate-name-constant", "A generateName prefix always produces the same name.",
+		spec.APIGenerateName), generate(func(obj object, suffix string) {
 		obj.SetName(strings.TrimSuffix(obj.GetName(), suffix) + "00000")
 	})},
-	{fault.GenerateNameLong, generate(func(obj object, suffix string) { obj.SetName(obj.GetGenerateName() + suffix) })},
-	{fault.RefusedCreateStored, func(b *requestBook) {
-		b.createAccepted.Wrap(func(right accepting) accepting {
+	{rulebook.Fault("generate-name-long", "A long generateName prefix is not truncated.",
+		spec.APIGenerateName), generate(func(obj object, suffix string) { obj.SetName(obj.GetGenerateName() + suffix) })},
+	{rulebook.Fault("refused-create-stored", "A rejected create still persists the Service.",
+		spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused), func(b *requestBook) {
+		createAccepted.In(b).Wrap(func(right accepting) accepting {
 			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
 				tx, err := right(s, res, obj, dryRun)
 				if err != nil {
@@ -70,8 +75,9 @@ var createFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.CreateIdempotent, func(b *requestBook) {
-		b.nameUnique.Wrap(func(right conflicting) conflicting {
+	{rulebook.Fault("create-idempotent", "Creating a Service with an existing name returns the existing Service.",
+		spec.APINameUnique, spec.APIFinalizerHolds), func(b *requestBook) {
+		nameUnique.In(b).Wrap(func(right conflicting) conflicting {
 			return func(s *Server, res *resource, obj object, err error) (object, error) {
 				if existing := s.store.get(res, obj.GetNamespace(), obj.GetName()); existing != nil {
 					return existing.view, nil
@@ -80,26 +86,26 @@ var createFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.PUTNeedsObject, func(b *requestBook) { b.putCreates.Off() }},
-	{fault.StatusCreates, func(b *requestBook) {
-		b.putCreates.Replace(func(rq *request) bool { return rq.resource.createOnUpdate })
+	{rulebook.Fault("put-needs-object", "An update (PUT) cannot create a Service.", spec.APIPUTCreates), func(b *requestBook) { putCreates.In(b).Off() }},
+	{rulebook.Fault("status-creates", "Updating the status of a nonexistent Service creates the Service.", spec.APIStatusNotCreated), func(b *requestBook) {
+		putCreates.In(b).Replace(func(rq *request) bool { return rq.resource.createOnUpdate })
 	}},
 }
 
 // made is a fault: something of a new object is changed.
 func made(change func(object)) func(*requestBook) {
 	return func(b *requestBook) {
-		b.creates = append(b.creates, bug(func(_ *Server, _ *resource, obj object) error {
+		createSteps.Append(b, func(_ *Server, _ *resource, obj object) error {
 			change(obj)
 			return nil
-		}))
+		})
 	}
 }
 
 // generate is a fault: a name that was made from generateName, with a suffix, is changed.
 func generate(change func(obj object, suffix string)) func(*requestBook) {
 	return func(b *requestBook) {
-		b.nameGenerated.Wrap(func(right func(object)) func(object) {
+		nameGenerated.In(b).Wrap(func(right func(object)) func(object) {
 			return func(obj object) {
 				right(obj)
 				change(obj, obj.GetName()[len(obj.GetName())-generatedSuffix:])
@@ -111,49 +117,56 @@ func generate(change func(obj object, suffix string)) func(*requestBook) {
 // failing is a fault: some changes of a Service end in an error of the server.
 func failing(some func(rq *request, svc, old *corev1.Service) bool) func(*requestBook) {
 	return func(b *requestBook) {
-		b.updates = append(b.updates, bug(func(rq *request, obj, old object) error {
+		updateSteps.Append(b, func(rq *request, obj, old object) error {
 			svc, is := obj.(*corev1.Service)
 			if is && rq.subresource == "" && some(rq, svc, old.(*corev1.Service)) {
 				return apierrors.NewInternalError(errors.New("runtime error: invalid memory address or nil pointer dereference"))
 			}
 			return nil
-		}))
+		})
 	}
 }
 
 // What can be wrong with updates and patches.
 var changeFaults = []requestWrong{
-	{fault.StatusFinalizerKeeps, func(b *requestBook) {
-		b.lastFinalizerFrees.Wrap(func(right func(*Server, *resource, object, string)) func(*Server, *resource, object, string) {
-			return func(s *Server, res *resource, obj object, subresource string) {
+	{rulebook.Fault("status-finalizer-keeps", "A Service's allocations leak if a status update removes its last finalizer.",
+		spec.AllocFinalizerKeeps, spec.AllocNodePortDeleteReleases, spec.AllocDeleteReleases), func(b *requestBook) {
+		lastFinalizerFrees.In(b).Wrap(func(right func(string, func())) func(string, func()) {
+			return func(subresource string, release func()) {
 				if subresource == "" {
-					right(s, res, obj, subresource)
+					right(subresource, release)
 				}
 			}
 		})
 	}},
-	{fault.SameNumberPatchFails, failing(func(rq *request, svc, old *corev1.Service) bool {
+	{rulebook.Fault("same-number-patch-fails", "A no-op patch fails on a Service that uses one node port for two protocols.",
+		spec.APIStrategicMergeSameNumber, spec.APINodePortShared), failing(func(rq *request, svc, old *corev1.Service) bool {
 		ports := old.Spec.Ports
 		return rq.r.Method == http.MethodPatch && len(ports) == 2 && ports[0].NodePort != 0 && ports[0].NodePort == ports[1].NodePort && equality.Semantic.DeepEqual(svc.Spec, old.Spec)
 	})},
-	{fault.NumberlessPortFails, failing(func(rq *request, svc, old *corev1.Service) bool {
+	{rulebook.Fault("numberless-port-fails", "An update (PUT) that adds a port without a nodePort fails.",
+		spec.APINodePortKept, spec.APIUpdateReplaces), failing(func(rq *request, svc, old *corev1.Service) bool {
 		return rq.r.Method == http.MethodPut && old.Spec.Type == corev1.ServiceTypeNodePort && len(svc.Spec.Ports) > len(old.Spec.Ports) && svc.Spec.Ports[0].NodePort == 0
 	})},
-	{fault.TypeAlonePatchFails, failing(func(rq *request, svc, old *corev1.Service) bool {
+	{rulebook.Fault("type-alone-patch-fails", "A strategic merge patch that only sets type LoadBalancer fails on a Service with two ports.",
+		spec.APITypeChange, spec.APILoadBalancerNodePortsDefault), failing(func(rq *request, svc, old *corev1.Service) bool {
 		was := old.Spec
 		was.Type = corev1.ServiceTypeLoadBalancer
 		return rq.r.Header.Get("Content-Type") == "application/strategic-merge-patch+json" && old.Spec.Type == corev1.ServiceTypeClusterIP && len(was.Ports) > 1 &&
 			svc.Spec.Type == was.Type && len(svc.Spec.Ports) == len(was.Ports)
 	})},
-	{fault.UIDIgnored, changed(func(_ *request, obj, old object) { obj.SetUID(old.GetUID()) })},
-	{fault.StaleWriteWins, func(b *requestBook) {
-		rule.Find(b.updates, versionCurrent.Name).Replace(func(rq *request, obj, _ object) error {
-			_, err := rq.book.versionRead.Do(obj.GetResourceVersion())
+	{rulebook.Fault("uid-ignored", "An update can specify any uid.",
+		spec.APIUidImmutable), changed(func(_ *request, obj, old object) { obj.SetUID(old.GetUID()) })},
+	{rulebook.Fault("stale-write-wins", "The resourceVersion in an update or patch is not checked.",
+		spec.APIStaleUpdate, spec.APIStalePatch), func(b *requestBook) {
+		updateSteps.Find(b, versionCurrent).Replace(func(rq *request, obj, _ object) error {
+			_, err := versionRead.In(rq.book).Do(obj.GetResourceVersion())
 			return err
 		})
 	}},
-	{fault.ResourceVersionServerError, func(b *requestBook) {
-		b.versionRead.Wrap(func(right func(string) (uint64, error)) func(string) (uint64, error) {
+	{rulebook.Fault("resource-version-server-error", "A non-numeric resourceVersion returns a server error.",
+		spec.APIResourceVersionClientError), func(b *requestBook) {
+		versionRead.In(b).Wrap(func(right func(string) (uint64, error)) func(string) (uint64, error) {
 			return func(version string) (uint64, error) {
 				v, err := right(version)
 				if err != nil {
@@ -163,8 +176,9 @@ var changeFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.InternalPolicyOfStatusWrites, func(b *requestBook) {
-		b.changeAnswered.Replace(func(rq *request, view object) object {
+	{rulebook.Fault("internal-policy-of-status-writes", "The response to a status update of an ExternalName Service includes internalTrafficPolicy.",
+		spec.APIInternalTrafficPolicyExternalName), func(b *requestBook) {
+		changeAnswered.In(b).Replace(func(rq *request, view object) object {
 			svc, ok := view.(*corev1.Service)
 			if !ok || rq.subresource != "status" || svc.Spec.Type != corev1.ServiceTypeExternalName {
 				return view
@@ -174,8 +188,8 @@ var changeFaults = []requestWrong{
 			return shown
 		})
 	}},
-	{fault.ResourceVersionRequired, func(b *requestBook) {
-		rule.Find(b.updates, versionCurrent.Name).Wrap(func(right changing) changing {
+	{rulebook.Fault("resource-version-required", "An update without a resourceVersion is rejected.", spec.APIUnconditionalUpdate), func(b *requestBook) {
+		updateSteps.Find(b, versionCurrent).Wrap(func(right changing) changing {
 			return func(rq *request, obj, old object) error {
 				if obj.GetResourceVersion() == "" {
 					return refusal(rq.resource, rq.name, field.ErrorList{field.Required(field.NewPath("metadata", "resourceVersion"), "must be specified for an update")})
@@ -184,8 +198,8 @@ var changeFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.ResourceVersionOfSpec, func(b *requestBook) {
-		b.changeStored.Replace(func(s *Server, res *resource, old *entry, obj object, writes []write) (*entry, error) {
+	{rulebook.Fault("resource-version-of-spec", "resourceVersion changes only when the spec changes.", spec.APIResourceVersionChanges), func(b *requestBook) {
+		changeStored.In(b).Replace(func(s *Server, res *resource, old *entry, obj object, writes []write) (*entry, error) {
 			return s.store.update(res, old, obj, func(obj object) object {
 				if equality.Semantic.DeepEqual(obj.(*corev1.Service).Spec, old.stored.(*corev1.Service).Spec) {
 					obj.SetResourceVersion(old.stored.GetResourceVersion())
@@ -194,15 +208,18 @@ var changeFaults = []requestWrong{
 			}, writes)
 		})
 	}},
-	{fault.UnchangedWritten, func(b *requestBook) { b.unchangedStays.Off() }},
-	{fault.UpdatesUnowned, func(b *requestBook) {
-		b.updateOwned.Replace(func(_ *Server, _ *resource, old *entry, obj *object, _, _ string) error {
+	{rulebook.Fault("unchanged-written", "A no-op request changes resourceVersion.",
+		spec.APIResourceVersionChanges), func(b *requestBook) { unchangedStays.In(b).Off() }},
+	{rulebook.Fault("updates-unowned", "An update after a server-side apply is not attributed to any field manager.",
+		spec.APIApplyUpdateConflict), func(b *requestBook) {
+		updateOwned.In(b).Replace(func(_ *Server, _ *resource, old *entry, obj *object, _, _ string) error {
 			(*obj).SetManagedFields(old.stored.GetManagedFields())
 			return nil
 		})
 	}},
-	{fault.UpdateMerges, func(b *requestBook) {
-		b.putReplaces.Wrap(func(right func(sent, old object) object) func(sent, old object) object {
+	{rulebook.Fault("update-merges", "An update that omits selector and externalIPs preserves them.",
+		spec.APIUpdateReplaces, spec.APISelectorOptional), func(b *requestBook) {
+		putReplaces.In(b).Wrap(func(right func(sent, old object) object) func(sent, old object) object {
 			return func(sent, old object) object {
 				svc := right(sent, old).(*corev1.Service)
 				if was, ok := old.(*corev1.Service); ok && len(svc.Spec.Selector) == 0 {
@@ -220,20 +237,24 @@ var changeFaults = []requestWrong{
 // changed is a fault: something of the successor of an object is changed first.
 func changed(change func(rq *request, obj, old object)) func(*requestBook) {
 	return func(b *requestBook) {
-		b.updates = rule.Before(b.updates, uidOfUpdate.Name, bug(func(rq *request, obj, old object) error {
+		updateSteps.InsertBefore(b, uidOfUpdate, func(rq *request, obj, old object) error {
 			change(rq, obj, old)
 			return nil
-		}))
+		})
 	}
 }
 
 // What can be wrong with dry runs.
 var dryRunFaults = []requestWrong{
-	{fault.DryRunStoresNew, func(b *requestBook) { b.dryRunCreate.Off() }},
-	{fault.DryRunStoresChange, func(b *requestBook) { b.dryRunUpdate.Off() }},
-	{fault.DryRunDeletes, func(b *requestBook) { b.dryRunDelete.Off() }},
-	{fault.DryRunDeleteFrees, func(b *requestBook) {
-		b.dryRunDeleted.Wrap(func(right func(*Server, *entry) object) func(*Server, *entry) object {
+	{rulebook.Fault("dry-run-stores-new", "A dry-run create persists the Service.",
+		spec.APIDryRunCreate, spec.APIDryRunSilent, spec.AllocDryRunCreateKeepsNothing), func(b *requestBook) { dryRunCreate.In(b).Off() }},
+	{rulebook.Fault("dry-run-stores-change", "A dry-run update or patch persists the change.",
+		spec.APIDryRunUpdate, spec.APIDryRunSilent, spec.AllocDryRunUpdateKeepsNothing), func(b *requestBook) { dryRunUpdate.In(b).Off() }},
+	{rulebook.Fault("dry-run-deletes", "A dry-run delete deletes the Service.",
+		spec.APIDryRunDelete, spec.APIDryRunSilent, spec.AllocDryRunDeleteKeepsAddress), func(b *requestBook) { dryRunDelete.In(b).Off() }},
+	{rulebook.Fault("dry-run-delete-frees", "A dry-run delete releases the Service's cluster IPs and node ports.",
+		spec.AllocDryRunDeleteKeepsAddress), func(b *requestBook) {
+		dryRunDeleted.In(b).Wrap(func(right func(*Server, *entry) object) func(*Server, *entry) object {
 			return func(s *Server, e *entry) object {
 				s.rules.Load().Delete(e.stored.(*corev1.Service))
 				return right(s, e)
@@ -247,13 +268,16 @@ const aMoment = 3 * time.Millisecond
 
 // What can be wrong with deletions.
 var deleteFaults = []requestWrong{
-	{fault.DeleteOfMissing, func(b *requestBook) {
-		b.missingNotDeleted.Replace(func(s *Server, res *resource, _, _ string) (object, error) { return s.empty(res), nil })
+	{rulebook.Fault("delete-of-missing", "Deleting a nonexistent Service succeeds.", spec.APINotFound, spec.APIDeleteRemoves), func(b *requestBook) {
+		missingNotDeleted.In(b).Replace(func(s *Server, res *resource, _, _ string) (object, error) { return s.empty(res), nil })
 	}},
-	{fault.PreconditionsIgnored, func(b *requestBook) { b.preconditionsMet.Off() }},
-	{fault.FinalizersIgnored, func(b *requestBook) { b.nothingHolds.Replace(func(object) bool { return true }) }},
-	{fault.NodePortFreedEarly, func(b *requestBook) {
-		b.deletionMarked.Wrap(func(right marking) marking {
+	{rulebook.Fault("preconditions-ignored", "Delete preconditions are ignored.",
+		spec.APIDeletePreconditions), func(b *requestBook) { preconditionsMet.In(b).Off() }},
+	{rulebook.Fault("finalizers-ignored", "Finalizers do not block the deletion of a Service.",
+		spec.APIFinalizerHolds), func(b *requestBook) { nothingHolds.In(b).Replace(func(object) bool { return true }) }},
+	{rulebook.Fault("node-port-freed-early", "A Service's allocations are released while a finalizer still blocks its deletion.",
+		spec.APINodePortOwner, spec.AllocFinalizerKeeps), func(b *requestBook) {
+		deletionMarked.In(b).Wrap(func(right marking) marking {
 			return func(s *Server, res *resource, e *entry, marked object) (*entry, error) {
 				updated, err := right(s, res, e, marked)
 				if err == nil {
@@ -263,8 +287,9 @@ var deleteFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.FreedBeforeGone, func(b *requestBook) {
-		b.goneBeforeFreed.Replace(func(s *Server, res *resource, e *entry) (object, error) {
+	{rulebook.Fault("freed-before-gone", "The cluster IPs and node ports of a deleted Service are released shortly before the Service is removed.",
+		spec.AllocHistoryExplained, spec.AllocNodePortHistoryExplained), func(b *requestBook) {
+		goneBeforeFreed.In(b).Replace(func(s *Server, res *resource, e *entry) (object, error) {
 			s.rules.Load().Delete(e.stored.(*corev1.Service))
 			time.Sleep(aMoment)
 			view, err := s.store.remove(res, e, nil, s.viewer(res))
@@ -277,9 +302,10 @@ var deleteFaults = []requestWrong{
 			return view, nil
 		})
 	}},
-	{fault.UpdateFreesEarly, func(b *requestBook) {
+	{rulebook.Fault("update-frees-early", "An update releases cluster IPs and node ports shortly before it is persisted.",
+		spec.AllocUpdateFreesWhenStored), func(b *requestBook) {
 		var updates sync.Mutex // one after another, so that none is made again, and frees something again
-		b.storedBeforeFreed.Wrap(func(right committing) committing {
+		storedBeforeFreed.In(b).Wrap(func(right committing) committing {
 			return func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error) {
 				updates.Lock()
 				defer updates.Unlock()
@@ -292,8 +318,9 @@ var deleteFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.CutUpdateKeeps, func(b *requestBook) {
-		b.storedBeforeFreed.Wrap(func(right committing) committing {
+	{rulebook.Fault("cut-update-keeps", "An update leaks its allocations if the client disconnects before it is persisted.",
+		spec.AllocCutUpdateLeaksNothing), func(b *requestBook) {
+		storedBeforeFreed.In(b).Wrap(func(right committing) committing {
 			return func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error) {
 				time.Sleep(aMoment)
 				if err := rq.r.Context().Err(); err != nil {
@@ -303,11 +330,11 @@ var deleteFaults = []requestWrong{
 			}
 		})
 	}},
-	{fault.CollectionUnselected, func(b *requestBook) {
-		b.collectionSelected.Wrap(selectedBy(func(options *internalversion.ListOptions) { options.LabelSelector, options.FieldSelector = nil, nil }))
+	{rulebook.Fault("collection-unselected", "A deletecollection request ignores its selectors.", spec.APIDeleteCollection), func(b *requestBook) {
+		collectionSelected.In(b).Wrap(selectedBy(func(options *internalversion.ListOptions) { options.LabelSelector, options.FieldSelector = nil, nil }))
 	}},
-	{fault.CollectionLeaks, func(b *requestBook) {
-		b.collectionDeleted.Wrap(func(right deleting) deleting {
+	{rulebook.Fault("collection-leaks", "A deletecollection request does not release cluster IPs.", spec.APIDeleteCollection), func(b *requestBook) {
+		collectionDeleted.In(b).Wrap(func(right deleting) deleting {
 			return func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error) {
 				obj, err := right(rq, e, options)
 				if err != nil {

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // ipAddressManager is the value of the label that marks the addresses of Services (KEP-1880).
@@ -40,7 +40,7 @@ func (ipAddressStrategy) defaults(*Server, object) {}
 
 func (ipAddressStrategy) create(s *Server, obj object, dryRun bool) (transaction, error) {
 	address := obj.(*networkingv1.IPAddress)
-	errs := validateMetadata(ipAddresses, &address.ObjectMeta, s.cluster.ipAddressName.Do)
+	errs := validateMetadata(ipAddresses, &address.ObjectMeta, ipAddressName.In(s.cluster).Do)
 	errs = append(errs, validateParentRef(address.Spec.ParentRef)...)
 	if err := refusal(ipAddresses, address.Name, errs); err != nil {
 		return nil, err
@@ -52,24 +52,24 @@ func (ipAddressStrategy) create(s *Server, obj object, dryRun bool) (transaction
 	if dryRun {
 		return noTransaction{}, nil
 	}
-	return s.cluster.ipAddressReserves.Do(s, ip, address)
+	return ipAddressReserves.In(s.cluster).Do(s, ip, address)
 }
 
 var (
-	ipAddressName = rule.New("ip-address-name", canonicalIPName, spec.AllocIPAddressName)
+	ipAddressName = rulebook.Rule(clusterRules, "ip-address-name", canonicalIPName, spec.AllocIPAddressName)
 
-	ipAddressReserves = rule.New("ip-address-reserves", func(s *Server, ip netip.Addr, address *networkingv1.IPAddress) (transaction, error) {
+	ipAddressReserves = rulebook.Rule(clusterRules, "ip-address-reserves", func(s *Server, ip netip.Addr, address *networkingv1.IPAddress) (transaction, error) {
 		if err := s.rules.Load().Reserve(ip); errors.Is(err, allocator.ErrAllocated) {
 			return nil, storeError(errExists, ipAddresses, "", address.Name)
 		}
 		return &reservation{server: s, ip: ip, address: address}, nil
 	}, spec.AllocIPAddressReserves, spec.AllocIPAddressDuplicateRefused)
 
-	ipAddressParent = rule.New("ip-address-parent", func(parent, old *networkingv1.ParentReference) field.ErrorList {
+	ipAddressParent = rulebook.Rule(clusterRules, "ip-address-parent", func(parent, old *networkingv1.ParentReference) field.ErrorList {
 		return apivalidation.ValidateImmutableField(parent, old, field.NewPath("spec", "parentRef"))
 	}, spec.AllocIPAddressParent)
 
-	ipAddressLabels = rule.New("ip-address-labels", func(ip netip.Addr) map[string]string {
+	ipAddressLabels = rulebook.Rule(clusterRules, "ip-address-labels", func(ip netip.Addr) map[string]string {
 		if ip.Is6() {
 			return ipv6Labels
 		}
@@ -77,16 +77,16 @@ var (
 	}, spec.AllocIPAddressPerClusterIP)
 
 	// The object comes back at once, where a real server takes minutes.
-	missingRestored = rule.New("ip-address-missing-restored", (*Server).addressAllocated, spec.AllocRepairMissing)
+	missingRestored = rulebook.Rule(clusterRules, "ip-address-missing-restored", (*Server).addressAllocated, spec.AllocRepairMissing)
 
-	unusedRemoved = rule.New("ip-address-unused-removed", (*Server).removeOrphan, spec.AllocRepairUnused)
+	unusedRemoved = rulebook.Rule(clusterRules, "ip-address-unused-removed", (*Server).removeOrphan, spec.AllocRepairUnused)
 )
 
 func (ipAddressStrategy) update(s *Server, obj, old object, _ string, _ bool) (transaction, error) {
 	address, was := obj.(*networkingv1.IPAddress), old.(*networkingv1.IPAddress)
 	errs := append(validateFinalizers(&address.ObjectMeta), validateParentRef(address.Spec.ParentRef)...)
 	errs = append(errs, validateMetadataUpdate(&address.ObjectMeta, &was.ObjectMeta)...)
-	errs = append(errs, s.cluster.ipAddressParent.Do(address.Spec.ParentRef, was.Spec.ParentRef)...)
+	errs = append(errs, ipAddressParent.In(s.cluster).Do(address.Spec.ParentRef, was.Spec.ParentRef)...)
 	return noTransaction{}, refusal(ipAddresses, address.Name, errs)
 }
 
@@ -97,7 +97,7 @@ func (ipAddressStrategy) deleted(s *Server, obj object) {
 		return
 	}
 	if owner := s.ownerOf(ip); owner != nil {
-		s.cluster.missingRestored.Do(s, ip, owner)
+		missingRestored.In(s.cluster).Do(s, ip, owner)
 		return
 	}
 	s.rules.Load().Unreserve(ip)
@@ -121,7 +121,7 @@ const orphanGrace = 50 * time.Millisecond
 
 func (r *reservation) Commit() {
 	if r.address.Labels[networkingv1.LabelManagedBy] == ipAddressManager {
-		time.AfterFunc(orphanGrace, func() { r.server.cluster.unusedRemoved.Do(r.server, r.address.Name) })
+		time.AfterFunc(orphanGrace, func() { unusedRemoved.In(r.server.cluster).Do(r.server, r.address.Name) })
 	}
 }
 
@@ -158,7 +158,7 @@ func (s *Server) ownerOf(ip netip.Addr) *corev1.Service {
 func (s *Server) addressAllocated(ip netip.Addr, owner *corev1.Service) {
 	address := &networkingv1.IPAddress{
 		TypeMeta:   metav1.TypeMeta{APIVersion: networkingv1.SchemeGroupVersion.String(), Kind: "IPAddress"},
-		ObjectMeta: metav1.ObjectMeta{Name: ip.String(), Labels: s.cluster.ipAddressLabels.Do(ip)},
+		ObjectMeta: metav1.ObjectMeta{Name: ip.String(), Labels: ipAddressLabels.In(s.cluster).Do(ip)},
 		Spec: networkingv1.IPAddressSpec{ParentRef: &networkingv1.ParentReference{
 			Resource: services.name, Namespace: owner.Namespace, Name: owner.Name,
 		}},

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Field management is lazy. To find out who owns which field costs more than all else that a create does, and only
@@ -119,10 +119,10 @@ func (s *Server) trackUpdate(res *resource, old *entry, obj *object, subresource
 		w := write{manager: strings.Clone(manager), subresource: subresource, live: old.stored, object: (*obj).DeepCopyObject().(object)}
 		return append(slices.Clone(old.writes[max(0, len(old.writes)-maxWrites+1):]), w), nil
 	}
-	return nil, s.book(res).updateOwned.Do(s, res, old, obj, subresource, manager)
+	return nil, updateOwned.In(s.book(res)).Do(s, res, old, obj, subresource, manager)
 }
 
-var updateOwned = rule.New("update-owned", func(s *Server, res *resource, old *entry, obj *object, subresource, manager string) error {
+var updateOwned = rulebook.Rule(requestRules, "update-owned", func(s *Server, res *resource, old *entry, obj *object, subresource, manager string) error {
 	return s.trackWrite(res, s.tracked(res, old), obj, subresource, manager)
 }, spec.APIApplyUpdateConflict)
 
@@ -157,7 +157,7 @@ func (s *Server) tracked(res *resource, e *entry) object {
 		}
 		if sent == nil {
 			var err error
-			if sent, err = s.book(res).objectRead.Do(s, res, codecs().lenient[w.media], w.data); err != nil {
+			if sent, err = objectRead.In(s.book(res)).Do(s, res, codecs().lenient[w.media], w.data); err != nil {
 				continue // it was decoded once: what cannot be repeated belongs to nobody
 			}
 		} else {

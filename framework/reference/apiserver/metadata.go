@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // A generated name ends in random characters and fits into 63 characters with them.
@@ -30,12 +31,12 @@ func (rq *request) namespaceOfBody(obj object) error {
 	if obj.GetNamespace() == "" {
 		obj.SetNamespace(rq.namespace)
 	}
-	return rq.book.namespaceOfURL.Do(rq, obj)
+	return namespaceOfURL.In(rq.book).Do(rq, obj)
 }
 
 // checkIdentity checks the name and the namespace of an object against those of the URL.
 func (rq *request) checkIdentity(obj object) error {
-	if err := rq.book.nameOfURL.Do(rq, obj); err != nil {
+	if err := nameOfURL.In(rq.book).Do(rq, obj); err != nil {
 		return err
 	}
 	return rq.namespaceOfBody(obj)
@@ -43,14 +44,14 @@ func (rq *request) checkIdentity(obj object) error {
 
 // Rules for the identity of an object.
 var (
-	namespaceOfURL = rule.New("namespace-of-url", func(rq *request, obj object) error {
+	namespaceOfURL = rulebook.Rule(requestRules, "namespace-of-url", func(rq *request, obj object) error {
 		if obj.GetNamespace() != rq.namespace {
 			return apierrors.NewBadRequest("the namespace of the provided object does not match the namespace sent on the request")
 		}
 		return nil
 	}, spec.APINameMatchesUrl)
 
-	nameOfURL = rule.New("name-of-url", func(rq *request, obj object) error {
+	nameOfURL = rulebook.Rule(requestRules, "name-of-url", func(rq *request, obj object) error {
 		switch obj.GetName() {
 		case rq.name:
 			return nil
@@ -60,8 +61,10 @@ var (
 		return apierrors.NewBadRequest(fmt.Sprintf("the name of the object (%s) does not match the name on the URL (%s)", obj.GetName(), rq.name))
 	}, spec.APINameMatchesUrl)
 
-	nameGenerated = rule.New("name-generated", generateName, spec.APIGenerateName)
+	nameGenerated = rulebook.Rule(requestRules, "name-generated", generateName, spec.APIGenerateName)
 )
+
+var createSteps = rulebook.List(requestRules, versionUnset, systemMetadata, namespaceExists)
 
 // Rules for the metadata of a new object.
 var (
@@ -85,6 +88,8 @@ var (
 	}, spec.APINamespaceExists)
 )
 
+var updateSteps = rulebook.List(requestRules, uidOfUpdate, versionCurrent, systemMetadataKept)
+
 // Rules for the metadata of a changed object.
 var (
 	// The uid in a patch is compared with the rest of the metadata, by the rules of the resource.
@@ -96,7 +101,7 @@ var (
 	}, spec.APIUidImmutable)
 
 	versionCurrent = rule.New("resource-version-current", func(rq *request, obj, old object) error {
-		v, err := rq.book.versionRead.Do(obj.GetResourceVersion())
+		v, err := versionRead.In(rq.book).Do(obj.GetResourceVersion())
 		if err != nil {
 			return err
 		}

@@ -17,8 +17,8 @@ import (
 	"k8s.io/kube-openapi/pkg/spec3"
 	"k8s.io/kube-openapi/pkg/validation/spec"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	conformance "github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // openAPIDocument is one encoded document of /openapi/v3. It is made by Prepare or at first use, and shared by all servers.
@@ -51,7 +51,7 @@ func newOpenAPIDocument(gv schema.GroupVersion) *openAPIDocument {
 }
 
 // The schema tells clients what the API reference says.
-var schemaPublished = rule.New("schema-published", openAPIOf,
+var schemaPublished = rulebook.Rule(clusterRules, "schema-published", openAPIOf,
 	conformance.APIOpenapiPublished, conformance.APIOpenapiIPMode, conformance.APIOpenapiFields, conformance.APIOpenapiRequired,
 	conformance.APIOpenapiListTypes, conformance.APIOpenapiPatchStrategy, conformance.APIOpenapiEnums, conformance.APIOpenapiDefaults)
 
@@ -83,7 +83,7 @@ func (s *Server) serveOpenAPI(w http.ResponseWriter, r *http.Request, path strin
 		if path != openAPIPath(gv) {
 			continue
 		}
-		d := s.cluster.schemaPublished.Do(gv)
+		d := schemaPublished.In(s.cluster).Do(gv)
 		if d.err != nil {
 			return d.err
 		}

@@ -21,8 +21,8 @@ import (
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // maxPatchOperations is the limit of a JSON patch, that of a real server.
@@ -61,46 +61,46 @@ func (rq *request) patch() error {
 	case types.MergePatchType:
 		m.next = p.mergePatch
 	case types.StrategicMergePatchType:
-		m.next = func(old object) (object, error) { return rq.book.strategicMerge.Do(p, old) }
+		m.next = func(old object) (object, error) { return strategicMerge.In(rq.book).Do(p, old) }
 	default:
-		m.apply, m.create = true, rq.book.applyCreates.Do(rq)
+		m.apply, m.create = true, applyCreates.In(rq.book).Do(rq)
 		m.next, err = p.apply(force)
 		if err != nil {
 			return err
 		}
 	}
-	return rq.book.patchApplied.Do(rq, m)
+	return patchApplied.In(rq.book).Do(rq, m)
 }
 
 // Rules for patches. Libraries know how patches are merged.
 var (
-	patchApplied = rule.New("patch-applied", (*request).modify, spec.APIPatchValidation, spec.APIPatchMalformed)
+	patchApplied = rulebook.Rule(requestRules, "patch-applied", (*request).modify, spec.APIPatchValidation, spec.APIPatchMalformed)
 
-	operationsHaveValues = rule.New("json-patch-values", checkOperations, spec.APIJSONPatchValue)
+	operationsHaveValues = rulebook.Rule(requestRules, "json-patch-values", checkOperations, spec.APIJSONPatchValue)
 
-	operationsApplied = rule.New("json-patch-applied", applyOperations, spec.APIJSONPatch, spec.APIJSONPatchAtomic, spec.APIJSONPatchSameNumber)
+	operationsApplied = rulebook.Rule(requestRules, "json-patch-applied", applyOperations, spec.APIJSONPatch, spec.APIJSONPatchAtomic, spec.APIJSONPatchSameNumber)
 
-	mergeApplied = rule.New("merge-patch-applied", jsonpatch.MergePatch, spec.APIMergePatch, spec.APIMergePatchSameNumber)
+	mergeApplied = rulebook.Rule(requestRules, "merge-patch-applied", jsonpatch.MergePatch, spec.APIMergePatch, spec.APIMergePatchSameNumber)
 
-	strategicMerge = rule.New("strategic-merge-patch", (*patcher).strategicMergePatch, spec.APIStrategicMergePorts, spec.APIStrategicMergeSameNumber)
+	strategicMerge = rulebook.Rule(requestRules, "strategic-merge-patch", (*patcher).strategicMergePatch, spec.APIStrategicMergePorts, spec.APIStrategicMergeSameNumber)
 
-	strategicMergeRefused = rule.New("strategic-merge-patch-refused", strategicPatchError, spec.APIStrategicMergeClientError)
+	strategicMergeRefused = rulebook.Rule(requestRules, "strategic-merge-patch-refused", strategicPatchError, spec.APIStrategicMergeClientError)
 
-	strategicMergeApplied = rule.New("strategic-merge-patch-applied", strategicMergeDocument, spec.APIStrategicMergePorts, spec.APIStrategicMergeMap)
+	strategicMergeApplied = rulebook.Rule(requestRules, "strategic-merge-patch-applied", strategicMergeDocument, spec.APIStrategicMergePorts, spec.APIStrategicMergeMap)
 )
 
 // Rules for server-side apply.
 var (
-	applyCreates = rule.New("apply-creates", func(rq *request) bool { return rq.subresource == "" }, spec.APIApplyCreates)
+	applyCreates = rulebook.Rule(requestRules, "apply-creates", func(rq *request) bool { return rq.subresource == "" }, spec.APIApplyCreates)
 
-	applyManagerNamed = rule.New("apply-manager-named", func(o *metav1.PatchOptions, patchType types.PatchType) field.ErrorList {
+	applyManagerNamed = rulebook.Rule(requestRules, "apply-manager-named", func(o *metav1.PatchOptions, patchType types.PatchType) field.ErrorList {
 		if patchType == types.ApplyYAMLPatchType && o.FieldManager == "" {
 			return field.ErrorList{field.Required(field.NewPath("fieldManager"), "is required for apply patch")}
 		}
 		return nil
 	}, spec.APIApplyManagerRequired)
 
-	configurationRead = rule.New("apply-configuration-read", func(data []byte) (map[string]any, error) {
+	configurationRead = rulebook.Rule(requestRules, "apply-configuration-read", func(data []byte) (map[string]any, error) {
 		configuration := map[string]any{}
 		if err := yaml.Unmarshal(data, &configuration); err != nil {
 			return nil, apierrors.NewBadRequest(fmt.Sprintf("error decoding YAML: %v", err))
@@ -109,16 +109,16 @@ var (
 	}, spec.APIApplyYaml)
 
 	// A stray type, such as a list where metadata is expected, would not survive the accessors.
-	configurationTyped = rule.New("apply-configuration-typed", func(configuration *unstructured.Unstructured) error {
+	configurationTyped = rulebook.Rule(requestRules, "apply-configuration-typed", func(configuration *unstructured.Unstructured) error {
 		_, err := typeConverter().ObjectToTyped(configuration)
 		return err
 	}, spec.APIApplyPortDuplicate)
 
-	configurationRefused = rule.New("apply-configuration-refused", func(message string) error {
+	configurationRefused = rulebook.Rule(requestRules, "apply-configuration-refused", func(message string) error {
 		return apierrors.NewBadRequest(message)
 	}, spec.APIApplyClientError)
 
-	configurationApplied = rule.New("apply-configuration-merged", func(a application) (runtime.Object, error) {
+	configurationApplied = rulebook.Rule(requestRules, "apply-configuration-merged", func(a application) (runtime.Object, error) {
 		return a.fields.Apply(a.live, a.configuration, a.manager, a.force)
 	}, spec.APIApplyManagedFields, spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyUpdateConflict,
 		spec.APIApplyAtomicLists, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault, spec.APIApplyConditionsKeys)
@@ -187,10 +187,10 @@ func (p *patcher) jsonPatch(old object) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.rq.book.operationsHaveValues.Do(patch); err != nil {
+	if err := operationsHaveValues.In(p.rq.book).Do(patch); err != nil {
 		return nil, unprocessable(err.Error())
 	}
-	patched, err := p.rq.book.operationsApplied.Do(patch, original)
+	patched, err := operationsApplied.In(p.rq.book).Do(patch, original)
 	if err != nil {
 		return nil, unprocessable(err.Error())
 	}
@@ -235,7 +235,7 @@ func (p *patcher) mergePatch(old object) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	patched, err := p.rq.book.mergeApplied.Do(original, p.data)
+	patched, err := mergeApplied.In(p.rq.book).Do(original, p.data)
 	if err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
@@ -258,7 +258,7 @@ func (p *patcher) decodeDocument(patched []byte, earlier []error) (object, error
 	if p.options.strict() {
 		decoder = codecs().jsonStrict
 	}
-	obj, err := p.rq.book.objectRead.Do(p.rq.server, res, decoder, patched)
+	obj, err := objectRead.In(p.rq.book).Do(p.rq.server, res, decoder, patched)
 	if strict, ok := errors.AsType[*strictError](err); ok {
 		for _, m := range strict.messages {
 			earlier = append(earlier, errors.New(m))
@@ -287,9 +287,9 @@ func (p *patcher) strategicMergePatch(old object) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	patched, err := p.rq.book.strategicMergeApplied.Do(original, patch, lookup)
+	patched, err := strategicMergeApplied.In(p.rq.book).Do(original, patch, lookup)
 	if err != nil {
-		return nil, p.rq.book.strategicMergeRefused.Do(err)
+		return nil, strategicMergeRefused.In(p.rq.book).Do(err)
 	}
 	obj := p.rq.resource.newObject()
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(patched, obj, p.options.strict()); err != nil {
@@ -322,7 +322,7 @@ func strategicPatchError(err error) error {
 // (https://kubernetes.io/docs/reference/using-api/server-side-apply/).
 func (p *patcher) apply(force bool) (func(object) (object, error), error) {
 	rq, res := p.rq, p.rq.resource
-	content, err := rq.book.configurationRead.Do(p.data)
+	content, err := configurationRead.In(rq.book).Do(p.data)
 	if err != nil {
 		return nil, err
 	}
@@ -341,8 +341,8 @@ func (p *patcher) apply(force bool) (func(object) (object, error), error) {
 	if gvk := configuration.GroupVersionKind(); gvk != res.gvk {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the object to apply is a %q, the request is for a %q: set apiVersion and kind", gvk, res.gvk))
 	}
-	if err := rq.book.configurationTyped.Do(configuration); err != nil {
-		return nil, rq.book.configurationRefused.Do(fmt.Sprintf("failed to create typed patch object (%s/%s; %s, Kind=%s): %v",
+	if err := configurationTyped.In(rq.book).Do(configuration); err != nil {
+		return nil, configurationRefused.In(rq.book).Do(fmt.Sprintf("failed to create typed patch object (%s/%s; %s, Kind=%s): %v",
 			rq.namespace, rq.name, res.groupVersion(), res.gvk.Kind, err))
 	}
 	fields, err := rq.server.fieldManager(res, rq.subresource)
@@ -353,7 +353,7 @@ func (p *patcher) apply(force bool) (func(object) (object, error), error) {
 		if live == nil {
 			live = rq.server.empty(res)
 		}
-		merged, err := rq.book.configurationApplied.Do(application{fields, live, configuration.DeepCopy(), p.options.manager, force})
+		merged, err := configurationApplied.In(rq.book).Do(application{fields, live, configuration.DeepCopy(), p.options.manager, force})
 		if err != nil {
 			var status apierrors.APIStatus
 			if errors.As(err, &status) {

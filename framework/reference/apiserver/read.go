@@ -16,8 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // get handles GET on an object or its status.
@@ -38,7 +38,7 @@ func (rq *request) get() error {
 }
 
 // versionRead reads the resource version that a client names.
-var versionRead = rule.New("resource-version-read", parseResourceVersion, spec.APIResourceVersionClientError)
+var versionRead = rulebook.Rule(requestRules, "resource-version-read", parseResourceVersion, spec.APIResourceVersionClientError)
 
 // parseResourceVersion reads a resource version from a client; empty is 0.
 func parseResourceVersion(v string) (uint64, error) {
@@ -54,7 +54,7 @@ func parseResourceVersion(v string) (uint64, error) {
 
 // fresh refuses to answer a client that has seen a later state than there is.
 func (rq *request) fresh(version string) error {
-	v, err := rq.book.versionRead.Do(version)
+	v, err := versionRead.In(rq.book).Do(version)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (rq *request) matcher(options *internalversion.ListOptions) (func(object) b
 		fieldSelector = nil
 	} else {
 		var err error
-		if fieldSelector, err = rq.book.fieldsSelectable.Do(rq.resource, fieldSelector); err != nil {
+		if fieldSelector, err = fieldsSelectable.In(rq.book).Do(rq.resource, fieldSelector); err != nil {
 			return nil, err
 		}
 	}
@@ -108,7 +108,7 @@ func (rq *request) matcher(options *internalversion.ListOptions) (func(object) b
 
 // Rules for lists.
 var (
-	fieldsSelectable = rule.New("fields-selectable", func(res *resource, selector fields.Selector) (fields.Selector, error) {
+	fieldsSelectable = rulebook.Rule(requestRules, "fields-selectable", func(res *resource, selector fields.Selector) (fields.Selector, error) {
 		for _, requirement := range selector.Requirements() {
 			if !res.selectable(requirement.Field) {
 				return nil, apierrors.NewBadRequest("field label not supported: " + requirement.Field)
@@ -117,11 +117,11 @@ var (
 		return selector, nil
 	}, spec.APIListFields, spec.APIListFieldsUnsupported)
 
-	listNamespace = rule.New("list-namespace", func(rq *request) string { return rq.namespace }, spec.APIListNamespace)
+	listNamespace = rulebook.Rule(requestRules, "list-namespace", func(rq *request) string { return rq.namespace }, spec.APIListNamespace)
 
-	listSelected = rule.New("list-selected", (*request).matcher, spec.APIListLabels, spec.APIListFields)
+	listSelected = rulebook.Rule(requestRules, "list-selected", (*request).matcher, spec.APIListLabels, spec.APIListFields)
 
-	listContinued = rule.New("list-continued", (*request).resume, spec.APIListChunks, spec.APIListContinueInvalid)
+	listContinued = rulebook.Rule(requestRules, "list-continued", (*request).resume, spec.APIListChunks, spec.APIListContinueInvalid)
 )
 
 // list handles GET on a collection.
@@ -130,11 +130,11 @@ func (rq *request) list() error {
 	if err := rq.listOptions(options); err != nil {
 		return err
 	}
-	match, err := rq.book.listSelected.Do(rq, options)
+	match, err := listSelected.In(rq.book).Do(rq, options)
 	if err != nil {
 		return err
 	}
-	entries, meta, err := rq.listed(options, match, rq.book.listNamespace.Do(rq))
+	entries, meta, err := rq.listed(options, match, listNamespace.In(rq.book).Do(rq))
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (rq *request) listed(options *internalversion.ListOptions, match func(objec
 		if options.ResourceVersion != "" && options.ResourceVersion != "0" {
 			return nil, meta, apierrors.NewBadRequest("specifying resource version is not allowed when using continue")
 		}
-		if entries, version, after, err = rq.book.listContinued.Do(rq, options.Continue); err != nil {
+		if entries, version, after, err = listContinued.In(rq.book).Do(rq, options.Continue); err != nil {
 			return nil, meta, err
 		}
 	} else {

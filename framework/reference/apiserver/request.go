@@ -24,8 +24,8 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // maxBody is the limit of a request body in bytes, that of a real server.
@@ -162,12 +162,12 @@ func (rq *request) handle() error {
 	watch := rq.legacyWatch || rq.name == "" && rq.r.Method == http.MethodGet && rq.wantsWatch()
 	handler := rq.handler(watch)
 	if handler == nil {
-		return rq.book.methodRefused.Do()
+		return methodRefused.In(rq.book).Do()
 	}
 	if res.deprecated != nil {
 		rq.warn(res.deprecated(rq.server.minor)...)
 	}
-	e, err := rq.book.mediaNegotiated.Do(rq.r, watch)
+	e, err := mediaNegotiated.In(rq.book).Do(rq.r, watch)
 	if err != nil {
 		return err
 	}
@@ -216,11 +216,11 @@ func (rq *request) handler(watch bool) func() error {
 
 // Rules for requests of any kind.
 var (
-	mediaNegotiated = rule.New("media-negotiated", negotiate, spec.APIContentJSON, spec.APIContentYaml, spec.APIContentProtobuf, spec.APIAcceptUnsupported)
+	mediaNegotiated = rulebook.Rule(requestRules, "media-negotiated", negotiate, spec.APIContentJSON, spec.APIContentYaml, spec.APIContentProtobuf, spec.APIAcceptUnsupported)
 
-	methodRefused = rule.New("method-refused", methodNotAllowed, spec.APIMethodNotAllowed)
+	methodRefused = rulebook.Rule(requestRules, "method-refused", methodNotAllowed, spec.APIMethodNotAllowed)
 
-	warningWritten = rule.New("warning-written", func(text string) (string, error) {
+	warningWritten = rulebook.Rule(requestRules, "warning-written", func(text string) (string, error) {
 		return utilnet.NewWarningHeader(299, "-", text)
 	}, spec.APIWarningForm)
 )
@@ -266,23 +266,23 @@ func (o writeOptions) strict() bool { return o.refusesUnknown || o.warnsOfUnknow
 
 // Rules for the parameters of writes.
 var (
-	dryRunValue = rule.New("dry-run-value", func(dryRun []string) field.ErrorList {
+	dryRunValue = rulebook.Rule(requestRules, "dry-run-value", func(dryRun []string) field.ErrorList {
 		return metav1validation.ValidateDryRun(field.NewPath("dryRun"), dryRun)
 	}, spec.APIDryRunValue)
 
-	validationValue = rule.New("field-validation-value", func(validation string) field.ErrorList {
+	validationValue = rulebook.Rule(requestRules, "field-validation-value", func(validation string) field.ErrorList {
 		return metav1validation.ValidateFieldValidation(field.NewPath("fieldValidation"), validation)
 	}, spec.APIFieldValidationValue)
 
-	validationDefault = rule.New("field-validation-default", func(validation string) string {
+	validationDefault = rulebook.Rule(requestRules, "field-validation-default", func(validation string) string {
 		return cmp.Or(validation, metav1.FieldValidationWarn)
 	}, spec.APIFieldValidationWarn)
 
-	unknownRefused = rule.New("unknown-fields-refused", func(validation string) bool {
+	unknownRefused = rulebook.Rule(requestRules, "unknown-fields-refused", func(validation string) bool {
 		return validation == metav1.FieldValidationStrict
 	}, spec.APIFieldValidationStrict)
 
-	unknownWarnedOf = rule.New("unknown-fields-warned-of", func(validation string) bool {
+	unknownWarnedOf = rulebook.Rule(requestRules, "unknown-fields-warned-of", func(validation string) bool {
 		return validation == metav1.FieldValidationWarn
 	}, spec.APIFieldValidationWarn, spec.APIFieldValidationIgnore)
 )
@@ -297,18 +297,18 @@ func invalidOptions(kind string, errs field.ErrorList) error {
 // newWriteOptions checks the parameters as options of a kind. The errors are those that have been found already.
 func (rq *request) newWriteOptions(kind string, o metav1.UpdateOptions, errs field.ErrorList) (writeOptions, error) {
 	errs = append(errs, metav1validation.ValidateFieldManager(o.FieldManager, field.NewPath("fieldManager"))...)
-	errs = append(errs, rq.book.dryRunValue.Do(o.DryRun)...)
-	errs = append(errs, rq.book.validationValue.Do(o.FieldValidation)...)
+	errs = append(errs, dryRunValue.In(rq.book).Do(o.DryRun)...)
+	errs = append(errs, validationValue.In(rq.book).Do(o.FieldValidation)...)
 	if err := invalidOptions(kind, errs); err != nil {
 		return writeOptions{}, err
 	}
-	validation := rq.book.validationDefault.Do(o.FieldValidation)
+	validation := validationDefault.In(rq.book).Do(o.FieldValidation)
 	if rq.server.lacks(spec.FeatureFieldValidation) {
 		validation = metav1.FieldValidationIgnore
 	}
 	return writeOptions{
 		dryRun: len(o.DryRun) > 0, manager: rq.fieldManager(o.FieldManager), warn: rq.warn,
-		refusesUnknown: rq.book.unknownRefused.Do(validation), warnsOfUnknown: rq.book.unknownWarnedOf.Do(validation),
+		refusesUnknown: unknownRefused.In(rq.book).Do(validation), warnsOfUnknown: unknownWarnedOf.In(rq.book).Do(validation),
 	}, nil
 }
 
@@ -326,7 +326,7 @@ func (rq *request) patchOptions(patchType types.PatchType) (writeOptions, bool, 
 	if err := rq.query(&o); err != nil {
 		return writeOptions{}, false, err
 	}
-	errs := rq.book.applyManagerNamed.Do(&o, patchType)
+	errs := applyManagerNamed.In(rq.book).Do(&o, patchType)
 	if o.Force != nil && patchType != types.ApplyYAMLPatchType {
 		errs = append(errs, field.Forbidden(field.NewPath("force"), "may not be specified for non-apply patch"))
 	}
@@ -387,22 +387,22 @@ func (rq *request) bodyMedia(accepted ...string) (string, error) {
 	if err != nil {
 		return "", unsupportedMedia(accepted...)
 	}
-	return rq.book.mediaRead.Do(media, accepted)
+	return mediaRead.In(rq.book).Do(media, accepted)
 }
 
 // Rules for bodies.
 var (
-	mediaRead = rule.New("media-read", func(media string, accepted []string) (string, error) {
+	mediaRead = rulebook.Rule(requestRules, "media-read", func(media string, accepted []string) (string, error) {
 		if !slices.Contains(accepted, media) {
 			return "", unsupportedMedia(accepted...)
 		}
 		return media, nil
 	}, spec.APIContentJSON, spec.APIContentYaml, spec.APIContentProtobuf, spec.APIContentUnsupported)
 
-	objectRead = rule.New("object-read", (*Server).decode,
+	objectRead = rulebook.Rule(requestRules, "object-read", (*Server).decode,
 		spec.APIVersionReturned, spec.APIVersionUnrecognized, spec.APIKindInferred, spec.APIKindMatchesEndpoint, spec.APIKindImmutable, spec.APIUnknownFieldDropped)
 
-	bodyRefused = rule.New("body-refused", func(message string) error { return apierrors.NewBadRequest(message) }, spec.APIMalformedBody)
+	bodyRefused = rulebook.Rule(requestRules, "body-refused", func(message string) error { return apierrors.NewBadRequest(message) }, spec.APIMalformedBody)
 )
 
 // decode reads an object of the resource's kind, with the schema's defaults. Unknown and duplicate fields are
@@ -412,7 +412,7 @@ func (rq *request) decode(data []byte, media string, options writeOptions) (obje
 	if options.strict() {
 		decoder = codecs().strict[media]
 	}
-	obj, err := rq.book.objectRead.Do(rq.server, rq.resource, decoder, data)
+	obj, err := objectRead.In(rq.book).Do(rq.server, rq.resource, decoder, data)
 	var strict *strictError
 	if errors.As(err, &strict) && options.warnsOfUnknown {
 		rq.warn(strict.warnings...)
@@ -423,7 +423,7 @@ func (rq *request) decode(data []byte, media string, options writeOptions) (obje
 
 // decode reads an object. A *strictError comes with the object.
 func (s *Server) decode(res *resource, decoder runtime.Decoder, data []byte) (object, error) {
-	refused := s.book(res).bodyRefused.Do
+	refused := bodyRefused.In(s.book(res)).Do
 	decoded, gvk, err := decoder.Decode(data, &res.gvk, nil)
 	strict, isStrict := runtime.AsStrictDecodingError(err)
 	if err != nil && (!isStrict || decoded == nil) {
@@ -500,7 +500,7 @@ func (rq *request) warn(texts ...string) {
 		if i == maxWarnings {
 			return
 		}
-		if header, err := rq.book.warningWritten.Do(text); err == nil && !slices.Contains(rq.w.Header()["Warning"], header) {
+		if header, err := warningWritten.In(rq.book).Do(text); err == nil && !slices.Contains(rq.w.Header()["Warning"], header) {
 			rq.w.Header().Add("Warning", header)
 		}
 	}

@@ -168,7 +168,7 @@ func (s *Server) loadRules() error {
 	if err != nil {
 		return err
 	}
-	if err := s.cluster.recordRestored.Do(s, rules); err != nil {
+	if err := recordRestored.In(s.cluster).Do(s, rules); err != nil {
 		return err
 	}
 	s.rules.Store(rules)
@@ -269,7 +269,7 @@ func (s *Server) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) erro
 	s.working.Lock() // once no request is worked on any more
 	var err error
 	if len(serviceCIDRs) > 0 {
-		s.cluster.rangesChanged.Do(s, serviceCIDRs)
+		rangesChanged.In(s.cluster).Do(s, serviceCIDRs)
 	}
 	if !s.shared.Load() {
 		err = s.loadRules()

@@ -14,9 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/reference/service"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // serviceCIDRFinalizer holds a ServiceCIDR while addresses depend on it (KEP-1880).
@@ -32,7 +32,7 @@ func (serviceCIDRStrategy) create(s *Server, obj object, dryRun bool) (transacti
 	cidr := obj.(*networkingv1.ServiceCIDR)
 	cidr.Status = networkingv1.ServiceCIDRStatus{}
 	errs := validateMetadata(serviceCIDRs, &cidr.ObjectMeta, apivalidation.NameIsDNSSubdomain)
-	prefixes, invalid := s.cluster.newCIDRs.Do(cidr.Spec.CIDRs)
+	prefixes, invalid := newCIDRs.In(s.cluster).Do(cidr.Spec.CIDRs)
 	if err := refusal(serviceCIDRs, cidr.Name, append(errs, invalid...)); err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (serviceCIDRStrategy) update(s *Server, obj, old object, subresource string
 	if cidr.DeletionTimestamp == nil {
 		holdServiceCIDR(cidr) // the controller adds what somebody took away
 	}
-	prefixes, invalid := s.cluster.cidrsKept.Do(cidr.Spec.CIDRs, was.Spec.CIDRs)
+	prefixes, invalid := cidrsKept.In(s.cluster).Do(cidr.Spec.CIDRs, was.Spec.CIDRs)
 	if err := refusal(serviceCIDRs, cidr.Name, append(errs, invalid...)); err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func holdServiceCIDR(cidr *networkingv1.ServiceCIDR) {
 func (serviceCIDRStrategy) deleted(s *Server, obj object) {
 	s.rules.Load().RemoveRange(obj.GetName())
 	if obj.GetName() == service.DefaultRange {
-		s.cluster.defaultRestored.Do(s)
+		defaultRestored.In(s.cluster).Do(s)
 	}
 }
 
@@ -87,19 +87,19 @@ type rangeTransaction struct {
 func (t *rangeTransaction) Rollback() {}
 
 func (t *rangeTransaction) Commit() {
-	if t.cidr.Name == service.DefaultRange && t.server.cluster.defaultKept.Do(t.server, t.prefixes) {
+	if t.cidr.Name == service.DefaultRange && defaultKept.In(t.server.cluster).Do(t.server, t.prefixes) {
 		return
 	}
-	t.server.cluster.rangeAdded.Do(t.server, t.cidr, t.prefixes)
+	rangeAdded.In(t.server.cluster).Do(t.server, t.cidr, t.prefixes)
 }
 
 var (
-	newCIDRs = rule.New("service-cidr-valid", parseCIDRs, spec.AllocServiceCIDRValidation)
+	newCIDRs = rulebook.Rule(clusterRules, "service-cidr-valid", parseCIDRs, spec.AllocServiceCIDRValidation)
 
-	cidrsKept = rule.New("service-cidr-immutable", changedCIDRs, spec.AllocServiceCIDRImmutable)
+	cidrsKept = rulebook.Rule(clusterRules, "service-cidr-immutable", changedCIDRs, spec.AllocServiceCIDRImmutable)
 
 	// A range that no allocator can be made for, such as an IPv6 range larger than /64, is stored and not ready.
-	rangeAdded = rule.New("service-cidr-adds-range", func(s *Server, added *networkingv1.ServiceCIDR, prefixes []netip.Prefix) {
+	rangeAdded = rulebook.Rule(clusterRules, "service-cidr-adds-range", func(s *Server, added *networkingv1.ServiceCIDR, prefixes []netip.Prefix) {
 		err := s.rules.Load().AddRange(added.Name, prefixes)
 		if err == nil {
 			s.collectServiceCIDRs() // addresses of one that is leaving may belong here too
@@ -110,23 +110,23 @@ var (
 		})
 	}, spec.AllocServiceCIDRAddsRange, spec.AllocServiceCIDROwnBands, spec.AllocRangeIPv6Shorter)
 
-	leavingGivesNothing = rule.New("service-cidr-leaving-gives-nothing", func(s *Server, name string) {
+	leavingGivesNothing = rulebook.Rule(clusterRules, "service-cidr-leaving-gives-nothing", func(s *Server, name string) {
 		s.rules.Load().RemoveRange(name)
 	}, spec.AllocServiceCIDRDeletionWaits, spec.AllocNoRangeNoAddress)
 
-	leavingWaits = rule.New("service-cidr-leaving-waits", (*Server).depended, spec.AllocServiceCIDRDeletionWaits)
+	leavingWaits = rulebook.Rule(clusterRules, "service-cidr-leaving-waits", (*Server).depended, spec.AllocServiceCIDRDeletionWaits)
 
-	defaultReady = rule.New("service-cidr-default-ready", func(cidr *networkingv1.ServiceCIDR) {
+	defaultReady = rulebook.Rule(clusterRules, "service-cidr-default-ready", func(cidr *networkingv1.ServiceCIDR) {
 		setReady(cidr, metav1.ConditionTrue, "", "Kubernetes default Service CIDR is ready")
 	}, spec.AllocServiceCIDRDefault)
 
-	defaultRestored = rule.New("service-cidr-default-restored", func(s *Server) {
+	defaultRestored = rulebook.Rule(clusterRules, "service-cidr-default-restored", func(s *Server) {
 		s.createDefaultServiceCIDR()
 		_ = s.rules.Load().AddRange(service.DefaultRange, s.options.ServiceCIDRs) // these have been ranges before
 	}, spec.AllocServiceCIDRDefaultRestored)
 
 	// The default ServiceCIDR is what the server was started with. It undoes what others make of it.
-	defaultKept = rule.New("service-cidr-default-kept", func(s *Server, prefixes []netip.Prefix) bool {
+	defaultKept = rulebook.Rule(clusterRules, "service-cidr-default-kept", func(s *Server, prefixes []netip.Prefix) bool {
 		if slices.Equal(prefixes, s.options.ServiceCIDRs) {
 			return false
 		}
@@ -135,9 +135,9 @@ var (
 	}, spec.AllocServiceCIDRDefaultEdited)
 
 	// Services that exist are left as they are.
-	rangesChanged = rule.New("ranges-changed", (*Server).changeRanges, spec.APIDualStackEnabledNew, spec.APIDualStackEnabledExisting)
+	rangesChanged = rulebook.Rule(clusterRules, "ranges-changed", (*Server).changeRanges, spec.APIDualStackEnabledNew, spec.APIDualStackEnabledExisting)
 
-	recordRestored = rule.New("record-restored", (*Server).restore,
+	recordRestored = rulebook.Rule(clusterRules, "record-restored", (*Server).restore,
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates)
 )
 
@@ -212,7 +212,7 @@ func (s *Server) changeServiceCIDR(name string, change func(*networkingv1.Servic
 func (s *Server) collectServiceCIDRs() {
 	entries, _ := s.store.list(serviceCIDRs, "")
 	for _, e := range entries {
-		if e.stored.GetDeletionTimestamp() == nil || !slices.Contains(e.stored.GetFinalizers(), serviceCIDRFinalizer) || s.cluster.leavingWaits.Do(s, e.stored.(*networkingv1.ServiceCIDR)) {
+		if e.stored.GetDeletionTimestamp() == nil || !slices.Contains(e.stored.GetFinalizers(), serviceCIDRFinalizer) || leavingWaits.In(s.cluster).Do(s, e.stored.(*networkingv1.ServiceCIDR)) {
 			continue
 		}
 		s.changeServiceCIDR(e.stored.GetName(), func(cidr *networkingv1.ServiceCIDR) {
@@ -264,7 +264,7 @@ func (s *Server) createDefaultServiceCIDR() {
 	}
 	newMetadata(cidr)
 	cidr.Spec.CIDRs = textsOf(s.options.ServiceCIDRs)
-	s.cluster.defaultReady.Do(cidr)
+	defaultReady.In(s.cluster).Do(cidr)
 	_, _ = s.store.create(serviceCIDRs, cidr, s.viewer(serviceCIDRs), nil) // the one that exists already is as good
 }
 

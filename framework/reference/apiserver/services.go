@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // serviceStrategy hands everything to service.Rules.
@@ -58,12 +58,12 @@ func (serviceStrategy) deleted(s *Server, obj object) {
 }
 
 func (serviceStrategy) warnings(s *Server, obj, _ object, subresource string) []string {
-	return s.serviceBook.warned.Do(s, obj.(*corev1.Service), subresource)
+	return warned.In(s.serviceBook).Do(s, obj.(*corev1.Service), subresource)
 }
 
 // Rules for what clients see of a Service.
 var (
-	warned = rule.New("service-warned-of", func(s *Server, svc *corev1.Service, subresource string) []string {
+	warned = rulebook.Rule(requestRules, "service-warned-of", func(s *Server, svc *corev1.Service, subresource string) []string {
 		if subresource == "status" {
 			return s.rules.Load().StatusWarnings(svc)
 		}
@@ -71,7 +71,7 @@ var (
 	}, spec.APIWarningForm)
 
 	// Mostly the object itself is seen.
-	serviceSeen = rule.New("service-seen", func(s *Server, svc *corev1.Service) *corev1.Service {
+	serviceSeen = rulebook.Rule(requestRules, "service-seen", func(s *Server, svc *corev1.Service) *corev1.Service {
 		seen := svc.DeepCopy()
 		s.rules.Load().View(seen)
 		if reflect.DeepEqual(seen, svc) {
@@ -81,7 +81,7 @@ var (
 	}, spec.APIApplyManagedFields, spec.APISpecPreserved)
 
 	// No pod runs here, so no Service has an endpoint that answers.
-	noEndpointAnswers = rule.New("no-endpoint-answers", func(name string) error {
+	noEndpointAnswers = rulebook.Rule(requestRules, "no-endpoint-answers", func(name string) error {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("no endpoints available for service %q", name))
 	}, spec.APIProxyNoEndpoints, spec.APIProxyUnknownPort)
 )
@@ -91,7 +91,7 @@ func (s *Server) view(res *resource, obj object) object {
 	if res != services {
 		return obj
 	}
-	return s.serviceBook.serviceSeen.Do(s, obj.(*corev1.Service))
+	return serviceSeen.In(s.serviceBook).Do(s, obj.(*corev1.Service))
 }
 
 // proxy answers requests to /proxy. A real server looks at the Service only where the request names a port.
@@ -103,18 +103,18 @@ func (rq *request) proxy() error {
 	case port != "" && rq.server.store.get(services, rq.namespace, name) == nil:
 		return storeError(errNotFound, services, rq.namespace, name)
 	}
-	return rq.book.noEndpointAnswers.Do(name)
+	return noEndpointAnswers.In(rq.book).Do(name)
 }
 
 const kubernetesServiceName = "kubernetes"
 
-var kubernetesAddress = rule.New("kubernetes-address", func(primary netip.Prefix) netip.Addr {
+var kubernetesAddress = rulebook.Rule(clusterRules, "kubernetes-address", func(primary netip.Prefix) netip.Addr {
 	return primary.Masked().Addr().Next()
 }, spec.AllocFirstAddressKubernetes)
 
 // createKubernetesService creates the Service that every control plane creates for its own API server.
 func (s *Server) createKubernetesService() error {
-	first := s.cluster.kubernetesAddress.Do(s.options.ServiceCIDRs[0])
+	first := kubernetesAddress.In(s.cluster).Do(s.options.ServiceCIDRs[0])
 	svc := &corev1.Service{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
 		ObjectMeta: metav1.ObjectMeta{

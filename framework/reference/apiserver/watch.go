@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	"k8s.io/apimachinery/pkg/watch"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 const (
@@ -53,7 +53,7 @@ func (rq *request) watch() error {
 	if err != nil {
 		return err
 	}
-	initial := rq.book.watchBeginsWithAll.Do(version)
+	initial := watchBeginsWithAll.In(rq.book).Do(version)
 	if options.SendInitialEvents != nil {
 		initial = *options.SendInitialEvents
 	}
@@ -76,7 +76,7 @@ func (rq *request) watch() error {
 	}
 	position := (*store).position
 	if !initial { // the client has seen everything up to the version
-		position = rq.book.watchFromVersion.Do
+		position = watchFromVersion.In(rq.book).Do
 	}
 	sequence, err := position(rq.server.store, rq.resource, version)
 	if err != nil {
@@ -167,12 +167,12 @@ func (rq *request) newWatchStream() (*watchStream, error) {
 // Rules for watches.
 var (
 	// This is so unless the client says otherwise, and a version of 0 is none.
-	watchBeginsWithAll = rule.New("watch-begins-with-all", func(version uint64) bool { return version == 0 }, spec.APIWatchInitial)
+	watchBeginsWithAll = rulebook.Rule(requestRules, "watch-begins-with-all", func(version uint64) bool { return version == 0 }, spec.APIWatchInitial)
 
-	watchFromVersion = rule.New("watch-from-version", (*store).position, spec.APIWatchFromVersion)
+	watchFromVersion = rulebook.Rule(requestRules, "watch-from-version", (*store).position, spec.APIWatchFromVersion)
 
 	// An object that comes to match is added, one that no longer does is deleted.
-	changeSeen = rule.New("watch-change-seen", func(e *event, was, is bool) (watch.EventType, object) {
+	changeSeen = rulebook.Rule(requestRules, "watch-change-seen", func(e *event, was, is bool) (watch.EventType, object) {
 		switch {
 		case is && was:
 			return watch.Modified, e.object
@@ -193,7 +193,7 @@ var (
 func (s *watchStream) sendChange(e *event, match func(object) bool) {
 	is := e.kind != watch.Deleted && match(e.object)
 	was := e.previous != nil && match(e.previous)
-	if kind, obj := s.rq.book.changeSeen.Do(e, was, is); obj != nil {
+	if kind, obj := changeSeen.In(s.rq.book).Do(e, was, is); obj != nil {
 		s.send(kind, obj)
 	}
 }

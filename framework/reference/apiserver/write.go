@@ -9,8 +9,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // sentObject reads the object in the body, which is also returned as it was sent, with its media type.
@@ -51,7 +51,7 @@ const generateAttempts = 8
 
 // create stores a decoded object and returns it as readers see it. The error is a Status.
 func (s *Server) create(res *resource, obj object, options writeOptions, w write) (object, error) {
-	for _, r := range s.book(res).creates {
+	for _, r := range createSteps.In(s.book(res)) {
 		if err := r.Do(s, res, obj); err != nil {
 			return nil, err
 		}
@@ -61,7 +61,7 @@ func (s *Server) create(res *resource, obj object, options writeOptions, w write
 	}
 	for attempt := 1; ; attempt++ {
 		candidate := obj.DeepCopyObject().(object)
-		s.book(res).nameGenerated.Do(candidate)
+		nameGenerated.In(s.book(res)).Do(candidate)
 		made, err := s.createNamed(res, candidate, options, w)
 		if err == nil || !apierrors.IsAlreadyExists(err) || attempt == generateAttempts {
 			return made, err
@@ -70,12 +70,12 @@ func (s *Server) create(res *resource, obj object, options writeOptions, w write
 }
 
 func (s *Server) createNamed(res *resource, obj object, options writeOptions, w write) (object, error) {
-	dryRun := s.book(res).dryRunCreate.Do(options.dryRun)
+	dryRun := dryRunCreate.In(s.book(res)).Do(options.dryRun)
 	writes, err := s.trackCreate(res, &obj, w)
 	if err != nil {
 		return nil, err
 	}
-	tx, err := s.book(res).createAccepted.Do(s, res, obj, dryRun)
+	tx, err := createAccepted.In(s.book(res)).Do(s, res, obj, dryRun)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (s *Server) createNamed(res *resource, obj object, options writeOptions, w 
 	e, err := s.store.create(res, obj, s.viewer(res), writes)
 	if err != nil {
 		tx.Rollback()
-		return s.book(res).nameUnique.Do(s, res, obj, err)
+		return nameUnique.In(s.book(res)).Do(s, res, obj, err)
 	}
 	tx.Commit()
 	s.control(res, nil, e.stored)
@@ -99,20 +99,20 @@ func (s *Server) createNamed(res *resource, obj object, options writeOptions, w 
 
 // Rules for creates.
 var (
-	dryRunCreate = rule.New("dry-run-create", asked, spec.APIDryRunCreate, spec.APIDryRunSilent, spec.AllocDryRunCreateKeepsNothing)
+	dryRunCreate = rulebook.Rule(requestRules, "dry-run-create", asked, spec.APIDryRunCreate, spec.APIDryRunSilent, spec.AllocDryRunCreateKeepsNothing)
 
-	createAccepted = rule.New("create-accepted", func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
+	createAccepted = rulebook.Rule(requestRules, "create-accepted", func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
 		return res.strategy.create(s, obj, dryRun)
 	}, spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused)
 
-	nameUnique = rule.New("name-unique", func(_ *Server, res *resource, obj object, err error) (object, error) {
+	nameUnique = rulebook.Rule(requestRules, "name-unique", func(_ *Server, res *resource, obj object, err error) (object, error) {
 		if errors.Is(err, errExists) {
 			return nil, nameTaken(res, obj)
 		}
 		return nil, storeError(err, res, obj.GetNamespace(), obj.GetName())
 	}, spec.APINameUnique)
 
-	putCreates = rule.New("put-creates", func(rq *request) bool {
+	putCreates = rulebook.Rule(requestRules, "put-creates", func(rq *request) bool {
 		return rq.resource.createOnUpdate && rq.subresource == ""
 	}, spec.APIPUTCreates, spec.APIStatusNotCreated)
 )
@@ -149,8 +149,8 @@ func (rq *request) put() error {
 	}
 	return rq.modify(modification{
 		options: options,
-		create:  rq.book.putCreates.Do(rq),
-		next:    func(old object) (object, error) { return rq.book.putReplaces.Do(sent, old), nil },
+		create:  putCreates.In(rq.book).Do(rq),
+		next:    func(old object) (object, error) { return putReplaces.In(rq.book).Do(sent, old), nil },
 	})
 }
 
@@ -178,7 +178,7 @@ func (rq *request) modify(m modification) error {
 		if err != nil {
 			return err
 		}
-		rq.answer(code, rq.book.changeAnswered.Do(rq, result))
+		rq.answer(code, changeAnswered.In(rq.book).Do(rq, result))
 		return nil
 	}
 }
@@ -197,15 +197,15 @@ func (rq *request) tryModify(m modification) (object, int, error) {
 	if m.apply {
 		start = s.tracked(res, old)
 	}
-	dryRun := rq.book.dryRunUpdate.Do(m.options.dryRun)
-	obj, err := m.next(rq.book.changeOfLatest.Do(rq, start))
+	dryRun := dryRunUpdate.In(rq.book).Do(m.options.dryRun)
+	obj, err := m.next(changeOfLatest.In(rq.book).Do(rq, start))
 	if err != nil {
 		return nil, 0, err
 	}
 	if err := rq.checkIdentity(obj); err != nil { // a patch may have renamed it
 		return nil, 0, err
 	}
-	for _, r := range rq.book.updates {
+	for _, r := range updateSteps.In(rq.book) {
 		if err := r.Do(rq, obj, old.stored); err != nil {
 			return nil, 0, err
 		}
@@ -225,11 +225,11 @@ func (rq *request) tryModify(m modification) (object, int, error) {
 	case dryRun:
 		tx.Rollback()
 		return s.view(res, obj), http.StatusOK, nil
-	case rq.book.unchangedStays.Do(obj, old.stored):
+	case unchangedStays.In(rq.book).Do(obj, old.stored):
 		tx.Rollback()
 		return old.view, http.StatusOK, nil
 	}
-	result, err := rq.book.storedBeforeFreed.Do(rq, old, tx, func() (object, error) { return s.replace(res, old, obj, writes, rq.subresource) })
+	result, err := storedBeforeFreed.In(rq.book).Do(rq, old, tx, func() (object, error) { return s.replace(res, old, obj, writes, rq.subresource) })
 	if err != nil {
 		return nil, 0, err
 	}
@@ -241,18 +241,18 @@ func (rq *request) tryModify(m modification) (object, int, error) {
 
 // Rules for updates and patches.
 var (
-	dryRunUpdate = rule.New("dry-run-update", asked, spec.APIDryRunUpdate, spec.APIDryRunSilent, spec.AllocDryRunUpdateKeepsNothing)
+	dryRunUpdate = rulebook.Rule(requestRules, "dry-run-update", asked, spec.APIDryRunUpdate, spec.APIDryRunSilent, spec.AllocDryRunUpdateKeepsNothing)
 
-	putReplaces = rule.New("put-replaces", func(sent, _ object) object { return sent.DeepCopyObject().(object) }, spec.APIUpdateReplaces)
+	putReplaces = rulebook.Rule(requestRules, "put-replaces", func(sent, _ object) object { return sent.DeepCopyObject().(object) }, spec.APIUpdateReplaces)
 
 	// Of several patches at a time, each starts from what the one before it has stored.
-	changeOfLatest = rule.New("change-of-latest", func(_ *request, stored object) object { return stored }, spec.APIConcurrentPatches)
+	changeOfLatest = rulebook.Rule(requestRules, "change-of-latest", func(_ *request, stored object) object { return stored }, spec.APIConcurrentPatches)
 
 	// The answer to a change shows the object as a get does.
-	changeAnswered = rule.New("change-answered", func(_ *request, view object) object { return view }, spec.APIInternalTrafficPolicyExternalName)
+	changeAnswered = rulebook.Rule(requestRules, "change-answered", func(_ *request, view object) object { return view }, spec.APIInternalTrafficPolicyExternalName)
 
 	// What an update gives back is free when readers see the object without it.
-	storedBeforeFreed = rule.New("stored-before-freed", func(_ *request, _ *entry, tx transaction, store func() (object, error)) (object, error) {
+	storedBeforeFreed = rulebook.Rule(requestRules, "stored-before-freed", func(_ *request, _ *entry, tx transaction, store func() (object, error)) (object, error) {
 		result, err := store()
 		if err != nil {
 			tx.Rollback()
@@ -262,17 +262,17 @@ var (
 		return result, nil
 	}, spec.AllocUpdateFreesWhenStored, spec.AllocCutUpdateLeaksNothing)
 
-	unchangedStays = rule.New("unchanged-stays", func(obj, old object) bool {
+	unchangedStays = rulebook.Rule(requestRules, "unchanged-stays", func(obj, old object) bool {
 		return equality.Semantic.DeepEqual(obj, old)
 	}, spec.APIResourceVersionChanges)
 
 	// Whichever request takes the last finalizer away, what the object held is free.
-	lastFinalizerFrees = rule.New("last-finalizer-frees", func(s *Server, res *resource, obj object, _ string) {
-		s.afterRemoval(res, obj)
+	lastFinalizerFrees = rulebook.Rule(requestRules, "last-finalizer-frees", func(_ string, release func()) {
+		release()
 	}, spec.AllocFinalizerKeeps, spec.AllocDeleteReleases, spec.AllocNodePortDeleteReleases)
 
 	// The store sets the resource version.
-	changeStored = rule.New("change-stored", func(s *Server, res *resource, old *entry, obj object, writes []write) (*entry, error) {
+	changeStored = rulebook.Rule(requestRules, "change-stored", func(s *Server, res *resource, old *entry, obj object, writes []write) (*entry, error) {
 		return s.store.update(res, old, obj, s.viewer(res), writes)
 	}, spec.APIResourceVersionChanges)
 )
@@ -281,7 +281,7 @@ var (
 // The error is errChanged or errNotFound.
 func (s *Server) replace(res *resource, old *entry, obj object, writes []write, subresource string) (object, error) {
 	if !deletable(obj) {
-		e, err := s.book(res).changeStored.Do(s, res, old, obj, writes)
+		e, err := changeStored.In(s.book(res)).Do(s, res, old, obj, writes)
 		if err != nil {
 			return nil, err
 		}
@@ -292,7 +292,7 @@ func (s *Server) replace(res *resource, old *entry, obj object, writes []write, 
 	if err != nil {
 		return nil, err
 	}
-	s.book(res).lastFinalizerFrees.Do(s, res, obj, subresource)
+	lastFinalizerFrees.In(s.book(res)).Do(subresource, func() { s.afterRemoval(res, obj) })
 	return view, nil
 }
 
@@ -309,7 +309,7 @@ func (rq *request) createByModify(m modification) (object, int, error) {
 		return nil, 0, apierrors.NewConflict(rq.resource.groupResource(), rq.name,
 			fmt.Errorf("uid mismatch: the provided object specified uid %s, and no existing object was found", uid))
 	}
-	if _, err := rq.book.versionRead.Do(obj.GetResourceVersion()); err != nil {
+	if _, err := versionRead.In(rq.book).Do(obj.GetResourceVersion()); err != nil {
 		return nil, 0, err
 	}
 	obj.SetResourceVersion("") // of an object that is gone

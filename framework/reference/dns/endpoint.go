@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // endpoint is an address of a headless Service.
@@ -25,7 +25,7 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 	for _, slice := range z.endpoints[svc.Name+"."+svc.Namespace] {
 		for i := range slice.Endpoints {
 			e := &slice.Endpoints[i]
-			if !z.endpointReady.Do(&e.Conditions) {
+			if !endpointReady.In(z.book).Do(&e.Conditions) {
 				continue
 			}
 			for _, text := range e.Addresses {
@@ -45,7 +45,7 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 }
 
 // An endpoint is ready if its conditions say so: "a nil value should be interpreted as true".
-var endpointReady = rule.New("dns-endpoint-ready", func(c *discoveryv1.EndpointConditions) bool {
+var endpointReady = rulebook.Rule(registry, "dns-endpoint-ready", func(c *discoveryv1.EndpointConditions) bool {
 	return c.Ready == nil || *c.Ready
 }, spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady)
 

@@ -10,18 +10,20 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // New makes the rules with the deliberate bugs that are switched on.
-func New(faults fault.Set) *Rules { return &Rules{fault.Apply(newBook(), wrongs, faults)} }
+func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)} }
 
 // wrong is a fault and what it changes in the book of rules.
 type wrong fault.Edit[book]
 
 // wrongs are all faults of this package.
 var wrongs = []wrong{
-	{fault.DNSLeadingDigitUnknown, func(b *book) {
-		b.serviceFound.Wrap(func(right finding) finding {
+	{rulebook.Fault("dns-leading-digit-unknown", "Services whose names begin with a digit have no records.", spec.ProxyDNSNameLeadingDigit), func(b *book) {
+		serviceFound.In(b).Wrap(func(right finding) finding {
 			return func(z *Zone, name, namespace string) *corev1.Service {
 				if name != "" && name[0] <= '9' {
 					return nil
@@ -31,18 +33,21 @@ var wrongs = []wrong{
 		})
 	}},
 
-	{fault.DNSEndpointsForVirtualIP, func(b *book) {
-		b.clusterIPsOfService.Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return z.endpointsOfHeadless.Do(z, q) })
+	{rulebook.Fault("dns-endpoints-for-virtual-ip", "The DNS name of a Service resolves to its endpoints instead of its cluster IP.",
+		spec.ProxyDNSClusterIP, spec.ProxyDNSDualStack, spec.ProxyDNSNameLeadingDigit), func(b *book) {
+		clusterIPsOfService.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return endpointsOfHeadless.In(z.book).Do(z, q) })
 	}},
-	{fault.DNSPrimaryOnly, func(b *book) {
-		b.everyClusterIP.Replace(func(svc *corev1.Service) []string { return first(svc.Spec.ClusterIPs) })
+	{rulebook.Fault("dns-primary-only", "A dual-stack Service has DNS records only for its primary cluster IP.", spec.ProxyDNSDualStack), func(b *book) {
+		everyClusterIP.In(b).Replace(func(svc *corev1.Service) []string { return first(svc.Spec.ClusterIPs) })
 	}},
-	{fault.DNSFirstEndpoint, func(b *book) {
-		b.endpointsOfHeadless.Wrap(withEndpoints(first[endpoint]))
+	{rulebook.Fault("dns-headless-first-only", "The DNS name of a headless Service resolves to only one of its endpoints.",
+		spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady), func(b *book) {
+		endpointsOfHeadless.In(b).Wrap(withEndpoints(first[endpoint]))
 	}},
 
-	{fault.DNSExternalNameBelowDomain, func(b *book) {
-		b.externalNameComplete.Wrap(func(right func(string) string) func(string) string {
+	{rulebook.Fault("dns-external-name-below-domain", "The cluster domain is appended to an externalName that has no trailing dot.",
+		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) {
+		externalNameComplete.In(b).Wrap(func(right func(string) string) func(string) string {
 			return func(externalName string) string {
 				if !strings.HasSuffix(externalName, ".") {
 					return externalName
@@ -51,8 +56,9 @@ var wrongs = []wrong{
 			}
 		})
 	}},
-	{fault.DNSTrailingDotRefused, func(b *book) {
-		b.aliasOfExternalName.Wrap(func(right recording) recording {
+	{rulebook.Fault("dns-trailing-dot-refused", "An externalName with a trailing dot produces no DNS record.",
+		spec.ProxyDNSExternalNameTrailingDot), func(b *book) {
+		aliasOfExternalName.In(b).Wrap(func(right recording) recording {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				if strings.HasSuffix(q.svc.Spec.ExternalName, ".") {
 					return nil, true
@@ -61,32 +67,39 @@ var wrongs = []wrong{
 			}
 		})
 	}},
-	{fault.DNSAliasWithinClusterHidden, func(b *book) {
-		b.aliasOfExternalName.Wrap(hidden(func(q *query) bool {
+	{rulebook.Fault("dns-alias-within-cluster-hidden", "An ExternalName Service that points to an in-cluster name has no CNAME record.",
+		spec.ProxyDNSExternalName), func(b *book) {
+		aliasOfExternalName.In(b).Wrap(hidden(func(q *query) bool {
 			return strings.HasSuffix(strings.TrimSuffix(q.svc.Spec.ExternalName, ".")+".", "."+Domain)
 		}))
 	}},
-	{fault.DNSAliasNotFollowed, func(b *book) { b.aliasFollowed.Replace(func() bool { return false }) }},
-	{fault.DNSDanglingAliasHidden, func(b *book) { b.danglingAliasTold.Replace(func() bool { return false }) }},
-	{fault.DNSAliasOfNamesBelow, func(b *book) {
-		b.nothingBelowAlias.Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return z.aliasOfExternalName.Do(z, q) })
+	{rulebook.Fault("dns-alias-not-followed", "The DNS response for an ExternalName Service contains only the CNAME record, even for an in-cluster target.",
+		spec.ProxyDNSExternalNameFollowed), func(b *book) { aliasFollowed.In(b).Replace(func() bool { return false }) }},
+	{rulebook.Fault("dns-dangling-alias-hidden", "An address query for an ExternalName Service returns nothing if its in-cluster target has no records.",
+		spec.ProxyDNSExternalNameDangling), func(b *book) { danglingAliasTold.In(b).Replace(func() bool { return false }) }},
+	{rulebook.Fault("dns-alias-of-names-below", "Subdomains of an ExternalName Service's DNS name also get CNAME records.",
+		spec.ProxyDNSExternalName), func(b *book) {
+		nothingBelowAlias.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return aliasOfExternalName.In(z.book).Do(z, q) })
 	}},
-	{fault.DNSAliasWithSelectorHidden, func(b *book) {
-		b.aliasOfExternalName.Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
+	{rulebook.Fault("dns-alias-with-selector-hidden", "An ExternalName Service with a selector has no CNAME record.",
+		spec.ProxyDNSExternalName), func(b *book) {
+		aliasOfExternalName.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
 	}},
-	{fault.DNSSelectorlessSRVHidden, func(b *book) {
-		b.portsOfHeadless.Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
+	{rulebook.Fault("dns-selectorless-srv-hidden", "A headless Service without a selector has no SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
+		portsOfHeadless.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
 	}},
-	{fault.DNSHeadlessUnknown, func(b *book) { b.endpointsOfHeadless.Wrap(hidden(func(*query) bool { return true })) }},
-	{fault.DNSExternalNameUnknown, func(b *book) { b.aliasOfExternalName.Off() }},
+	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
+		spec.ProxyDNSHeadless), func(b *book) { endpointsOfHeadless.In(b).Wrap(hidden(func(*query) bool { return true })) }},
+	{rulebook.Fault("dns-external-name-unknown", "Services of type ExternalName have no records.",
+		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) { aliasOfExternalName.In(b).Off() }},
 
-	{fault.DNSHostnamesUnknown, func(b *book) {
-		b.hostnameOfEndpoint.Wrap(withEndpoints(func(all []endpoint) []endpoint {
+	{rulebook.Fault("dns-hostnames-unknown", "Pods with a hostname have no records of their own.", spec.ProxyDNSHeadlessHostnames), func(b *book) {
+		hostnameOfEndpoint.In(b).Wrap(withEndpoints(func(all []endpoint) []endpoint {
 			return slices.DeleteFunc(slices.Clone(all), func(e endpoint) bool { return e.named })
 		}))
 	}},
-	{fault.DNSHostnameOnce, func(b *book) {
-		b.hostnameOfEndpoint.Wrap(func(right recording) recording {
+	{rulebook.Fault("dns-hostname-once", "If several Pods share a hostname, only one gets a DNS record.", spec.ProxyDNSHeadlessHostnames), func(b *book) {
+		hostnameOfEndpoint.In(b).Wrap(func(right recording) recording {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				records, exists := right(z, q)
 				return first(records), exists
@@ -94,16 +107,16 @@ var wrongs = []wrong{
 		})
 	}},
 
-	{fault.DNSProtocolIgnored, func(b *book) {
-		b.portAsked.Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
+	{rulebook.Fault("dns-srv-protocol-ignored", "SRV queries ignore the protocol.", spec.ProxyDNSSrvPort), func(b *book) {
+		portAsked.In(b).Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
 			return func(q *query, port string, _ corev1.Protocol) bool {
 				_, protocol := q.port()
 				return right(q, port, corev1.Protocol(protocol))
 			}
 		})
 	}},
-	{fault.DNSTargetPort, func(b *book) {
-		b.servicePortNumber.Wrap(func(right func(*corev1.ServicePort) int32) func(*corev1.ServicePort) int32 {
+	{rulebook.Fault("dns-srv-target-port", "The SRV records of a Service contain the endpoint port.", spec.ProxyDNSSrvPort), func(b *book) {
+		servicePortNumber.In(b).Wrap(func(right func(*corev1.ServicePort) int32) func(*corev1.ServicePort) int32 {
 			return func(p *corev1.ServicePort) int32 {
 				if number := p.TargetPort.IntVal; number != 0 {
 					return number
@@ -112,12 +125,13 @@ var wrongs = []wrong{
 			}
 		})
 	}},
-	{fault.DNSHeadlessSRVOfService, func(b *book) {
-		b.srvTarget.Replace(func(_ *endpoint, service string) string { return service })
+	{rulebook.Fault("dns-headless-srv-of-service", "The SRV records of a headless Service point to the Service itself.",
+		spec.ProxyDNSHeadlessHostnames), func(b *book) {
+		srvTarget.In(b).Replace(func(_ *endpoint, service string) string { return service })
 	}},
 
-	{fault.DNSHeadlessFirstPort, func(b *book) {
-		b.portsOfHeadless.Wrap(withEndpoints(func(all []endpoint) []endpoint {
+	{rulebook.Fault("dns-headless-first-port", "Only the first port of a headless Service has SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
+		portsOfHeadless.In(b).Wrap(withEndpoints(func(all []endpoint) []endpoint {
 			all = slices.Clone(all)
 			for i := range all {
 				all[i].ports = first(all[i].ports)
@@ -125,8 +139,8 @@ var wrongs = []wrong{
 			return all
 		}))
 	}},
-	{fault.DNSUnnamedPortByNumber, func(b *book) {
-		b.portsOfService.Wrap(func(right recording) recording {
+	{rulebook.Fault("dns-unnamed-port-by-number", "An unnamed port gets SRV records under its number.", spec.ProxyDNSUnnamedPort), func(b *book) {
+		portsOfService.In(b).Wrap(func(right recording) recording {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				asked, _ := q.port()
 				for _, p := range q.svc.Spec.Ports {
@@ -138,11 +152,12 @@ var wrongs = []wrong{
 			}
 		})
 	}},
-	{fault.DNSCaseMatters, func(b *book) { b.nameCompared.Replace(func(asked string) string { return asked }) }},
+	{rulebook.Fault("dns-case-matters", "DNS names resolve only in lowercase.",
+		spec.ProxyDNSCaseInsensitive), func(b *book) { nameCompared.In(b).Replace(func(asked string) string { return asked }) }},
 
-	{fault.DNSReverseUnknown, func(b *book) { b.namesOfClusterIP.Off() }},
-	{fault.DNSReverseFirstFamily, func(b *book) {
-		b.namesOfClusterIP.Wrap(func(right listing) listing {
+	{rulebook.Fault("dns-reverse-unknown", "Cluster IPs have no PTR records.", spec.ProxyDNSReverse), func(b *book) { namesOfClusterIP.In(b).Off() }},
+	{rulebook.Fault("dns-reverse-first-family", "Only the primary cluster IP of a dual-stack Service has a PTR record.", spec.ProxyDNSReverse), func(b *book) {
+		namesOfClusterIP.In(b).Wrap(func(right listing) listing {
 			return func(z *Zone, reverse string) []string {
 				return slices.DeleteFunc(right(z, reverse), func(name string) bool {
 					svc := z.services[strings.TrimSuffix(name, ".svc")]
@@ -151,12 +166,15 @@ var wrongs = []wrong{
 			}
 		})
 	}},
-	{fault.DNSHeadlessReverseUnknown, func(b *book) { b.nameOfEndpoint.Off() }},
-	{fault.DNSHeadlessReverseByAddress, func(b *book) {
-		b.nameOfEndpoint.Replace(func(e *endpoint, service string) string { return hostnameOf(e.address) + "." + service })
+	{rulebook.Fault("dns-headless-reverse-unknown", "The endpoints of headless Services have no PTR records.",
+		spec.ProxyDNSHeadlessReverse), func(b *book) { nameOfEndpoint.In(b).Off() }},
+	{rulebook.Fault("dns-headless-reverse-by-address", "Endpoint PTR records use IP-based names even if the endpoint has a hostname.",
+		spec.ProxyDNSHeadlessReverse), func(b *book) {
+		nameOfEndpoint.In(b).Replace(func(e *endpoint, service string) string { return hostnameOf(e.address) + "." + service })
 	}},
-	{fault.DNSHeadlessReverseNamedOnly, func(b *book) {
-		b.nameOfEndpoint.Wrap(func(right func(*endpoint, string) string) func(*endpoint, string) string {
+	{rulebook.Fault("dns-headless-reverse-named-only", "Endpoints of headless Services have PTR records only if they have a hostname.",
+		spec.ProxyDNSHeadlessReverse), func(b *book) {
+		nameOfEndpoint.In(b).Wrap(func(right func(*endpoint, string) string) func(*endpoint, string) string {
 			return func(e *endpoint, service string) string {
 				if !e.named {
 					return ""
@@ -165,9 +183,10 @@ var wrongs = []wrong{
 			}
 		})
 	}},
-	{fault.DNSSchemaVersionUnknown, func(b *book) { b.schemaVersion.Off() }},
-	{fault.DNSSchemaVersionShort, func(b *book) {
-		b.schemaVersion.Wrap(func(right recording) recording {
+	{rulebook.Fault("dns-schema-version-unknown", "DNS does not publish its schema version.",
+		spec.ProxyDNSSchemaVersion), func(b *book) { schemaVersion.In(b).Off() }},
+	{rulebook.Fault("dns-schema-version-short", "The DNS schema version has two components instead of three.", spec.ProxyDNSSchemaVersion), func(b *book) {
+		schemaVersion.In(b).Wrap(func(right recording) recording {
 			return func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 				records, exists = right(z, q)
 				for i := range records {
@@ -178,14 +197,17 @@ var wrongs = []wrong{
 		})
 	}},
 
-	{fault.DNSUnsaidReadinessHidden, func(b *book) {
-		b.endpointReady.Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready != nil && *c.Ready })
+	{rulebook.Fault("dns-headless-unsaid-readiness-hidden", "DNS treats endpoints with an unset ready condition as unready.",
+		spec.ProxyDNSHeadless), func(b *book) {
+		endpointReady.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready != nil && *c.Ready })
 	}},
-	{fault.DNSUnreadyListed, func(b *book) {
-		b.endpointReady.Replace(func(*discoveryv1.EndpointConditions) bool { return true })
+	{rulebook.Fault("dns-headless-unready-listed", "The DNS name of a headless Service also resolves to unready endpoints.",
+		spec.ProxyDNSHeadless), func(b *book) {
+		endpointReady.In(b).Replace(func(*discoveryv1.EndpointConditions) bool { return true })
 	}},
-	{fault.DNSNotReadyUnpublished, func(b *book) {
-		b.endpointReady.Wrap(func(right func(*discoveryv1.EndpointConditions) bool) func(*discoveryv1.EndpointConditions) bool {
+	{rulebook.Fault("dns-not-ready-unpublished", "Unready Pods get no DNS records, even if the EndpointSlice publishes them as ready.",
+		spec.ProxyDNSPublishNotReady), func(b *book) {
+		endpointReady.In(b).Wrap(func(right func(*discoveryv1.EndpointConditions) bool) func(*discoveryv1.EndpointConditions) bool {
 			return func(c *discoveryv1.EndpointConditions) bool { return (c.Serving == nil || *c.Serving) && right(c) }
 		})
 	}},

@@ -7,29 +7,29 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Rules for the SRV records of named ports (sections 2.3.2 and 2.4.2).
 var (
-	portsOfService = rule.New("dns-ports-of-service", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
+	portsOfService = rulebook.Rule(registry, "dns-ports-of-service", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 		for i := range q.svc.Spec.Ports {
-			if p := &q.svc.Spec.Ports[i]; z.portAsked.Do(q, p.Name, p.Protocol) {
-				records = addPort(records, q, serviceName(q.svc), z.servicePortNumber.Do(p))
+			if p := &q.svc.Spec.Ports[i]; portAsked.In(z.book).Do(q, p.Name, p.Protocol) {
+				records = addPort(records, q, serviceName(q.svc), servicePortNumber.In(z.book).Do(p))
 			}
 		}
 		return records, len(records) > 0
 	}, spec.ProxyDNSSrvPort)
 
-	servicePortNumber = rule.New("dns-port-number-of-service", func(p *corev1.ServicePort) int32 { return p.Port }, spec.ProxyDNSSrvPort)
+	servicePortNumber = rulebook.Rule(registry, "dns-port-number-of-service", func(p *corev1.ServicePort) int32 { return p.Port }, spec.ProxyDNSSrvPort)
 
-	portsOfHeadless = rule.New("dns-ports-of-headless", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
+	portsOfHeadless = rulebook.Rule(registry, "dns-ports-of-headless", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 		for i := range q.endpoints {
 			e := &q.endpoints[i]
 			for _, p := range e.ports {
-				if p.Name != nil && p.Port != nil && p.Protocol != nil && z.portAsked.Do(q, *p.Name, *p.Protocol) {
-					records = addPort(records, q, z.srvTarget.Do(e, serviceName(q.svc)), *p.Port)
+				if p.Name != nil && p.Port != nil && p.Protocol != nil && portAsked.In(z.book).Do(q, *p.Name, *p.Protocol) {
+					records = addPort(records, q, srvTarget.In(z.book).Do(e, serviceName(q.svc)), *p.Port)
 				}
 			}
 		}
@@ -37,11 +37,11 @@ var (
 	}, spec.ProxyDNSSrvPort, spec.ProxyDNSHeadlessHostnames)
 
 	// The port of an endpoint is at the name of the endpoint.
-	srvTarget = rule.New("dns-port-at-endpoint", func(e *endpoint, service string) string {
+	srvTarget = rulebook.Rule(registry, "dns-port-at-endpoint", func(e *endpoint, service string) string {
 		return e.hostname + "." + service
 	}, spec.ProxyDNSHeadlessHostnames)
 
-	portAsked = rule.New("dns-port-asked", func(q *query, port string, protocol corev1.Protocol) bool {
+	portAsked = rulebook.Rule(registry, "dns-port-asked", func(q *query, port string, protocol corev1.Protocol) bool {
 		askedPort, askedProtocol := q.port()
 		return port != "" && strings.EqualFold(port, askedPort) && strings.EqualFold(string(protocol), askedProtocol)
 	}, spec.ProxyDNSSrvPort, spec.ProxyDNSUnnamedPort, spec.ProxyDNSCaseInsensitive)

@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // A listing rule returns the names that the address of a question has.
@@ -17,7 +17,7 @@ type listing = func(z *Zone, reverse string) (names []string)
 
 // Rules for the names of addresses (sections 2.3.3 and 2.4.3).
 var (
-	namesOfClusterIP = rule.New("dns-names-of-cluster-ip", func(z *Zone, reverse string) (names []string) {
+	namesOfClusterIP = rulebook.Rule(registry, "dns-names-of-cluster-ip", func(z *Zone, reverse string) (names []string) {
 		for _, svc := range z.services {
 			for _, ip := range svc.Spec.ClusterIPs {
 				if isReverse(reverse, ip) {
@@ -29,7 +29,7 @@ var (
 	}, spec.ProxyDNSReverse)
 
 	// An endpoint has one name, with a hostname or without.
-	nameOfEndpoint = rule.New("dns-name-of-endpoint", func(e *endpoint, service string) (name string) { return e.hostname + "." + service }, spec.ProxyDNSHeadlessReverse)
+	nameOfEndpoint = rulebook.Rule(registry, "dns-name-of-endpoint", func(e *endpoint, service string) (name string) { return e.hostname + "." + service }, spec.ProxyDNSHeadlessReverse)
 )
 
 // namesOfEndpoints are the names of the endpoints of headless Services that have an address.
@@ -43,7 +43,7 @@ func (z *Zone) namesOfEndpoints(reverse string) (names []string) {
 			if !isReverse(reverse, e.address.String()) {
 				continue
 			}
-			if name := z.nameOfEndpoint.Do(&e, serviceName(svc)); name != "" && !slices.Contains(names, name) {
+			if name := nameOfEndpoint.In(z.book).Do(&e, serviceName(svc)); name != "" && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -59,7 +59,7 @@ func isReverse(reverse, ip string) bool {
 
 // lookUpReverse returns the names of an address, in order.
 func (z *Zone) lookUpReverse(reverse string, t candidate.RecordType) (records []candidate.Record, exists bool) {
-	names := append(z.namesOfClusterIP.Do(z, reverse), z.namesOfEndpoints(reverse)...)
+	names := append(namesOfClusterIP.In(z.book).Do(z, reverse), z.namesOfEndpoints(reverse)...)
 	slices.Sort(names)
 	for _, n := range names {
 		if t == candidate.PTR {
@@ -74,7 +74,7 @@ func isReverseName(name string) bool {
 }
 
 // The version of the schema has a name of its own (section 2.2).
-var schemaVersion = rule.New("dns-schema-version", func(z *Zone, q *query) ([]candidate.Record, bool) {
+var schemaVersion = rulebook.Rule(registry, "dns-schema-version", func(z *Zone, q *query) ([]candidate.Record, bool) {
 	if q.recordType != candidate.TXT {
 		return nil, true
 	}

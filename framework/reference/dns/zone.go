@@ -13,8 +13,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Domain is the domain of the cluster.
@@ -60,13 +60,13 @@ func (r *Rules) Zone(services []*corev1.Service, endpoints []*discoveryv1.Endpoi
 // Resolve answers a question. Outside of the domain of the cluster nothing is known.
 func (z *Zone) Resolve(q candidate.Question) candidate.Resolution {
 	var chain []candidate.Record
-	for name := z.nameCompared.Do(q.Name); ; {
+	for name := nameCompared.In(z.book).Do(q.Name); ; {
 		records, exists := z.lookUp(name, q.Type)
 		switch {
-		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxAliases && z.aliasFollowed.Do():
+		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxAliases && aliasFollowed.In(z.book).Do():
 			chain, name = append(chain, records[0]), records[0].Target
 			continue
-		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !z.danglingAliasTold.Do():
+		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !danglingAliasTold.In(z.book).Do():
 			return candidate.Resolution{Said: candidate.NoRecords}
 		case len(chain)+len(records) > 0:
 			return candidate.Resolution{Said: candidate.Found, Records: append(chain, records...)}
@@ -85,14 +85,14 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 		return z.lookUpReverse(name, t)
 	}
 	if name == "dns-version" {
-		return z.schemaVersion.Do(z, &query{name: name, recordType: t})
+		return schemaVersion.In(z.book).Do(z, &query{name: name, recordType: t})
 	}
 	labels := strings.Split(name, ".")
 	n := len(labels) - 3
 	if n < 0 || labels[n+2] != "svc" {
 		return nil, false
 	}
-	svc := z.serviceFound.Do(z, labels[n], labels[n+1])
+	svc := serviceFound.In(z.book).Do(z, labels[n], labels[n+1])
 	if svc == nil {
 		return nil, false
 	}
@@ -100,20 +100,20 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 	isAlias, isHeadless := svc.Spec.Type == corev1.ServiceTypeExternalName, svc.Spec.ClusterIP == corev1.ClusterIPNone
 	switch {
 	case isAlias && n == 0:
-		return z.aliasOfExternalName.Do(z, q)
+		return aliasOfExternalName.In(z.book).Do(z, q)
 	case isAlias:
-		return z.nothingBelowAlias.Do(z, q)
+		return nothingBelowAlias.In(z.book).Do(z, q)
 	case n == 0 && isHeadless:
-		return z.endpointsOfHeadless.Do(z, q)
+		return endpointsOfHeadless.In(z.book).Do(z, q)
 	case n == 0:
-		return z.clusterIPsOfService.Do(z, q)
+		return clusterIPsOfService.In(z.book).Do(z, q)
 	case n == 1 && isHeadless:
-		return z.hostnameOfEndpoint.Do(z, q)
+		return hostnameOfEndpoint.In(z.book).Do(z, q)
 	case n == 2 && strings.HasPrefix(q.below[0], "_") && strings.HasPrefix(q.below[1], "_"):
 		if isHeadless {
-			records, exists = z.portsOfHeadless.Do(z, q)
+			records, exists = portsOfHeadless.In(z.book).Do(z, q)
 		} else {
-			records, exists = z.portsOfService.Do(z, q)
+			records, exists = portsOfService.In(z.book).Do(z, q)
 		}
 		if t != candidate.SRV {
 			return nil, exists
@@ -124,12 +124,12 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 }
 
 // Names are compared without regard to case (section 2.1).
-var nameCompared = rule.New("dns-name-compared", strings.ToLower, spec.ProxyDNSCaseInsensitive)
+var nameCompared = rulebook.Rule(registry, "dns-name-compared", strings.ToLower, spec.ProxyDNSCaseInsensitive)
 
 // An alias is a name alone.
-var nothingBelowAlias = rule.New("dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalName)
+var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalName)
 
 // The name of a Service is name.namespace.svc in the domain of the cluster, whatever character it begins with.
-var serviceFound = rule.New("dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {
+var serviceFound = rulebook.Rule(registry, "dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {
 	return z.services[name+"."+namespace]
 }, spec.ProxyDNSClusterIP, spec.ProxyDNSNameLeadingDigit)

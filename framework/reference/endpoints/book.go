@@ -1,12 +1,11 @@
 package endpoints
 
 import (
-	"net/netip"
-
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The kinds of rules.
@@ -30,90 +29,9 @@ type (
 )
 
 // book is the rules of endpoints. It is read only once it is in use.
-type book struct {
-	// Which pods a Service selects.
-	selectorNeeded  rule.Rule[asking]
-	everyLabelFits  rule.Rule[func(b *book, selector, labels map[string]string) bool]
-	labelFits       rule.Rule[func(labels map[string]string, key, value string) bool]
-	podSelected     rule.Rule[selecting]
-	podIsEndpoint   rule.Rule[func(*corev1.Service, *corev1.Pod) bool]
-	aliasHasNothing rule.Rule[asking]
+type book rulebook.Book
 
-	// What becomes of EndpointSlices.
-	selectorless   rule.Rule[settling]
-	selected       rule.Rule[settling]
-	ownSlice       rule.Rule[func(svc *corev1.Service, slice *discoveryv1.EndpointSlice) bool]
-	sliceFamilies  rule.Rule[func(*corev1.Service) []corev1.IPFamily]
-	addressFits    rule.Rule[func(svc *corev1.Service, family corev1.IPFamily, a netip.Addr) bool]
-	sliceCapacity  rule.Rule[func() int]
-	endpointZone   rule.Rule[func(t *task, pod *corev1.Pod) string]
-	conditions     []rule.Rule[conditioning]
-	portFields     []rule.Rule[porting]
-	numberedTarget rule.Rule[numbering]
-	namedTarget    rule.Rule[numbering]
-	generatedForm  []rule.Rule[forming]
-	mirroredForm   []rule.Rule[forming]
-	form           []rule.Rule[forming] // of both
-
-	// Hints.
-	topologyModeFirst rule.Rule[asking]
-	hintsByCPU        rule.Rule[func(t *task, all []*discoveryv1.Endpoint)]
-	enoughEndpoints   rule.Rule[func(endpoints, zones, left int) bool]
-	closeHints        rule.Rule[distributing]
-	sameZoneHints     rule.Rule[distributing]
-	sameNodeHints     rule.Rule[distributing]
-	zoneOfHint        rule.Rule[func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string]
-
-	// The Endpoints object.
-	mirrored         rule.Rule[func(*corev1.Endpoints) bool]
-	skipMirror       rule.Rule[func(*corev1.Endpoints) bool]
-	mirroredGroups   rule.Rule[func(t *task) []*group]
-	mirroredLimit    rule.Rule[func(*corev1.EndpointSubset) int]
-	objectOfNotReady rule.Rule[asking]
-	objectTruncated  rule.Rule[func(e *corev1.Endpoints, truncated bool)]
-}
-
-// newBook is the right rules.
-func newBook() *book {
-	return &book{
-		selectorNeeded:  selectorNeeded,
-		everyLabelFits:  everyLabelFits,
-		labelFits:       labelFits,
-		podSelected:     podSelected,
-		podIsEndpoint:   podIsEndpoint,
-		aliasHasNothing: aliasHasNothing,
-
-		selectorless:   selectorless,
-		selected:       selected,
-		ownSlice:       ownSlice,
-		sliceFamilies:  sliceFamilies,
-		addressFits:    addressFits,
-		sliceCapacity:  sliceCapacity,
-		endpointZone:   endpointZone,
-		conditions:     []rule.Rule[conditioning]{servingCondition, terminatingCondition, readyCondition, publishedReady},
-		portFields:     []rule.Rule[porting]{portNamed, appProtocolCopied},
-		numberedTarget: numberedTarget,
-		namedTarget:    namedTarget,
-		generatedForm:  []rule.Rule[forming]{serviceMetadata, headlessLabel},
-		mirroredForm:   []rule.Rule[forming]{objectMetadata},
-		form:           []rule.Rule[forming]{sliceOwned, serviceLabel, managerLabel},
-
-		topologyModeFirst: topologyModeFirst,
-		hintsByCPU:        hintsByCPU,
-		enoughEndpoints:   enoughEndpoints,
-		closeHints:        closeHints,
-		sameZoneHints:     sameZoneHints,
-		sameNodeHints:     sameNodeHints,
-		zoneOfHint:        zoneOfHint,
-
-		mirrored:         mirrored,
-		skipMirror:       skipMirror,
-		mirroredGroups:   mirroredGroups,
-		mirroredLimit:    mirroredLimit,
-		objectOfNotReady: objectOfNotReady,
-		objectTruncated:  objectTruncated,
-	}
-}
+var registry = rulebook.NewRegistry[book](rule.Pure{})
 
 // Book returns the rules of endpoints with the requirements that they follow, sorted by name.
-func Book() []rule.Entry { return rule.Entries(newBook()) }
+func Book() []rule.Entry { return rule.Entries(registry.NewBook()) }

@@ -15,8 +15,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The values of the label endpointslice.kubernetes.io/managed-by of generated EndpointSlices.
@@ -65,42 +65,42 @@ func (r *Rules) Reconcile(state *State) *Changes {
 		switch {
 		case slice.Labels[discoveryv1.LabelManagedBy] == MirrorManager:
 			t.mirror = append(t.mirror, slice)
-		case t.ownSlice.Do(t.Service, slice):
+		case ownSlice.In(t.book).Do(t.Service, slice):
 			t.generated = append(t.generated, slice)
 		}
 	}
 	c := &Changes{}
 	switch {
-	case t.aliasHasNothing.Do(t.Service):
+	case aliasHasNothing.In(t.book).Do(t.Service):
 		c.Delete = slices.Concat(t.generated, t.mirror)
-	case t.selectorNeeded.Do(t.Service):
-		t.selected.Do(t, c)
+	case selectorNeeded.In(t.book).Do(t.Service):
+		selected.In(t.book).Do(t, c)
 	default:
-		t.selectorless.Do(t, c)
+		selectorless.In(t.book).Do(t, c)
 	}
 	return c
 }
 
 // Rules for what becomes of the EndpointSlices of a Service.
 var (
-	aliasHasNothing = rule.New("endpoints-none-for-external-name", func(svc *corev1.Service) bool {
+	aliasHasNothing = rulebook.Rule(registry, "endpoints-none-for-external-name", func(svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeExternalName
 	}, spec.ProxyExternalNameNoEndpoints)
 
 	// A Service with a selector has EndpointSlices and an Endpoints object of the pods that it selects.
-	selected = rule.New("endpoints-of-selected-pods", func(t *task, c *Changes) {
+	selected = rulebook.Rule(registry, "endpoints-of-selected-pods", func(t *task, c *Changes) {
 		c.settle(t.generated, t.generate(), t.formOf(Manager))
 		c.Delete = append(c.Delete, t.mirror...)
 		c.Endpoints = t.object()
 	}, spec.ProxySelectorAllLabels, spec.ProxySliceLabels, spec.ProxySelectorAdded, spec.ProxyOddPodHarmless, spec.ProxyManyPorts, spec.ProxyEndpointsSettle, spec.ProxySlicesRestored)
 
 	// Without a selector only mirrored slices change. Generated ones stay: the selector may have been taken away on purpose.
-	selectorless = rule.New("endpoints-without-selector", func(t *task, c *Changes) {
+	selectorless = rulebook.Rule(registry, "endpoints-without-selector", func(t *task, c *Changes) {
 		c.settle(t.mirror, t.mirrorObject(), t.formOf(MirrorManager))
 	}, spec.ProxySelectorlessUntouched, spec.ProxySelectorlessEndpointsMirrored)
 
 	// A slice belongs to the controller that its label names.
-	ownSlice = rule.New("endpoints-slice-of-controller", func(_ *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
+	ownSlice = rulebook.Rule(registry, "endpoints-slice-of-controller", func(_ *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
 		return slice.Labels[discoveryv1.LabelManagedBy] == Manager
 	}, spec.ProxySliceLabels, spec.ProxySelectorlessUntouched)
 )

@@ -9,11 +9,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // New makes the rules with the deliberate bugs that are switched on.
-func New(faults fault.Set) *Rules { return &Rules{fault.Apply(newBook(), wrongs, faults)} }
+func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)} }
 
 // wrong is a fault and what it changes in the book of rules.
 type wrong fault.Edit[book]
@@ -23,32 +24,34 @@ var wrongs = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionF
 
 // What can be wrong with which pods are selected.
 var selectorFaults = []wrong{
-	{fault.SelectorKeysOnly, func(b *book) {
-		b.labelFits.Replace(func(labels map[string]string, key, _ string) bool {
+	{rulebook.Fault("selector-keys-only", "Selectors match label keys and ignore their values.", spec.ProxySelectorAllLabels), func(b *book) {
+		labelFits.In(b).Replace(func(labels map[string]string, key, _ string) bool {
 			_, ok := labels[key]
 			return ok
 		})
 	}},
-	{fault.SelectorAnyLabel, func(b *book) {
-		b.everyLabelFits.Replace(func(b *book, selector, labels map[string]string) bool {
+	{rulebook.Fault("selector-any-label", "A Pod is selected if it matches any one label in the selector.", spec.ProxySelectorAllLabels), func(b *book) {
+		everyLabelFits.In(b).Replace(func(b *book, selector, labels map[string]string) bool {
 			for key, value := range selector {
-				if b.labelFits.Do(labels, key, value) {
+				if labelFits.In(b).Do(labels, key, value) {
 					return true
 				}
 			}
 			return len(selector) == 0
 		})
 	}},
-	{fault.SelectorSticky, func(b *book) {
-		b.podSelected.Wrap(func(right selecting) selecting {
+	{rulebook.Fault("selector-sticky", "A Pod remains an endpoint after its labels stop matching the selector.",
+		spec.ProxySelectorAllLabels, spec.ProxySelectorAdded), func(b *book) {
+		podSelected.In(b).Wrap(func(right selecting) selecting {
 			return func(t *task, pod *corev1.Pod) bool { return right(t, pod) || t.lists(pod) }
 		})
 	}},
-	{fault.SelectorlessSelects, func(b *book) {
-		b.selectorNeeded.Replace(func(*corev1.Service) bool { return true })
+	{rulebook.Fault("selectorless-selects", "A Service without a selector selects every Pod.", spec.ProxySelectorlessUntouched), func(b *book) {
+		selectorNeeded.In(b).Replace(func(*corev1.Service) bool { return true })
 	}},
-	{fault.SelectorlessEmptied, func(b *book) {
-		b.selectorless.Wrap(func(right settling) settling {
+	{rulebook.Fault("selectorless-emptied", "Manually managed EndpointSlices of a Service without a selector are deleted.",
+		spec.ProxySelectorlessUntouched), func(b *book) {
+		selectorless.In(b).Wrap(func(right settling) settling {
 			return func(t *task, c *Changes) {
 				right(t, c)
 				for _, slice := range t.Existing {
@@ -59,7 +62,8 @@ var selectorFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ExternalNameSelects, func(b *book) { b.aliasHasNothing.Off() }},
+	{rulebook.Fault("external-name-selects", "A Service of type ExternalName gets EndpointSlices for its selector.",
+		spec.ProxyExternalNameNoEndpoints), func(b *book) { aliasHasNothing.In(b).Off() }},
 }
 
 // lists reports whether an existing slice lists the pod.
@@ -71,10 +75,12 @@ func (t *task) lists(pod *corev1.Pod) bool {
 
 // What can be wrong with the mirroring of Endpoints.
 var mirrorFaults = []wrong{
-	{fault.MirrorMissing, func(b *book) { b.mirrored.Off() }},
-	{fault.MirrorSkipIgnored, func(b *book) { b.skipMirror.Off() }},
-	{fault.MirrorAfterSelectorMissing, func(b *book) {
-		b.mirroredGroups.Wrap(func(right func(*task) []*group) func(*task) []*group {
+	{rulebook.Fault("mirror-missing", "Endpoints objects are not mirrored.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) { mirrored.In(b).Off() }},
+	{rulebook.Fault("mirror-skip-ignored", "The endpointslice.kubernetes.io/skip-mirror label is ignored.",
+		spec.ProxySelectorlessEndpointsMirrored), func(b *book) { skipMirror.In(b).Off() }},
+	{rulebook.Fault("mirror-after-selector-missing", "Manually managed Endpoints are not mirrored if the Service previously had a selector.",
+		spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched), func(b *book) {
+		mirroredGroups.In(b).Wrap(func(right func(*task) []*group) func(*task) []*group {
 			return func(t *task) []*group {
 				if len(t.generated) > 0 {
 					return nil
@@ -83,8 +89,9 @@ var mirrorFaults = []wrong{
 			}
 		})
 	}},
-	{fault.MirrorStale, func(b *book) {
-		b.mirroredGroups.Wrap(func(right func(*task) []*group) func(*task) []*group {
+	{rulebook.Fault("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.",
+		spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
+		mirroredGroups.In(b).Wrap(func(right func(*task) []*group) func(*task) []*group {
 			return func(t *task) (groups []*group) {
 				for _, slice := range t.mirror {
 					groups = append(groups, &group{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirrored})
@@ -96,60 +103,71 @@ var mirrorFaults = []wrong{
 			}
 		})
 	}},
-	{fault.MirrorUnlimited, func(b *book) {
-		b.mirroredLimit.Replace(func(s *corev1.EndpointSubset) int { return len(s.Addresses) + len(s.NotReadyAddresses) })
+	{rulebook.Fault("mirror-unlimited", "Mirroring does not limit the number of addresses.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
+		mirroredLimit.In(b).Replace(func(s *corev1.EndpointSubset) int { return len(s.Addresses) + len(s.NotReadyAddresses) })
 	}},
 }
 
 // What can be wrong with generated slices and their ports.
 var sliceFaults = []wrong{
-	{fault.SliceWithoutServiceName, func(b *book) {
-		rule.Find(b.form, serviceLabel.Name).Replace(func(_ *task, _ string, f *form) { delete(f.labels, discoveryv1.LabelServiceName) })
+	{rulebook.Fault("slice-without-service-name", "Controller-managed EndpointSlices lack the kubernetes.io/service-name label.",
+		spec.ProxySliceLabels), func(b *book) {
+		commonForm.Find(b, serviceLabel).Replace(func(_ *task, _ string, f *form) { delete(f.labels, discoveryv1.LabelServiceName) })
 	}},
-	{fault.SliceWithoutManager, func(b *book) {
-		rule.Find(b.form, managerLabel.Name).Replace(func(_ *task, _ string, f *form) { delete(f.labels, discoveryv1.LabelManagedBy) })
-		b.ownSlice.Wrap(func(right func(*corev1.Service, *discoveryv1.EndpointSlice) bool) func(*corev1.Service, *discoveryv1.EndpointSlice) bool {
+	{rulebook.Fault("slice-without-manager", "Controller-managed EndpointSlices do not identify their controller.", spec.ProxySliceLabels), func(b *book) {
+		commonForm.Find(b, managerLabel).Replace(func(_ *task, _ string, f *form) { delete(f.labels, discoveryv1.LabelManagedBy) })
+		ownSlice.In(b).Wrap(func(right func(*corev1.Service, *discoveryv1.EndpointSlice) bool) func(*corev1.Service, *discoveryv1.EndpointSlice) bool {
 			return func(svc *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
 				return right(svc, slice) || ownedBy(slice, svc)
 			}
 		})
 	}},
-	{fault.SliceWithoutOwner, func(b *book) { rule.Find(b.form, sliceOwned.Name).Off() }},
-	{fault.SliceHeadlessCopied, func(b *book) { rule.Find(b.generatedForm, headlessLabel.Name).Off() }},
-	{fault.SliceOversized, func(b *book) { b.sliceCapacity.Replace(func() int { return maxMirrored }) }},
-	{fault.SlicePrimaryFamily, primaryFamilyOnly},
-	{fault.SliceFamiliesMixed, func(b *book) {
+	{rulebook.Fault("slice-without-owner", "Controller-managed EndpointSlices have no owner reference.",
+		spec.ProxySliceLabels), func(b *book) { commonForm.Find(b, sliceOwned).Off() }},
+	{rulebook.Fault("slice-headless-label-copied", "Controller-managed EndpointSlices copy the service.kubernetes.io/headless label from the Service.",
+		spec.ProxySliceHeadlessLabel), func(b *book) { generatedForm.Find(b, headlessLabel).Off() }},
+	{rulebook.Fault("slice-oversized", "All endpoints of a Service are placed in one EndpointSlice, with no size limit.",
+		spec.ProxySliceSize), func(b *book) { sliceCapacity.In(b).Replace(func() int { return maxMirrored }) }},
+	{rulebook.Fault("slice-primary-family", "A dual-stack Service gets EndpointSlices of its primary family only.",
+		spec.ProxySliceFamilies), primaryFamilyOnly},
+	{rulebook.Fault("slice-families-mixed", "The first EndpointSlice of a dual-stack Service lists the addresses of both families.",
+		spec.ProxySliceFamilies), func(b *book) {
 		primaryFamilyOnly(b)
-		b.addressFits.Wrap(func(right func(*corev1.Service, corev1.IPFamily, netip.Addr) bool) func(*corev1.Service, corev1.IPFamily, netip.Addr) bool {
+		addressFits.In(b).Wrap(func(right func(*corev1.Service, corev1.IPFamily, netip.Addr) bool) func(*corev1.Service, corev1.IPFamily, netip.Addr) bool {
 			return func(svc *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 				return len(svc.Spec.IPFamilies) > 1 || right(svc, family, a)
 			}
 		})
 	}},
 
-	{fault.SlicePortsNamedByTarget, func(b *book) {
-		b.portFields = rule.After(b.portFields, portNamed.Name, bug(func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
+	{rulebook.Fault("slice-ports-named-by-target", "Controller-managed EndpointSlices use the container port names.",
+		spec.ProxySlicePortNames), func(b *book) {
+		portFields.InsertAfter(b, portNamed, func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 			if p.TargetPort.Type == intstr.String {
 				port.Name = &p.TargetPort.StrVal
 			}
-		}))
+		})
 	}},
-	{fault.SlicePortsUnnamed, func(b *book) {
-		b.portFields = append(b.portFields, bug(func(svc *corev1.Service, _ *corev1.ServicePort, port *discoveryv1.EndpointPort) {
+	{rulebook.Fault("slice-ports-unnamed", "A controller-managed EndpointSlice with a single port omits the port name.",
+		spec.ProxySlicePortNames), func(b *book) {
+		portFields.Append(b, func(svc *corev1.Service, _ *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 			if len(svc.Spec.Ports) == 1 {
 				port.Name = new("")
 			}
-		}))
+		})
 	}},
-	{fault.SliceAppProtocolDropped, func(b *book) { rule.Find(b.portFields, appProtocolCopied.Name).Off() }},
-	{fault.SliceTargetPortOfFirst, func(b *book) {
-		b.namedTarget.Wrap(func(right numbering) numbering {
+	{rulebook.Fault("slice-app-protocol-dropped", "appProtocol is not copied to controller-managed EndpointSlices.",
+		spec.ProxySliceAppProtocol), func(b *book) { portFields.Find(b, appProtocolCopied).Off() }},
+	{rulebook.Fault("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.", spec.ProxyTargetPortName), func(b *book) {
+		namedTarget.In(b).Wrap(func(right numbering) numbering {
 			return func(t *task, p *corev1.ServicePort, _ *corev1.Pod) int32 { return right(t, p, t.Pods[0]) }
 		})
 	}},
-	{fault.NamedTargetNeverFound, func(b *book) { b.namedTarget.Off() }},
-	{fault.NamedTargetOfFirst, func(b *book) {
-		b.namedTarget.Wrap(func(right numbering) numbering {
+	{rulebook.Fault("named-target-never-found", "A named targetPort is never resolved, so Pods appear in EndpointSlices without the port.",
+		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) { namedTarget.In(b).Off() }},
+	{rulebook.Fault("named-target-of-first-container", "A named targetPort resolves to the first container port with that name, regardless of protocol.",
+		spec.ProxyTargetPortName), func(b *book) {
+		namedTarget.In(b).Wrap(func(right numbering) numbering {
 			return func(t *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 				for _, c := range pod.Spec.Containers {
 					if slices.ContainsFunc(c.Ports, func(port corev1.ContainerPort) bool { return port.Name == p.TargetPort.StrVal }) {
@@ -162,13 +180,11 @@ var sliceFaults = []wrong{
 			}
 		})
 	}},
-	{fault.SliceTargetPortUnread, func(b *book) {
-		b.namedTarget.Replace(func(_ *task, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
+	{rulebook.Fault("slice-target-port-unread", "A named targetPort resolves to the Service port number.",
+		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) {
+		namedTarget.In(b).Replace(func(_ *task, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
 	}},
 }
-
-// bug is a rule that a fault adds. It follows no requirement.
-func bug[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }
 
 func ownedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
 	for _, o := range slice.OwnerReferences {
@@ -180,38 +196,42 @@ func ownedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
 }
 
 func primaryFamilyOnly(b *book) {
-	b.sliceFamilies.Wrap(func(right func(*corev1.Service) []corev1.IPFamily) func(*corev1.Service) []corev1.IPFamily {
+	sliceFamilies.In(b).Wrap(func(right func(*corev1.Service) []corev1.IPFamily) func(*corev1.Service) []corev1.IPFamily {
 		return func(svc *corev1.Service) []corev1.IPFamily { return right(svc)[:1] }
 	})
 }
 
 // What can be wrong with the conditions of endpoints.
 var conditionFaults = []wrong{
-	{fault.SliceTerminatingRemoved, remove(isTerminating)},
-	{fault.SliceUnreadyRemoved, remove(func(pod *corev1.Pod) bool { return !isReady(pod) })},
-	{fault.SliceTerminatingReady, func(b *book) {
-		rule.Find(b.conditions, readyCondition.Name).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	{rulebook.Fault("slice-terminating-removed", "Terminating Pods are removed from EndpointSlices.", spec.ProxySliceConditions), remove(isTerminating)},
+	{rulebook.Fault("slice-unready-removed", "Unready Pods are removed from EndpointSlices.",
+		spec.ProxySliceConditions), remove(func(pod *corev1.Pod) bool { return !isReady(pod) })},
+	{rulebook.Fault("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.",
+		spec.ProxySliceConditions), func(b *book) {
+		conditionRules.Find(b, readyCondition).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 			c.Ready = new(isReady(pod))
 		})
 	}},
-	{fault.SliceTerminatingUnsaid, func(b *book) {
-		rule.Find(b.conditions, terminatingCondition.Name).Replace(func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	{rulebook.Fault("slice-terminating-unsaid", "The terminating condition is never true.", spec.ProxySliceConditions), func(b *book) {
+		conditionRules.Find(b, terminatingCondition).Replace(func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
 			c.Terminating = new(false)
 		})
 	}},
-	{fault.SliceNotReadyUnpublished, func(b *book) { rule.Find(b.conditions, publishedReady.Name).Off() }},
-	{fault.SliceServingIsReady, func(b *book) {
-		b.conditions = append(b.conditions, bug(func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	{rulebook.Fault("slice-not-ready-unpublished", "The EndpointSlice controller ignores publishNotReadyAddresses.",
+		spec.ProxyPublishNotReadySlices, spec.ProxyPublishNotReadyTraffic), func(b *book) { conditionRules.Find(b, publishedReady).Off() }},
+	{rulebook.Fault("slice-serving-is-ready", "The serving condition always equals the ready condition.", spec.ProxySliceConditions), func(b *book) {
+		conditionRules.Append(b, func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
 			c.Serving = new(*c.Ready)
-		}))
+		})
 	}},
-	{fault.EndpointsNotReadyUnpublished, func(b *book) { b.objectOfNotReady.Off() }},
+	{rulebook.Fault("endpoints-not-ready-unpublished", "The Endpoints controller ignores publishNotReadyAddresses.",
+		spec.ProxyPublishNotReadySlices), func(b *book) { objectOfNotReady.In(b).Off() }},
 }
 
 // remove is a fault: some pods are no endpoints.
 func remove(some func(*corev1.Pod) bool) func(*book) {
 	return func(b *book) {
-		b.podIsEndpoint.Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
+		podIsEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
 			return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !some(pod) }
 		})
 	}
@@ -219,25 +239,33 @@ func remove(some func(*corev1.Pod) bool) func(*book) {
 
 // What can be wrong with hints.
 var hintFaults = []wrong{
-	{fault.HintsNotClose, func(b *book) { b.closeHints.Off() }},
-	{fault.HintsNodeAlone, func(b *book) { b.sameNodeHints.Replace(nodeHints) }},
-	{fault.HintsZoneForNode, func(b *book) { b.sameNodeHints.Replace(zoneHints) }},
-	{fault.HintsCloseOnly, func(b *book) {
-		b.sameZoneHints.Off()
-		b.sameNodeHints.Off()
+	{rulebook.Fault("hints-not-close", "trafficDistribution PreferClose produces no hints.",
+		spec.ProxyTrafficDistributionSameZone), func(b *book) { closeHints.In(b).Off() }},
+	{rulebook.Fault("hints-node-alone", "trafficDistribution PreferSameNode produces only node hints.",
+		spec.ProxyTrafficDistributionNodeFallsBack), func(b *book) { sameNodeHints.In(b).Replace(nodeHints) }},
+	{rulebook.Fault("hints-zone-for-node", "trafficDistribution PreferSameNode produces only zone hints.",
+		spec.ProxyTrafficDistributionSameNode), func(b *book) { sameNodeHints.In(b).Replace(zoneHints) }},
+	{rulebook.Fault("hints-close-only", "trafficDistribution produces hints only for PreferClose.",
+		spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), func(b *book) {
+		sameZoneHints.In(b).Off()
+		sameNodeHints.In(b).Off()
 	}},
-	{fault.HintsOfFirstZone, func(b *book) {
-		b.zoneOfHint.Wrap(func(right func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string) func([]*discoveryv1.Endpoint, *discoveryv1.Endpoint) *string {
+	{rulebook.Fault("hints-of-first-zone", "trafficDistribution gives every endpoint a hint for the first endpoint's zone.",
+		spec.ProxyTrafficDistributionSameZone), func(b *book) {
+		zoneOfHint.In(b).Wrap(func(right func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string) func([]*discoveryv1.Endpoint, *discoveryv1.Endpoint) *string {
 			return func(all []*discoveryv1.Endpoint, _ *discoveryv1.Endpoint) *string { return right(all, all[0]) }
 		})
 	}},
-	{fault.HintsFieldFirst, func(b *book) {
-		b.topologyModeFirst.Wrap(func(right asking) asking {
+	{rulebook.Fault("hints-field-first", "trafficDistribution produces hints even if the topology-mode annotation is set.",
+		spec.ProxyTopologyModeFirst), func(b *book) {
+		topologyModeFirst.In(b).Wrap(func(right asking) asking {
 			return func(svc *corev1.Service) bool { return right(svc) && svc.Spec.TrafficDistribution == nil }
 		})
 	}},
-	{fault.HintsAutoMissing, func(b *book) { b.hintsByCPU.Off() }},
-	{fault.HintsAutoOverloaded, func(b *book) {
-		b.enoughEndpoints.Replace(func(_, _, _ int) bool { return true })
+	{rulebook.Fault("hints-auto-missing", "Setting the topology-mode annotation to Auto produces no hints.",
+		spec.ProxyTopologyModeAuto), func(b *book) { hintsByCPU.In(b).Off() }},
+	{rulebook.Fault("hints-auto-overloaded", "Setting the topology-mode annotation to Auto produces hints even if a zone has too few endpoints.",
+		spec.ProxyTopologyModeAuto), func(b *book) {
+		enoughEndpoints.In(b).Replace(func(_, _, _ int) bool { return true })
 	}},
 }

@@ -12,29 +12,35 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with pods, selectors and Endpoints objects that come, change and go.
 var changeFaults = []wrong{
-	{fault.EndedPodEndpoint, func(b *book) { b.podIsEndpoint.Replace(func(*corev1.Service, *corev1.Pod) bool { return true }) }},
-	{fault.EndedPodPublished, func(b *book) {
-		b.podIsEndpoint.Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
+	{rulebook.Fault("ended-pod-endpoint", "A Failed or Succeeded Pod remains an endpoint, with readiness taken from its Ready condition.",
+		spec.ProxyEndedPodNoEndpoint), func(b *book) { podIsEndpoint.In(b).Replace(func(*corev1.Service, *corev1.Pod) bool { return true }) }},
+	{rulebook.Fault("ended-pod-published", "A Failed or Succeeded Pod remains an endpoint if publishNotReadyAddresses is set.",
+		spec.ProxyEndedPodNoEndpoint), func(b *book) {
+		podIsEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
 			return func(svc *corev1.Service, pod *corev1.Pod) bool {
 				return right(svc, pod) || svc.Spec.PublishNotReadyAddresses
 			}
 		})
 	}},
-	{fault.AddresslessBlocks, blocking(func(t *task) bool {
+	{rulebook.Fault("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.",
+		spec.ProxyOddPodHarmless), blocking(func(t *task) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return len(podAddresses(pod)) == 0 })
 	})},
-	{fault.NodelessPodBlocks, blocking(func(t *task) bool {
+	{rulebook.Fault("nodeless-pod-blocks", "A Service's endpoints are not updated while one of its Pods is on a deleted Node.",
+		spec.ProxyOddPodHarmless), blocking(func(t *task) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" && t.Node(pod.Spec.NodeName) == nil })
 	})},
-	{fault.ManyPortsIgnored, blocking(func(t *task) bool { return len(t.Service.Spec.Ports) > 100 })},
-	{fault.AddressTwinWins, func(b *book) {
-		b.podSelected.Wrap(func(right selecting) selecting {
+	{rulebook.Fault("many-ports-ignored", "EndpointSlices are not created or updated for a Service with more than 100 ports.",
+		spec.ProxyManyPorts), blocking(func(t *task) bool { return len(t.Service.Spec.Ports) > 100 })},
+	{rulebook.Fault("address-twin-wins", "If two Pods have the same IP address, the unready one becomes the endpoint.",
+		spec.ProxyOddPodHarmless), func(b *book) {
+		podSelected.In(b).Wrap(func(right selecting) selecting {
 			return func(t *task, pod *corev1.Pod) bool {
 				return right(t, pod) && !slices.ContainsFunc(t.State.Pods, func(other *corev1.Pod) bool {
 					return other.UID != pod.UID && right(t, other) && !isReady(other) && slices.ContainsFunc(podAddresses(pod), func(a string) bool { return slices.Contains(podAddresses(other), a) })
@@ -42,15 +48,17 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
-	{fault.SelectorKeepsMirrored, func(b *book) {
-		b.selected.Wrap(func(right settling) settling {
+	{rulebook.Fault("selector-keeps-mirrored", "Mirrored EndpointSlices remain after a selector is added to their Service.",
+		spec.ProxySelectorAdded), func(b *book) {
+		selected.In(b).Wrap(func(right settling) settling {
 			return func(t *task, c *Changes) {
 				right(t, c)
 				c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirror, slice) })
 			}
 		})
 	}},
-	{fault.MirrorNotReadyReady, mirroring(func(_ *task, groups []*group) []*group {
+	{rulebook.Fault("mirror-not-ready-ready", "The notReadyAddresses of an Endpoints object are mirrored as ready.",
+		spec.ProxySelectorlessEndpointsMirrored), mirroring(func(_ *task, groups []*group) []*group {
 		for _, g := range groups {
 			for i := range g.endpoints {
 				g.endpoints[i].Conditions.Ready = new(true)
@@ -58,13 +66,15 @@ var changeFaults = []wrong{
 		}
 		return groups
 	})},
-	{fault.MirrorEarlyIgnored, mirroring(func(t *task, groups []*group) []*group {
+	{rulebook.Fault("mirror-early-ignored", "An Endpoints object created before its Service is not mirrored.",
+		spec.ProxySelectorlessEndpointsMirrored), mirroring(func(t *task, groups []*group) []*group {
 		if versionOf(t.Endpoints) < versionOf(t.Service) {
 			return nil
 		}
 		return groups
 	})},
-	{fault.MirrorFirstSubset, mirroring(func(_ *task, groups []*group) []*group {
+	{rulebook.Fault("mirror-first-subset", "An address listed in two subsets of an Endpoints object is mirrored only from the first.",
+		spec.ProxySelectorlessEndpointsMirrored), mirroring(func(_ *task, groups []*group) []*group {
 		seen := map[string]bool{}
 		for _, g := range groups {
 			g.endpoints = slices.DeleteFunc(g.endpoints, func(e discoveryv1.Endpoint) bool {
@@ -75,8 +85,9 @@ var changeFaults = []wrong{
 		}
 		return groups
 	})},
-	{fault.TargetPortNameLent, func(b *book) {
-		b.namedTarget.Wrap(func(right numbering) numbering {
+	{rulebook.Fault("target-port-name-lent", "A Pod that lacks a named port is given the port number from another Pod.",
+		spec.ProxyTargetPortNameLacking), func(b *book) {
+		namedTarget.In(b).Wrap(func(right numbering) numbering {
 			return func(t *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 				number := right(t, p, pod)
 				for i := 0; number == 0 && i < len(t.Pods); i++ {
@@ -86,8 +97,8 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
-	{fault.EndpointsObjectLags, func(b *book) {
-		b.selected.Wrap(func(right settling) settling {
+	{rulebook.Fault("endpoints-object-lags", "An Endpoints object is not updated when a Pod becomes ready again.", spec.ProxyEndpointsSettle), func(b *book) {
+		selected.In(b).Wrap(func(right settling) settling {
 			return func(t *task, c *Changes) {
 				right(t, c)
 				if c.Endpoints == nil || t.Endpoints == nil || t.Service.Spec.PublishNotReadyAddresses {
@@ -106,7 +117,8 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
-	{fault.QuickReadinessLost, func(b *book) {
+	{rulebook.Fault("quick-readiness-lost", "If a Pod's readiness flaps several times within a second, its endpoint stays unready until the next transition.",
+		spec.ProxyEndpointsSettle), func(b *book) {
 		type history struct {
 			version string
 			ready   bool
@@ -115,7 +127,7 @@ var changeFaults = []wrong{
 		}
 		var mu sync.Mutex // of several API servers
 		pods := map[types.UID]*history{}
-		rule.Find(b.conditions, readyCondition.Name).Wrap(func(right conditioning) conditioning {
+		conditionRules.Find(b, readyCondition).Wrap(func(right conditioning) conditioning {
 			return func(svc *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 				right(svc, pod, c)
 				mu.Lock()
@@ -136,9 +148,10 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HintsOfLateZoneMissing, func(b *book) {
+	{rulebook.Fault("hints-of-late-zone-missing", "Hints removed because a Node had no zone are not restored until the Service or its Pods change.",
+		spec.ProxyTopologyModeAuto), func(b *book) {
 		lost := map[types.UID]string{} // what a Service was like when a node without a zone took its hints
-		b.hintsByCPU.Wrap(func(right func(*task, []*discoveryv1.Endpoint)) func(*task, []*discoveryv1.Endpoint) {
+		hintsByCPU.In(b).Wrap(func(right func(*task, []*discoveryv1.Endpoint)) func(*task, []*discoveryv1.Endpoint) {
 			return func(t *task, all []*discoveryv1.Endpoint) {
 				state := t.Service.ResourceVersion
 				for _, e := range all {
@@ -153,8 +166,9 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
-	{fault.SliceZoneOfFirst, func(b *book) {
-		b.endpointZone.Wrap(func(right func(*task, *corev1.Pod) string) func(*task, *corev1.Pod) string {
+	{rulebook.Fault("slice-zone-of-first", "An endpoint keeps the zone that its Node had when the Pod became an endpoint.",
+		spec.ProxySliceZoneFollowed), func(b *book) {
+		endpointZone.In(b).Wrap(func(right func(*task, *corev1.Pod) string) func(*task, *corev1.Pod) string {
 			return func(t *task, pod *corev1.Pod) string {
 				for _, slice := range t.Existing {
 					for _, e := range slice.Endpoints {
@@ -167,7 +181,8 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
-	{fault.EndpointsTruncatedSilently, func(b *book) { b.objectTruncated.Off() }},
+	{rulebook.SlowFault("endpoints-truncated-silently", "An Endpoints object with more than 1000 addresses is truncated without being annotated.",
+		spec.ProxyEndpointsObjectTruncated), func(b *book) { objectTruncated.In(b).Off() }},
 }
 
 // manyTurns is how often the readiness of a pod changes at least where a fault loses a change.
@@ -176,7 +191,7 @@ const manyTurns = 4
 // blocking is a fault: in some states nothing of the Service is brought up to date.
 func blocking(blocked func(*task) bool) func(*book) {
 	return func(b *book) {
-		b.selected.Wrap(func(right settling) settling {
+		selected.In(b).Wrap(func(right settling) settling {
 			return func(t *task, c *Changes) {
 				if !blocked(t) {
 					right(t, c)
@@ -189,7 +204,7 @@ func blocking(blocked func(*task) bool) func(*book) {
 // mirroring is a fault: what is mirrored is changed.
 func mirroring(change func(*task, []*group) []*group) func(*book) {
 	return func(b *book) {
-		b.mirroredGroups.Wrap(func(right func(*task) []*group) func(*task) []*group {
+		mirroredGroups.In(b).Wrap(func(right func(*task) []*group) func(*task) []*group {
 			return func(t *task) []*group { return change(t, right(t)) }
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // form is what all slices of one controller have in common.
@@ -24,17 +25,24 @@ type form struct {
 // formOf is the form of the slices of a controller.
 func (t *task) formOf(manager string) *form {
 	f := &form{namespace: t.Service.Namespace, prefix: namePrefix(t.Service.Name), labels: map[string]string{}}
-	rules := t.generatedForm
+	rules := generatedForm.In(t.book)
 	if manager == MirrorManager {
-		rules = t.mirroredForm
+		rules = mirroredForm.In(t.book)
 	}
-	for _, list := range [][]rule.Rule[forming]{rules, t.form} {
+	for _, list := range [][]rule.Rule[forming]{rules, commonForm.In(t.book)} {
 		for i := range list {
 			list[i].Do(t, manager, f)
 		}
 	}
 	return f
 }
+
+var generatedForm = rulebook.List(registry, serviceMetadata, headlessLabel)
+
+var mirroredForm = rulebook.List(registry, objectMetadata)
+
+// commonForm applies to both generated and mirrored slices.
+var commonForm = rulebook.List(registry, sliceOwned, serviceLabel, managerLabel)
 
 // Rules for the metadata of slices.
 var (

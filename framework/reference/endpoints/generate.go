@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // group is what can stand together in EndpointSlices: endpoints of one address type with the same ports.
@@ -28,7 +29,7 @@ const maxEndpoints = 100
 
 // generate returns the endpoints that the pods of a Service are.
 func (t *task) generate() (groups []*group) {
-	for _, family := range t.sliceFamilies.Do(t.Service) {
+	for _, family := range sliceFamilies.In(t.book).Do(t.Service) {
 		ofFamily := t.generateFamily(family)
 		var all []*discoveryv1.Endpoint
 		for _, g := range ofFamily {
@@ -38,7 +39,7 @@ func (t *task) generate() (groups []*group) {
 		}
 		t.hint(all)
 		if len(all) == 0 { // an empty slice shows that the Service has been looked at
-			ofFamily = []*group{{addressType: discoveryv1.AddressType(family), capacity: t.sliceCapacity.Do(), placeholder: true}}
+			ofFamily = []*group{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), placeholder: true}}
 		}
 		groups = append(groups, ofFamily...)
 	}
@@ -47,7 +48,7 @@ func (t *task) generate() (groups []*group) {
 
 func (t *task) generateFamily(family corev1.IPFamily) (groups []*group) {
 	for _, pod := range t.Pods {
-		if !t.podIsEndpoint.Do(t.Service, pod) {
+		if !podIsEndpoint.In(t.book).Do(t.Service, pod) {
 			continue
 		}
 		endpoint := t.endpoint(pod)
@@ -59,7 +60,7 @@ func (t *task) generateFamily(family corev1.IPFamily) (groups []*group) {
 		i := slices.IndexFunc(groups, func(g *group) bool { return samePorts(g.ports, ports) })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, &group{addressType: discoveryv1.AddressType(family), ports: ports, capacity: t.sliceCapacity.Do()})
+			groups = append(groups, &group{addressType: discoveryv1.AddressType(family), ports: ports, capacity: sliceCapacity.In(t.book).Do()})
 		}
 		groups[i].endpoints = append(groups[i].endpoints, endpoint)
 	}
@@ -69,18 +70,18 @@ func (t *task) generateFamily(family corev1.IPFamily) (groups []*group) {
 // Rules for how endpoints are divided into slices.
 var (
 	// There are slices for each family of the Service. One that says nothing of families is of IPv4.
-	sliceFamilies = rule.New("endpoints-slices-of-each-family", func(svc *corev1.Service) []corev1.IPFamily {
+	sliceFamilies = rulebook.Rule(registry, "endpoints-slices-of-each-family", func(svc *corev1.Service) []corev1.IPFamily {
 		if len(svc.Spec.IPFamilies) == 0 {
 			return []corev1.IPFamily{corev1.IPv4Protocol}
 		}
 		return svc.Spec.IPFamilies
 	}, spec.ProxySliceFamilies)
 
-	addressFits = rule.New("endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
+	addressFits = rulebook.Rule(registry, "endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 		return a.Is4() == (family == corev1.IPv4Protocol)
 	}, spec.ProxySliceFamilies)
 
-	sliceCapacity = rule.New("endpoints-slice-capacity", func() int { return maxEndpoints }, spec.ProxySliceSize)
+	sliceCapacity = rulebook.Rule(registry, "endpoints-slice-capacity", func() int { return maxEndpoints }, spec.ProxySliceSize)
 )
 
 // endpoint is a pod as an endpoint, without its addresses.
@@ -88,12 +89,12 @@ func (t *task) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{
 		TargetRef: &corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 	}
-	for i := range t.conditions {
-		t.conditions[i].Do(t.Service, pod, &e.Conditions)
+	for i := range conditionRules.In(t.book) {
+		conditionRules.In(t.book)[i].Do(t.Service, pod, &e.Conditions)
 	}
 	if name := pod.Spec.NodeName; name != "" {
 		e.NodeName = &name
-		if zone := t.endpointZone.Do(t, pod); zone != "" {
+		if zone := endpointZone.In(t.book).Do(t, pod); zone != "" {
 			e.Zone = &zone
 		}
 	}
@@ -103,9 +104,11 @@ func (t *task) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
 	return e
 }
 
+var conditionRules = rulebook.List(registry, servingCondition, terminatingCondition, readyCondition, publishedReady)
+
 // Rules for the zone and the conditions of an endpoint.
 var (
-	endpointZone = rule.New("endpoints-zone-of-node", func(t *task, pod *corev1.Pod) string {
+	endpointZone = rulebook.Rule(registry, "endpoints-zone-of-node", func(t *task, pod *corev1.Pod) string {
 		if node := t.Node(pod.Spec.NodeName); node != nil {
 			return node.Labels[corev1.LabelTopologyZone]
 		}
@@ -145,7 +148,7 @@ func hostname(svc *corev1.Service, pod *corev1.Pod) string {
 // addresses are those of a pod in a family.
 func (t *task) addresses(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
 	for _, text := range podAddresses(pod) {
-		if a, err := netip.ParseAddr(text); err == nil && t.addressFits.Do(t.Service, family, a) {
+		if a, err := netip.ParseAddr(text); err == nil && addressFits.In(t.book).Do(t.Service, family, a) {
 			addresses = append(addresses, a.String())
 		}
 	}

@@ -8,24 +8,24 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // hint gives the endpoints of one family the hints that the Service asks for.
 func (t *task) hint(all []*discoveryv1.Endpoint) {
-	if t.topologyModeFirst.Do(t.Service) {
-		t.hintsByCPU.Do(t, all)
+	if topologyModeFirst.In(t.book).Do(t.Service) {
+		hintsByCPU.In(t.book).Do(t, all)
 		return
 	}
 	var distribute distributing
 	switch ptr.Deref(t.Service.Spec.TrafficDistribution, "") {
 	case corev1.ServiceTrafficDistributionPreferClose:
-		distribute = t.closeHints.Do
+		distribute = closeHints.In(t.book).Do
 	case corev1.ServiceTrafficDistributionPreferSameZone:
-		distribute = t.sameZoneHints.Do
+		distribute = sameZoneHints.In(t.book).Do
 	case corev1.ServiceTrafficDistributionPreferSameNode:
-		distribute = t.sameNodeHints.Do
+		distribute = sameNodeHints.In(t.book).Do
 	default:
 		return
 	}
@@ -41,21 +41,21 @@ func (t *task) hint(all []*discoveryv1.Endpoint) {
 
 // Rules for the hints that trafficDistribution asks for.
 var (
-	closeHints    = rule.New("endpoints-hints-of-prefer-close", zoneHints, spec.ProxyTrafficDistributionSameZone)
-	sameZoneHints = rule.New("endpoints-hints-of-prefer-same-zone", zoneHints, spec.ProxyTrafficDistributionSameZone)
+	closeHints    = rulebook.Rule(registry, "endpoints-hints-of-prefer-close", zoneHints, spec.ProxyTrafficDistributionSameZone)
+	sameZoneHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-zone", zoneHints, spec.ProxyTrafficDistributionSameZone)
 
 	// A hint for the node has one for the zone beside it, for clients whose node has no endpoint.
-	sameNodeHints = rule.New("endpoints-hints-of-prefer-same-node", func(t *task, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints {
+	sameNodeHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-node", func(t *task, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints {
 		return discoveryv1.EndpointHints{ForZones: zoneHints(t, all, e).ForZones, ForNodes: nodeHints(t, all, e).ForNodes}
 	}, spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionNodeFallsBack)
 
-	zoneOfHint = rule.New("endpoints-hint-for-own-zone", func(_ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string {
+	zoneOfHint = rulebook.Rule(registry, "endpoints-hint-for-own-zone", func(_ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string {
 		return e.Zone
 	}, spec.ProxyTrafficDistributionSameZone)
 )
 
 func zoneHints(t *task, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
-	if zone := t.zoneOfHint.Do(all, e); zone != nil {
+	if zone := zoneOfHint.In(t.book).Do(all, e); zone != nil {
 		hints.ForZones = []discoveryv1.ForZone{{Name: *zone}}
 	}
 	return hints
@@ -71,7 +71,7 @@ func nodeHints(_ *task, _ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hin
 // Rules for the hints that the annotation asks for (KEP-2433).
 var (
 	// The annotation asks for hints by the CPUs of zones, and outweighs trafficDistribution.
-	topologyModeFirst = rule.New("endpoints-topology-mode-first", func(svc *corev1.Service) bool {
+	topologyModeFirst = rulebook.Rule(registry, "endpoints-topology-mode-first", func(svc *corev1.Service) bool {
 		mode, ok := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]
 		if !ok {
 			mode = svc.Annotations[corev1.AnnotationTopologyMode]
@@ -79,10 +79,10 @@ var (
 		return mode == "Auto" || mode == "auto"
 	}, spec.ProxyTopologyModeFirst)
 
-	hintsByCPU = rule.New("endpoints-hints-by-cpu", hintByCPU, spec.ProxyTopologyModeAuto)
+	hintsByCPU = rulebook.Rule(registry, "endpoints-hints-by-cpu", hintByCPU, spec.ProxyTopologyModeAuto)
 
 	// There is an endpoint for each zone, and no zone is owed more than there are.
-	enoughEndpoints = rule.New("endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
+	enoughEndpoints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
 		return endpoints >= zones && left >= 0
 	}, spec.ProxyTopologyModeAuto)
 )
@@ -117,7 +117,7 @@ func hintByCPU(t *task, all []*discoveryv1.Endpoint) {
 		owed[zone] = int(math.Ceil(share[zone] * float64(len(ready)) / (1 + overload)))
 		left -= owed[zone]
 	}
-	if !t.enoughEndpoints.Do(len(ready), len(share), left) {
+	if !enoughEndpoints.In(t.book).Do(len(ready), len(share), left) {
 		return
 	}
 	for ; left > 0; left-- {

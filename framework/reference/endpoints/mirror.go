@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // maxMirrored is how many addresses of a subset are mirrored, and how many endpoints a mirrored slice holds.
@@ -19,27 +19,27 @@ const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
 // mirrorObject returns the endpoints that the Endpoints object of a Service without a selector lists.
 func (t *task) mirrorObject() []*group {
-	if t.Endpoints == nil || !t.mirrored.Do(t.Endpoints) || t.skipMirror.Do(t.Endpoints) {
+	if t.Endpoints == nil || !mirrored.In(t.book).Do(t.Endpoints) || skipMirror.In(t.book).Do(t.Endpoints) {
 		return nil
 	}
-	return t.mirroredGroups.Do(t)
+	return mirroredGroups.In(t.book).Do(t)
 }
 
 // Rules for the mirroring of Endpoints.
 var (
 	// An Endpoints object is mirrored unless it is used for leader election.
-	mirrored = rule.New("endpoints-object-mirrored", func(e *corev1.Endpoints) bool {
+	mirrored = rulebook.Rule(registry, "endpoints-object-mirrored", func(e *corev1.Endpoints) bool {
 		_, leads := e.Annotations[leaderAnnotation]
 		return !leads
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
-	skipMirror = rule.New("endpoints-skip-mirror-heeded", func(e *corev1.Endpoints) bool {
+	skipMirror = rulebook.Rule(registry, "endpoints-skip-mirror-heeded", func(e *corev1.Endpoints) bool {
 		return e.Labels[discoveryv1.LabelSkipMirror] == "true"
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
-	mirroredGroups = rule.New("endpoints-mirrored-as-the-object-is", groupsOfObject, spec.ProxySelectorlessEndpointsMirrored)
+	mirroredGroups = rulebook.Rule(registry, "endpoints-mirrored-as-the-object-is", groupsOfObject, spec.ProxySelectorlessEndpointsMirrored)
 
-	mirroredLimit = rule.New("endpoints-mirrored-limit", func(*corev1.EndpointSubset) int { return maxMirrored }, spec.ProxySelectorlessEndpointsMirrored)
+	mirroredLimit = rulebook.Rule(registry, "endpoints-mirrored-limit", func(*corev1.EndpointSubset) int { return maxMirrored }, spec.ProxySelectorlessEndpointsMirrored)
 )
 
 // groupsOfObject are the endpoints of the Endpoints object.
@@ -47,7 +47,7 @@ func groupsOfObject(t *task) (groups []*group) {
 	for i := range t.Endpoints.Subsets {
 		subset := &t.Endpoints.Subsets[i]
 		ports := mirroredPorts(subset.Ports)
-		room := t.mirroredLimit.Do(subset)
+		room := mirroredLimit.In(t.book).Do(subset)
 		for _, part := range []struct {
 			addresses []corev1.EndpointAddress
 			ready     bool

@@ -8,8 +8,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // maxObjectAddresses is how many addresses an Endpoints object holds before it is cut.
@@ -18,12 +18,12 @@ const maxObjectAddresses = 1000
 // Rules for the Endpoints object.
 var (
 	// It lists pods that are not ready as if they were, where the Service says so.
-	objectOfNotReady = rule.New("endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
+	objectOfNotReady = rulebook.Rule(registry, "endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
 		return svc.Spec.PublishNotReadyAddresses
 	}, spec.ProxyPublishNotReadySlices)
 
 	// It says whether it lacks some (document "Service", over-capacity endpoints).
-	objectTruncated = rule.New("endpoints-object-truncated", func(e *corev1.Endpoints, truncated bool) {
+	objectTruncated = rulebook.Rule(registry, "endpoints-object-truncated", func(e *corev1.Endpoints, truncated bool) {
 		delete(e.Annotations, corev1.EndpointsOverCapacity)
 		if !truncated {
 			return
@@ -53,7 +53,7 @@ func (t *task) object() *corev1.Endpoints {
 	if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 		e.Labels[corev1.IsHeadlessService] = ""
 	}
-	publish := t.objectOfNotReady.Do(svc)
+	publish := objectOfNotReady.In(t.book).Do(svc)
 	type subset struct {
 		corev1.EndpointSubset
 		ports []discoveryv1.EndpointPort
@@ -61,10 +61,10 @@ func (t *task) object() *corev1.Endpoints {
 	var subsets []*subset
 	total, truncated := 0, false
 	for _, pod := range t.Pods {
-		if !t.podIsEndpoint.Do(t.Service, pod) || isTerminating(pod) && !publish {
+		if !podIsEndpoint.In(t.book).Do(t.Service, pod) || isTerminating(pod) && !publish {
 			continue
 		}
-		addresses := t.addresses(pod, t.sliceFamilies.Do(svc)[0])
+		addresses := t.addresses(pod, sliceFamilies.In(t.book).Do(svc)[0])
 		if len(addresses) == 0 {
 			continue
 		}
@@ -98,7 +98,7 @@ func (t *task) object() *corev1.Endpoints {
 			subsets[i].NotReadyAddresses = append(subsets[i].NotReadyAddresses, a)
 		}
 	}
-	t.objectTruncated.Do(e, truncated)
+	objectTruncated.In(t.book).Do(e, truncated)
 	for _, s := range subsets {
 		e.Subsets = append(e.Subsets, s.EndpointSubset)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // ports are the ports of the Service as the pod has them.
@@ -21,8 +22,8 @@ func (t *task) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 			continue
 		}
 		port := discoveryv1.EndpointPort{Protocol: &p.Protocol, Port: &number}
-		for j := range t.portFields {
-			t.portFields[j].Do(t.Service, &p, &port)
+		for j := range portFields.In(t.book) {
+			portFields.In(t.book)[j].Do(t.Service, &p, &port)
 		}
 		ports = append(ports, port)
 	}
@@ -32,10 +33,12 @@ func (t *task) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 // targetPort is the number of a Service port at a pod; 0 if the pod does not have the port.
 func (t *task) targetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
 	if p.TargetPort.Type == intstr.Int {
-		return t.numberedTarget.Do(t, p, pod)
+		return numberedTarget.In(t.book).Do(t, p, pod)
 	}
-	return t.namedTarget.Do(t, p, pod)
+	return namedTarget.In(t.book).Do(t, p, pod)
 }
+
+var portFields = rulebook.List(registry, portNamed, appProtocolCopied)
 
 // Rules for the ports of an endpoint.
 var (
@@ -48,12 +51,12 @@ var (
 	}, spec.ProxySliceAppProtocol)
 
 	// A targetPort that is no name is a number, and 0 stands for the Service port.
-	numberedTarget = rule.New("endpoints-target-port-number", func(_ *task, p *corev1.ServicePort, _ *corev1.Pod) int32 {
+	numberedTarget = rulebook.Rule(registry, "endpoints-target-port-number", func(_ *task, p *corev1.ServicePort, _ *corev1.Pod) int32 {
 		return cmp.Or(p.TargetPort.IntVal, p.Port)
 	}, spec.ProxyTargetPortNumber)
 
 	// A targetPort that is a name has the number that each pod gives the name.
-	namedTarget = rule.New("endpoints-target-port-name", func(_ *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+	namedTarget = rulebook.Rule(registry, "endpoints-target-port-name", func(_ *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 		return containerPort(pod, p.TargetPort.StrVal, p.Protocol)
 	}, spec.ProxyTargetPortName, spec.ProxyTargetPortNameLacking)
 )

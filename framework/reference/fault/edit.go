@@ -19,7 +19,7 @@ func Apply[B any, E ~struct {
 	for _, e := range edits {
 		if e := Edit[B](e); on.On(e.Fault) {
 			e.Do(book)
-		} else {
+		} else if on.reach != nil {
 			off = append(off, e)
 		}
 	}

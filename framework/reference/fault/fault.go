@@ -27,7 +27,7 @@ type Fault struct {
 var registry = map[string]*Fault{}
 
 // New registers a fault. It panics on a name that is taken or a fault that breaks nothing: both are programming errors
-// found at start-up. Faults are declared as package variables, one file per topic.
+// found at start-up. The reference's own faults are declared next to their edits, and generated.go is derived from them.
 func New(name, description string, breaks ...spec.ID) *Fault {
 	if _, ok := registry[name]; ok {
 		panic("fault " + name + " is registered twice")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The kinds of rules.
@@ -22,47 +23,9 @@ type (
 )
 
 // book is the rules of environment variables. It is read only once it is in use.
-type book struct {
-	// Which Services a pod is told of.
-	currentServices  rule.Rule[func([]*corev1.Service) []*corev1.Service]
-	apiServerTold    rule.Rule[telling]
-	serviceLinksOn   rule.Rule[func(*candidate.Pod) bool]
-	ownNamespaceTold rule.Rule[telling]
-	virtualIPNeeded  rule.Rule[func(*corev1.Service) bool]
+type book rulebook.Book
 
-	// What it is told of each.
-	portsTold     rule.Rule[func(*corev1.Service) []corev1.ServicePort]
-	writes        []rule.Rule[writing]
-	portOfService rule.Rule[func([]corev1.ServicePort) corev1.ServicePort]
-	hostAndPort   rule.Rule[func(ip, port string) string]
-	variableName  rule.Rule[naming]
-
-	// What becomes of the variables of the pod itself.
-	ownWins            rule.Rule[merging]
-	referencesReplaced rule.Rule[replacing]
-	escapeKept         rule.Rule[func(afterDollar string) (rest string, escaped bool)]
-}
-
-// newBook is the right rules.
-func newBook() *book {
-	return &book{
-		currentServices:  currentServices,
-		apiServerTold:    apiServerTold,
-		serviceLinksOn:   serviceLinksOn,
-		ownNamespaceTold: ownNamespaceTold,
-		virtualIPNeeded:  virtualIPNeeded,
-
-		portsTold:     portsTold,
-		writes:        []rule.Rule[writing]{hostWritten, portWritten, namedPortsWritten, containerLinksWritten},
-		portOfService: portOfService,
-		hostAndPort:   hostAndPort,
-		variableName:  variableName,
-
-		ownWins:            ownWins,
-		referencesReplaced: referencesReplaced,
-		escapeKept:         escapeKept,
-	}
-}
+var registry = rulebook.NewRegistry[book](rule.Pure{})
 
 // Book returns the rules of environment variables with the requirements that they follow, sorted by name.
-func Book() []rule.Entry { return rule.Entries(newBook()) }
+func Book() []rule.Entry { return rule.Entries(registry.NewBook()) }

@@ -10,39 +10,50 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // New makes the rules with the deliberate bugs that are switched on.
-func New(faults fault.Set) *Rules { return &Rules{fault.Apply(newBook(), wrongs, faults)} }
+func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)} }
 
 // wrong is a fault and what it changes in the book of rules.
 type wrong fault.Edit[book]
 
 // wrongs are all faults of this package.
 var wrongs = []wrong{
-	{fault.EnvironmentRemembered, func(b *book) { b.currentServices.Replace(remembering()) }},
-	{fault.EnvironmentWithoutAPIServer, func(b *book) { b.apiServerTold.Off() }},
-	{fault.EnvironmentLinksOffForAll, func(b *book) {
-		b.apiServerTold.Wrap(func(right telling) telling {
+	{rulebook.Fault("environment-remembered", "Environment variables are still set for deleted Services.",
+		spec.ProxyEnvironmentCurrent), func(b *book) { currentServices.In(b).Replace(remembering()) }},
+	{rulebook.Fault("environment-without-api-server", "Pods in other namespaces get no environment variables for the \"kubernetes\" Service.",
+		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentDisabled), func(b *book) { apiServerTold.In(b).Off() }},
+	{rulebook.Fault("environment-links-off-for-all", "Setting enableServiceLinks to false also removes the variables for the \"kubernetes\" Service.",
+		spec.ProxyEnvironmentDisabled), func(b *book) {
+		apiServerTold.In(b).Wrap(func(right telling) telling {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return !pod.WithoutServiceLinks && right(pod, svc) }
 		})
 	}},
-	{fault.EnvironmentLinksForced, func(b *book) {
-		b.serviceLinksOn.Replace(func(*candidate.Pod) bool { return true })
+	{rulebook.Fault("environment-links-forced", "A Pod gets Service environment variables even if enableServiceLinks is false.",
+		spec.ProxyEnvironmentDisabled), func(b *book) {
+		serviceLinksOn.In(b).Replace(func(*candidate.Pod) bool { return true })
 	}},
-	{fault.EnvironmentAllNamespaces, func(b *book) {
-		b.ownNamespaceTold.Wrap(func(right telling) telling {
+	{rulebook.Fault("environment-all-namespaces", "Pods get environment variables for Services in all namespaces.",
+		spec.ProxyEnvironmentNamespace), func(b *book) {
+		ownNamespaceTold.In(b).Wrap(func(right telling) telling {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return right(pod, svc) || !isAPIServer(svc) }
 		})
 	}},
 
-	{fault.EnvironmentHeadless, func(b *book) { b.virtualIPNeeded.Replace(hasPorts) }},
-	{fault.EnvironmentDigitHidden, hide(func(svc *corev1.Service) bool { return svc.Name[0] <= '9' })},
-	{fault.EnvironmentIPv6Missing, hide(func(svc *corev1.Service) bool { return strings.Contains(svc.Spec.ClusterIP, ":") })},
+	{rulebook.Fault("environment-headless", "A headless Service gets environment variables, with None as its address.",
+		spec.ProxyEnvironmentHeadless), func(b *book) { virtualIPNeeded.In(b).Replace(hasPorts) }},
+	{rulebook.Fault("environment-digit-hidden", "A Service whose name begins with a digit has no environment variables.",
+		spec.ProxyEnvironmentNameLeadingDigit), hide(func(svc *corev1.Service) bool { return svc.Name[0] <= '9' })},
+	{rulebook.Fault("environment-ipv6-missing", "A Service with an IPv6 cluster IP has no environment variables.",
+		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentContainerLinks),
+		hide(func(svc *corev1.Service) bool { return strings.Contains(svc.Spec.ClusterIP, ":") })},
 
-	{fault.EnvironmentTargetPort, func(b *book) {
-		b.portsTold.Replace(func(svc *corev1.Service) []corev1.ServicePort {
+	{rulebook.Fault("environment-target-port", "Service environment variables contain targetPort instead of port.",
+		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentContainerLinks), func(b *book) {
+		portsTold.In(b).Replace(func(svc *corev1.Service) []corev1.ServicePort {
 			ports := slices.Clone(svc.Spec.Ports)
 			for i := range ports {
 				ports[i].Port = ports[i].TargetPort.IntVal
@@ -50,28 +61,37 @@ var wrongs = []wrong{
 			return ports
 		})
 	}},
-	{fault.EnvironmentLastPort, func(b *book) {
-		b.portOfService.Replace(func(ports []corev1.ServicePort) corev1.ServicePort { return ports[len(ports)-1] })
+	{rulebook.Fault("environment-last-port", "The port environment variable of a multi-port Service contains the last port.",
+		spec.ProxyEnvironmentClusterIP), func(b *book) {
+		portOfService.In(b).Replace(func(ports []corev1.ServicePort) corev1.ServicePort { return ports[len(ports)-1] })
 	}},
-	{fault.EnvironmentPortNamesMissing, func(b *book) { rule.Find(b.writes, namedPortsWritten.Name).Off() }},
-	{fault.EnvironmentContainerLinksMissing, func(b *book) { rule.Find(b.writes, containerLinksWritten.Name).Off() }},
-	{fault.EnvironmentUnbracketed, func(b *book) {
-		b.hostAndPort.Replace(func(ip, port string) string { return ip + ":" + port })
+	{rulebook.Fault("environment-port-names-missing", "Named ports of a Service have no environment variables.",
+		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentNames), func(b *book) { serviceVariables.Find(b, namedPortsWritten).Off() }},
+	{rulebook.Fault("environment-container-links-missing", "Environment variables in the format of Docker links are not set.",
+		spec.ProxyEnvironmentContainerLinks), func(b *book) { serviceVariables.Find(b, containerLinksWritten).Off() }},
+	{rulebook.Fault("environment-unbracketed", "In environment variables, an IPv6 address followed by a port is not enclosed in brackets.",
+		spec.ProxyEnvironmentContainerLinks), func(b *book) {
+		hostAndPort.In(b).Replace(func(ip, port string) string { return ip + ":" + port })
 	}},
-	{fault.EnvironmentNamesDashed, func(b *book) { b.variableName.Replace(strings.ToUpper) }},
-	{fault.EnvironmentNamesAsTheyAre, func(b *book) { b.variableName.Replace(func(name string) string { return name }) }},
+	{rulebook.Fault("environment-names-dashed", "Environment variable names keep the hyphens of the Service name.",
+		spec.ProxyEnvironmentNames), func(b *book) { variableName.In(b).Replace(strings.ToUpper) }},
+	{rulebook.Fault("environment-names-as-they-are", "Environment variable names keep the lowercase letters and hyphens of the Service name.",
+		spec.ProxyEnvironmentNames, spec.ProxyEnvironmentClusterIP), func(b *book) { variableName.In(b).Replace(func(name string) string { return name }) }},
 
-	{fault.EnvironmentServicesWin, func(b *book) {
-		b.ownWins.Replace(func(v variables, name, value string) {
+	{rulebook.Fault("environment-services-win", "Service environment variables override those that a container defines.",
+		spec.ProxyEnvironmentOwnFirst), func(b *book) {
+		ownWins.In(b).Replace(func(v variables, name, value string) {
 			if _, taken := v[name]; !taken {
 				v[name] = value
 			}
 		})
 	}},
-	{fault.EnvironmentReferencesKept, func(b *book) {
-		b.referencesReplaced.Replace(func(_ *Rules, value string, _ map[string]string, _ variables) string { return value })
+	{rulebook.Fault("environment-references-kept", "References to Service environment variables are not expanded.",
+		spec.ProxyEnvironmentReferences), func(b *book) {
+		referencesReplaced.In(b).Replace(func(_ *Rules, value string, _ map[string]string, _ variables) string { return value })
 	}},
-	{fault.EnvironmentEscapesReplaced, func(b *book) { b.escapeKept.Off() }},
+	{rulebook.Fault("environment-escapes-replaced", "Escaped environment variable references are also expanded.",
+		spec.ProxyEnvironmentReferences), func(b *book) { escapeKept.In(b).Off() }},
 }
 
 // remembering makes a rule: a Service that was there once is told of for ever, as it was then.
@@ -93,7 +113,7 @@ func remembering() func([]*corev1.Service) []*corev1.Service {
 // hide is a fault: some Services have no variables.
 func hide(some func(*corev1.Service) bool) func(*book) {
 	return func(b *book) {
-		b.virtualIPNeeded.Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
+		virtualIPNeeded.In(b).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return right(svc) && !some(svc) }
 		})
 	}

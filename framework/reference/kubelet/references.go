@@ -3,8 +3,8 @@ package kubelet
 import (
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // replaceReferences replaces each reference $(NAME) to a variable of a Service, unless the pod has one of its own of that
@@ -19,7 +19,7 @@ func replaceReferences(r *Rules, value string, own map[string]string, ofServices
 		if !found {
 			return out.String()
 		}
-		if rest, escaped := r.escapeKept.Do(after); escaped {
+		if rest, escaped := escapeKept.In(r.book).Do(after); escaped {
 			out.WriteByte('$')
 			value = rest
 			continue
@@ -37,6 +37,6 @@ func replaceReferences(r *Rules, value string, own map[string]string, ofServices
 }
 
 // $$ stands for $, and begins no reference.
-var escapeKept = rule.New("environment-escape-kept", func(afterDollar string) (rest string, escaped bool) {
+var escapeKept = rulebook.Rule(registry, "environment-escape-kept", func(afterDollar string) (rest string, escaped bool) {
 	return strings.CutPrefix(afterDollar, "$")
 }, spec.ProxyEnvironmentReferences)

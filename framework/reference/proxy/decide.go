@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Packet is the first packet of a connection, or a datagram, as it enters a node.
@@ -67,18 +68,18 @@ func (c *connection) serviceSpec() *corev1.ServiceSpec { return &c.dest.port.ser
 
 // Decide says what becomes of a packet that enters the node. open counts the connections that are open to an endpoint, for IPVS.
 func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(netip.AddrPort) int) Decision {
-	if !n.inEffect.Do(n) {
+	if !inEffect.In(n.book).Do(n) {
 		return Decision{Answer: Pass}
 	}
 	c := &connection{Node: n, Packet: p, now: now, random: random, open: open}
 	if c.dest = c.destination(); c.dest == nil {
-		if c.takenForNode.Do(c) {
+		if takenForNode.In(c.book).Do(c) {
 			return Decision{Answer: Forward, To: netip.AddrPortFrom(c.Address(p.To.Addr()), p.To.Port()), On: c.Name, Source: p.Source.Addr(), Kind: ClusterIP}
 		}
 		return Decision{Answer: c.unclaimed()}
 	}
-	for i := range c.admits {
-		if !c.admits[i].Do(c) {
+	for i := range admits.In(c.book) {
+		if !admits.In(c.book)[i].Do(c) {
 			return Decision{Answer: Drop}
 		}
 	}
@@ -109,14 +110,14 @@ func (c *connection) realServerWins() bool {
 }
 
 // What was programmed stays in effect when the proxy stops.
-var inEffect = rule.New("proxy-programmed-rules-in-effect", func(n *Node) bool {
+var inEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
 	return n.programmed != nil && !n.flushed && !(n.ipvs() && n.config.WithoutIPVS)
 }, spec.ProxyRestartKeepsTraffic, spec.ProxyIPVSBalances)
 
 // destination returns what a packet is for; nil if no Service claims it.
 func (c *connection) destination() *destination {
-	t := c.targeted.Do(c.To.Addr(), c.To.Port(), c.Protocol)
-	if c.has(t.address) && c.servesNodePorts.Do(c.Node, t.address) {
+	t := targeted.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
+	if c.has(t.address) && nodePortAddress.In(c.book).Do(c.Node, t.address) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
 		if ds := c.programmed.byTarget[everyAddress]; len(ds) > 0 {
@@ -126,7 +127,7 @@ func (c *connection) destination() *destination {
 	if d := c.twin(t); d != nil {
 		return d
 	}
-	return c.claims.Do(c, t)
+	return claims.In(c.book).Do(c, t)
 }
 
 // twin returns what a virtual server that others have added leads to.
@@ -142,15 +143,17 @@ func (c *connection) twin(t target) *destination {
 	return nil
 }
 
+var ignores = rulebook.List(registry, externalIPsOff)
+
 // Rules for what a packet is for.
 var (
 	// Ports of one number and different protocols are distinct.
-	targeted = rule.New("proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
+	targeted = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
 		return target{address: address, port: port, protocol: protocol}
 	}, spec.ProxyCapturesPort, spec.ProxyCapturesProtocol)
 
 	// A Service claims its own addresses and ports for every client.
-	claims = rule.New("proxy-service-claims", func(c *connection, t target) *destination {
+	claims = rulebook.Rule(registry, "proxy-service-claims", func(c *connection, t target) *destination {
 		for _, d := range c.programmed.byTarget[t] {
 			if !c.ignored(d) {
 				return d
@@ -172,8 +175,8 @@ func (c *connection) ignored(d *destination) bool {
 	if d.kind == ClusterIP && c.dropped {
 		return true
 	}
-	for i := range c.ignores {
-		if c.ignores[i].Do(c, d) {
+	for i := range ignores.In(c.book) {
+		if ignores.In(c.book)[i].Do(c, d) {
 			return true
 		}
 	}
@@ -185,9 +188,9 @@ func (c *connection) unclaimed() Answer {
 	to := c.To.Addr()
 	switch {
 	case c.programmed.virtualIPs[to]:
-		return c.unusedPort.Do(c.Node)
+		return unusedPort.In(c.book).Do(c.Node)
 	case slices.ContainsFunc(c.programmed.ServiceRanges, func(r netip.Prefix) bool { return r.Contains(to) }):
-		return c.unallocated.Do(c.Node)
+		return unallocated.In(c.book).Do(c.Node)
 	}
 	return Pass
 }
@@ -195,44 +198,46 @@ func (c *connection) unclaimed() Answer {
 // Rules for what no Service claims. They are those of the nftables mode, and here of every mode.
 var (
 	// The addresses of Services are none of the node, whose programs listen on every address that it has.
-	takenForNode = rule.New("proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyCapturesPort, spec.ProxyExternalIPReachable, spec.ProxyExternalIPOfNode)
+	takenForNode = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyCapturesPort, spec.ProxyExternalIPReachable, spec.ProxyExternalIPOfNode)
 
-	unusedPort = rule.New("proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
+	unusedPort = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
 
-	unallocated = rule.New("proxy-unallocated-address-dropped", func(*Node) Answer { return Drop }, spec.ProxyNftablesUnallocatedAddressDropped)
+	unallocated = rulebook.Rule(registry, "proxy-unallocated-address-dropped", func(*Node) Answer { return Drop }, spec.ProxyNftablesUnallocatedAddressDropped)
 )
+
+var admits = rulebook.List(registry, sourceRanges)
 
 // Rules for whom an address is served.
 var (
 	// loadBalancerSourceRanges admit clients within them, where there are any.
 	sourceRanges = rule.New("proxy-source-ranges", func(c *connection) bool {
 		ranges := c.serviceSpec().LoadBalancerSourceRanges
-		return len(ranges) == 0 || !c.sourceRangesOf.Do(c) || slices.ContainsFunc(ranges, func(text string) bool {
+		return len(ranges) == 0 || !sourceRangesOf.In(c.book).Do(c) || slices.ContainsFunc(ranges, func(text string) bool {
 			r, err := netip.ParsePrefix(text)
-			return err == nil && c.inSourceRange.Do(r, c.Source.Addr())
+			return err == nil && inSourceRange.In(c.book).Do(r, c.Source.Addr())
 		})
 	}, spec.ProxyLoadBalancerSourceRanges)
 
 	// They restrict the load-balancer addresses and nothing else.
-	sourceRangesOf = rule.New("proxy-source-ranges-of-load-balancer", func(c *connection) bool {
+	sourceRangesOf = rulebook.Rule(registry, "proxy-source-ranges-of-load-balancer", func(c *connection) bool {
 		return c.dest.kind == LoadBalancer
 	}, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerAddressShared)
 
-	inSourceRange = rule.New("proxy-source-range", netip.Prefix.Contains, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesZero)
+	inSourceRange = rulebook.Rule(registry, "proxy-source-range", netip.Prefix.Contains, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesZero)
 )
 
 // seen is the source address that the endpoint sees. It is the client's own or, where the reply would not come back by
 // this node, that of the node.
 func (c *connection) seen(e *Endpoint) netip.Addr {
 	client := c.Source.Addr()
-	masquerades := c.clusterMasquerades.Do
+	masquerades := clusterMasquerades.In(c.book).Do
 	switch {
 	case e.Address.Addr() == client:
 		return c.Address(client) // hairpin
 	case c.dest.kind == ClusterIP:
-		masquerades = c.clusterIPMasquerades.Do
+		masquerades = clusterIPMasquerades.In(c.book).Do
 	case local(c.serviceSpec(), c.dest.kind):
-		masquerades = c.localMasquerades.Do
+		masquerades = localMasquerades.In(c.book).Do
 	}
 	if masquerades(c) {
 		return c.Address(client)
@@ -242,26 +247,26 @@ func (c *connection) seen(e *Endpoint) netip.Addr {
 
 // Rules for whether the endpoint sees the address of the node.
 var (
-	clusterIPMasquerades = rule.New("proxy-client-address-at-cluster-ip", func(c *connection) bool {
+	clusterIPMasquerades = rulebook.Rule(registry, "proxy-client-address-at-cluster-ip", func(c *connection) bool {
 		return !c.Inside
 	}, spec.ProxyClientAddressKept)
 
 	// Outside traffic that any node may get is answered through the node that got it.
-	clusterMasquerades = rule.New("proxy-client-address-under-cluster", func(*connection) bool {
+	clusterMasquerades = rulebook.Rule(registry, "proxy-client-address-under-cluster", func(*connection) bool {
 		return true
 	}, spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered)
 
 	// The reply comes back by this node anyway. What a pod sends to the outside of its own cluster does not leave it.
-	localMasquerades = rule.New("proxy-client-address-under-local", func(c *connection) bool {
+	localMasquerades = rulebook.Rule(registry, "proxy-client-address-under-local", func(c *connection) bool {
 		return c.Inside && c.Host
 	}, spec.ProxyExternalLocalClientAddress)
 
 	// A pod reaches itself, as its source is rewritten.
-	hairpinAnswered = rule.New("proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin)
+	hairpinAnswered = rulebook.Rule(registry, "proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin)
 )
 
 // Hairpins reports whether a pod reaches itself by what was decided.
-func (n *Node) Hairpins(d Decision) bool { return n.hairpinAnswered.Do(n, d) }
+func (n *Node) Hairpins(d Decision) bool { return hairpinAnswered.In(n.book).Do(n, d) }
 
 // KeepsFlow reports whether a flow of datagrams that was decided earlier goes on to its endpoint.
 func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
@@ -271,20 +276,20 @@ func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 	for _, s := range n.programmed.services {
 		for _, sp := range s.ports {
 			if sp.flow() == d.Service {
-				return n.flowKept.Do(d, sp.endpoints(ipv6))
+				return flowKept.In(n.book).Do(d, sp.endpoints(ipv6))
 			}
 		}
 	}
-	return n.flowOutlives.Do()
+	return flowOutlives.In(n.book).Do()
 }
 
 // Rules for flows of datagrams.
 var (
 	// A flow goes on as long as the Service has its endpoint and that serves.
-	flowKept = rule.New("proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {
+	flowKept = rulebook.Rule(registry, "proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {
 		i := indexOf(es, d.To)
 		return i >= 0 && es[i].Serving
 	}, spec.ProxyUDPFlowFollowsEndpoints)
 
-	flowOutlives = rule.New("proxy-udp-flow-without-service", func() bool { return false }, spec.ProxyUDPFlowEndsWithService)
+	flowOutlives = rulebook.Rule(registry, "proxy-udp-flow-without-service", func() bool { return false }, spec.ProxyUDPFlowEndsWithService)
 )

@@ -7,8 +7,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Endpoint is an address and port that serves a port of a Service.
@@ -23,7 +23,7 @@ type Endpoint struct {
 // Rules for the endpoints of a port of a Service.
 var (
 	// They are those of all slices of the Service. Slices of no known address type and ports without a number are left out.
-	joined = rule.New("proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
+	joined = rulebook.Rule(registry, "proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 		for _, slice := range of {
 			list := sp.list(slice.AddressType)
 			if list == nil {
@@ -31,13 +31,13 @@ var (
 			}
 			for i := range slice.Ports {
 				p := &slice.Ports[i]
-				if p.Port == nil || !o.endpointPort.Do(sp, p) {
+				if p.Port == nil || !endpointPort.In(o.book).Do(sp, p) {
 					continue
 				}
-				port := uint16(o.targetPort.Do(sp, slice, p))
+				port := uint16(targetPort.In(o.book).Do(sp, slice, p))
 				for k := range slice.Endpoints {
 					for _, e := range o.read(&slice.Endpoints[k], port) {
-						*list = o.countedOnce.Do(o, *list, e)
+						*list = countedOnce.In(o.book).Do(o, *list, e)
 					}
 				}
 			}
@@ -45,27 +45,27 @@ var (
 	}, spec.ProxyEndpointSlicesJoined, spec.ProxyEndpointUnusableIgnored, spec.ProxySelectorlessSlicesUsed, spec.ProxyEndpointAdded,
 		spec.ProxyEndpointRemoved, spec.ProxyClusterIPOutlivesBackends, spec.ProxyBackendChangeTransparent, spec.ProxyIPVSWatches)
 
-	endpointPort = rule.New("proxy-endpoint-port-by-name", func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
+	endpointPort = rulebook.Rule(registry, "proxy-endpoint-port-by-name", func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 		return ptr.Deref(p.Name, "") == sp.port.Name && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == sp.port.Protocol
 	}, spec.ProxyEndpointPortNameMatched, spec.ProxyCapturesProtocol)
 
-	targetPort = rule.New("proxy-target-port", func(_ *servicePort, _ *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
+	targetPort = rulebook.Rule(registry, "proxy-target-port", func(_ *servicePort, _ *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
 		return *p.Port
 	}, spec.ProxyTargetPortNumber, spec.ProxyPortsIndependent)
 
-	countedOnce = rule.New("proxy-endpoint-counts-once", func(o *Objects, list []*Endpoint, e *Endpoint) []*Endpoint {
+	countedOnce = rulebook.Rule(registry, "proxy-endpoint-counts-once", func(o *Objects, list []*Endpoint, e *Endpoint) []*Endpoint {
 		i := indexOf(list, e.Address)
 		if i < 0 {
 			return append(list, e)
 		}
-		if o.outweighs.Do(e, list[i]) {
+		if outweighs.In(o.book).Do(e, list[i]) {
 			list[i] = e
 		}
 		return list
 	}, spec.ProxyEndpointDuplicate)
 
 	// A running endpoint counts before a terminating one of the same address.
-	outweighs = rule.New("proxy-running-endpoint-first", func(e, other *Endpoint) bool {
+	outweighs = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
 		return other.Terminating && !e.Terminating || !other.Ready && e.Ready
 	}, spec.ProxyEndpointAddressReused, spec.ProxyEndpointReadyInOneSlice)
 )
@@ -83,9 +83,9 @@ func (p *servicePort) list(of discoveryv1.AddressType) *[]*Endpoint {
 
 // Rules for conditions that an entry of a slice does not name.
 var (
-	readyUnset = rule.New("proxy-ready-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyReadyUnsetUsed)
+	readyUnset = rulebook.Rule(registry, "proxy-ready-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyReadyUnsetUsed)
 
-	servingUnset = rule.New("proxy-serving-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyConditionUnset)
+	servingUnset = rulebook.Rule(registry, "proxy-serving-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyConditionUnset)
 )
 
 // read makes the endpoints of an entry of a slice. What it leaves unsaid does not terminate.
@@ -93,10 +93,10 @@ func (o *Objects) read(e *discoveryv1.Endpoint, port uint16) (out []*Endpoint) {
 	c := &e.Conditions
 	one := Endpoint{Node: ptr.Deref(e.NodeName, ""), Terminating: ptr.Deref(c.Terminating, false)}
 	if one.Ready = c.Ready != nil && *c.Ready; c.Ready == nil {
-		one.Ready = o.readyUnset.Do(c)
+		one.Ready = readyUnset.In(o.book).Do(c)
 	}
 	if one.Serving = c.Serving != nil && *c.Serving; c.Serving == nil {
-		one.Serving = o.servingUnset.Do(c)
+		one.Serving = servingUnset.In(o.book).Do(c)
 	}
 	if e.Hints != nil {
 		for _, z := range e.Hints.ForZones {

@@ -7,26 +7,35 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with session affinity.
 var affinityFaults = []wrong{
 	// Where there is affinity.
-	{fault.AffinityAlways, func(b *book) {
-		b.affinityAsked.Replace(func(*destination) bool { return true })
-		b.affinityTimeout.Replace(func(*corev1.ServiceSpec) time.Duration { return time.Hour })
+	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled.",
+		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads), func(b *book) {
+		affinityAsked.In(b).Replace(func(*destination) bool { return true })
+		affinityTimeout.In(b).Replace(func(*corev1.ServiceSpec) time.Duration { return time.Hour })
 	}},
-	{fault.AffinityNever, func(b *book) { b.affinityAsked.Off() }},
-	{fault.AffinityTCPOnly, noAffinity(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},
-	{fault.AffinityNotOnNodePorts, noAffinity(func(d *destination) bool { return d.kind == NodePort })},
-	{fault.AffinityNotUnderLocal, noAffinity(func(d *destination) bool { return local(&d.port.service.Spec, d.kind) })},
+	{rulebook.Fault("no-affinity", "Session affinity is ignored.",
+		spec.ProxyAffinityClientIP, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityTimeoutDefault, spec.ProxyDualStackPolicies),
+		func(b *book) { affinityAsked.In(b).Off() }},
+	{rulebook.Fault("affinity-of-tcp-only", "Session affinity does not apply to UDP.",
+		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},
+	{rulebook.Fault("affinity-not-on-node-ports", "Session affinity does not apply to node ports.",
+		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.kind == NodePort })},
+	{rulebook.Fault("affinity-not-under-local", "Session affinity does not apply with a Local traffic policy.",
+		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return local(&d.port.service.Spec, d.kind) })},
 
 	// What it holds for.
-	{fault.AffinityForAllClients, affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
-	{fault.AffinityForWholeService, func(b *book) {
+	{rulebook.Fault("affinity-of-all-clients-together", "Session affinity pins all clients of a Service to the same Pod.",
+		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP), affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
+	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
+		spec.ProxyAffinityClientIP), func(b *book) {
 		affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
-		b.affinityEndpoint.Wrap(func(right keeping) keeping { // on its pod, whatever the port
+		affinityEndpoint.In(b).Wrap(func(right keeping) keeping { // on its pod, whatever the port
 			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
 				if e := right(sp, among, was); e != nil {
 					return e
@@ -38,12 +47,15 @@ var affinityFaults = []wrong{
 			}
 		})
 	}},
-	{fault.AffinityLostOnChange, affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
-	{fault.AffinityByEndpointCount, affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
+	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",
+		spec.ProxyAffinityClientIP), affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
+	{rulebook.Fault("affinity-lost-with-new-endpoints", "Adding an endpoint resets session affinity for all clients.",
+		spec.ProxyAffinityBackendAdded, spec.ProxyAffinityClientIP),
+		affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
 
 	// How long it lasts.
-	{fault.AffinityToLostEndpoint, func(b *book) {
-		b.affinityEndpoint.Wrap(func(right keeping) keeping {
+	{rulebook.Fault("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost), func(b *book) {
+		affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
 			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
 				if e := right(sp, among, was); e != nil {
 					return e
@@ -56,17 +68,22 @@ var affinityFaults = []wrong{
 			}
 		})
 	}},
-	{fault.AffinityNotRefreshed, func(b *book) { b.affinityRenewed.Off() }},
-	{fault.AffinityNeverExpires, affinityFor(func(time.Duration) time.Duration { return 1000 * time.Hour })},
-	{fault.AffinityTimeoutMinutes, affinityFor(func(right time.Duration) time.Duration { return right * 60 })},
-	{fault.AffinityTimeoutShort, affinityFor(func(right time.Duration) time.Duration { return right / 1000 })},
-	{fault.AffinityTimeoutCapped, affinityFor(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
+	{rulebook.Fault("affinity-not-refreshed", "New connections do not reset the session affinity timer, although they are declared to.",
+		spec.ProxyAffinityTimeout), func(b *book) { affinityRenewed.In(b).Off() }},
+	{rulebook.Fault("affinity-never-expires", "Session affinity never expires.",
+		spec.ProxyAffinityTimeout), affinityFor(func(time.Duration) time.Duration { return 1000 * time.Hour })},
+	{rulebook.Fault("affinity-timeout-in-minutes", "timeoutSeconds is interpreted as minutes.",
+		spec.ProxyAffinityTimeout, spec.ProxyAffinityTimeoutDefault), affinityFor(func(right time.Duration) time.Duration { return right * 60 })},
+	{rulebook.Fault("affinity-timeout-in-milliseconds", "timeoutSeconds is interpreted as milliseconds.",
+		spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return right / 1000 })},
+	{rulebook.Fault("affinity-timeout-capped", "Session affinity is capped at one hour.",
+		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
 }
 
 // noAffinity is a fault: some destinations have none.
 func noAffinity(some func(*destination) bool) func(*book) {
 	return func(b *book) {
-		b.affinityAsked.Wrap(func(right func(*destination) bool) func(*destination) bool {
+		affinityAsked.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
 			return func(d *destination) bool { return right(d) && !some(d) }
 		})
 	}
@@ -75,7 +92,7 @@ func noAffinity(some func(*destination) bool) func(*book) {
 // affinityKeyWith is a fault: affinity holds for something else.
 func affinityKeyWith(change func(sp *servicePort, k *affinityKey)) func(*book) {
 	return func(b *book) {
-		b.affinityKey.Wrap(func(right keying) keying {
+		affinityKeyed.In(b).Wrap(func(right keying) keying {
 			return func(sp *servicePort, client netip.Addr) affinityKey {
 				k := right(sp, client)
 				change(sp, &k)
@@ -88,7 +105,7 @@ func affinityKeyWith(change func(sp *servicePort, k *affinityKey)) func(*book) {
 // affinityFor is a fault: the sticky time is another one.
 func affinityFor(change func(right time.Duration) time.Duration) func(*book) {
 	return func(b *book) {
-		b.affinityTimeout.Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
+		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
 			return func(s *corev1.ServiceSpec) time.Duration { return change(right(s)) }
 		})
 	}

@@ -5,25 +5,28 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with what a packet is for, and with who may send it.
 var decideFaults = []wrong{
-	{fault.IPVSNotServed, func(b *book) {
-		b.inEffect.Wrap(func(right func(*Node) bool) func(*Node) bool {
+	{rulebook.Fault("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.", spec.ProxyIPVSBalances, spec.ProxyIPVSWatches), func(b *book) {
+		inEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
 			return func(n *Node) bool { return right(n) && !n.ipvs() }
 		})
 	}},
-	{fault.ProtocolIgnored, func(b *book) {
-		b.targeted.Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
+	{rulebook.Fault("protocol-ignored", "Ports with the same number and different protocols are treated as one port.",
+		spec.ProxyCapturesProtocol), func(b *book) {
+		targeted.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
 			return target{address: address, port: port}
 		})
-		b.endpointPort.Replace(anyProtocolOfName)
+		endpointPort.In(b).Replace(anyProtocolOfName)
 	}},
-	{fault.ServicesByPort, func(b *book) {
-		b.claims.Wrap(func(right claiming) claiming {
+	{rulebook.Fault("services-told-apart-by-port-only", "A connection to a cluster IP can reach any Service with the same port.",
+		spec.ProxyEqualPortsSeparate), func(b *book) {
+		claims.In(b).Wrap(func(right claiming) claiming {
 			return func(c *connection, t target) *destination {
 				if d := c.programmed.anyWithPort(t); d != nil {
 					return d
@@ -32,8 +35,9 @@ var decideFaults = []wrong{
 			}
 		})
 	}},
-	{fault.AnyPortServed, func(b *book) {
-		b.claims.Wrap(func(right claiming) claiming {
+	{rulebook.Fault("any-port-served", "Every port on a cluster IP routes to an endpoint.",
+		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
+		claims.In(b).Wrap(func(right claiming) claiming {
 			return func(c *connection, t target) *destination {
 				if d := right(c, t); d != nil || !c.programmed.virtualIPs[t.address] {
 					return d
@@ -47,21 +51,28 @@ var decideFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ExternalIPsNotServed, ignore(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
-	{fault.ExternalIPsGateIgnored, func(b *book) { rule.Find(b.ignores, externalIPsOff.Name).Off() }},
-	{fault.LoadBalancerNotFromInside, ignore(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
-	{fault.ClusterIPInNamespace, func(b *book) {
-		b.admits = append(b.admits, bug(func(c *connection) bool {
+	{rulebook.Fault("external-ips-not-served", "External IPs are not proxied.",
+		spec.ProxyExternalIPReachable), ignore(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
+	{rulebook.Fault("external-ips-gate-ignored", "External IPs are proxied even if the AllowServiceExternalIPs feature gate is disabled.",
+		spec.ProxyExternalIPsGate), func(b *book) { ignores.Find(b, externalIPsOff).Off() }},
+	{rulebook.Fault("load-balancer-not-from-inside", "Load balancer IPs are unreachable from inside the cluster.",
+		spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster),
+		ignore(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
+	{rulebook.Fault("cluster-ip-in-own-namespace-only", "A cluster IP is reachable only from Pods in the Service's namespace.",
+		spec.ProxyClusterIPAcrossNamespaces, spec.ProxyClusterIPReachable), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
 			return c.Namespace == "" || c.Namespace == c.dest.port.service.Namespace
-		}))
+		})
 	}},
 
 	// What no Service claims.
-	{fault.ClusterIPsOfNode, func(b *book) {
-		b.takenForNode.Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
+	{rulebook.Fault("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
+		spec.ProxyCapturesPort), func(b *book) {
+		takenForNode.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
 	}},
-	{fault.ExternalAddressesOfNode, func(b *book) {
-		b.takenForNode.Replace(func(c *connection) bool {
+	{rulebook.Fault("external-addresses-of-node", "Nodes treat external IPs and load balancer IPs as local addresses, so host processes respond on them.",
+		spec.ProxyExternalIPReachable, spec.ProxyExternalIPOfNode), func(b *book) {
+		takenForNode.In(b).Replace(func(c *connection) bool {
 			for t, ds := range c.programmed.byTarget {
 				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.has(t.address) {
 					return true
@@ -70,18 +81,22 @@ var decideFaults = []wrong{
 			return false
 		})
 	}},
-	{fault.NFTablesUnusedSilent, func(b *book) { b.unusedPort.Wrap(inNFTables(Drop)) }},
-	{fault.NFTablesUnallocatedRefused, func(b *book) { b.unallocated.Wrap(inNFTables(Refuse)) }},
+	{rulebook.Fault("nftables-unused-port-silent", "In nftables mode, traffic to an unused port on a cluster IP is dropped instead of rejected.",
+		spec.ProxyNftablesUnusedPortRejected), func(b *book) { unusedPort.In(b).Wrap(inNFTables(Drop)) }},
+	{rulebook.Fault("nftables-unallocated-address-refused", "In nftables mode, traffic to an unallocated cluster IP is rejected instead of dropped.",
+		spec.ProxyNftablesUnallocatedAddressDropped), func(b *book) { unallocated.In(b).Wrap(inNFTables(Refuse)) }},
 
 	// Source ranges.
-	{fault.SourceRangesIgnored, func(b *book) { b.sourceRangesOf.Off() }},
-	{fault.SourceRangesOnNodePorts, func(b *book) {
-		b.sourceRangesOf.Wrap(func(right asking) asking {
+	{rulebook.Fault("source-ranges-ignored", "loadBalancerSourceRanges is not enforced.",
+		spec.ProxyLoadBalancerSourceRanges), func(b *book) { sourceRangesOf.In(b).Off() }},
+	{rulebook.Fault("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.", spec.ProxyLoadBalancerSourceRanges), func(b *book) {
+		sourceRangesOf.In(b).Wrap(func(right asking) asking {
 			return func(c *connection) bool { return right(c) || c.dest.kind == NodePort }
 		})
 	}},
-	{fault.SourceRangesOfAddress, func(b *book) {
-		b.admits = append(b.admits, bug(func(c *connection) bool {
+	{rulebook.Fault("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
+		spec.ProxyLoadBalancerAddressShared), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
 			for _, d := range c.programmed.sharing(c, LoadBalancer) {
 				other := *c
 				other.dest = d
@@ -90,10 +105,11 @@ var decideFaults = []wrong{
 				}
 			}
 			return true
-		}))
+		})
 	}},
-	{fault.SourceRangeZeroRefuses, func(b *book) {
-		b.inSourceRange.Wrap(func(right func(netip.Prefix, netip.Addr) bool) func(netip.Prefix, netip.Addr) bool {
+	{rulebook.Fault("source-range-of-length-zero-refuses", "A /0 CIDR in loadBalancerSourceRanges allows no clients.",
+		spec.ProxyLoadBalancerSourceRangesZero), func(b *book) {
+		inSourceRange.In(b).Wrap(func(right func(netip.Prefix, netip.Addr) bool) func(netip.Prefix, netip.Addr) bool {
 			return func(r netip.Prefix, client netip.Addr) bool { return r.Bits() != 0 && right(r, client) }
 		})
 	}},
@@ -129,7 +145,7 @@ func (o *Objects) anyWithPort(t target) *destination {
 
 // ignore is a fault: what is sent to some destinations is left to the network.
 func ignore(some ignoring) func(*book) {
-	return func(b *book) { b.ignores = append(b.ignores, bug(some)) }
+	return func(b *book) { ignores.Append(b, some) }
 }
 
 // inNFTables is a fault of nftables mode: what no Service claims gets another answer. The shared nodes are of every mode.
@@ -146,8 +162,11 @@ func inNFTables(wrong Answer) func(right func(*Node) Answer) func(*Node) Answer 
 
 // What can be wrong with where node ports are served.
 var nodePortFaults = []wrong{
-	{fault.NodePortAddressesIgnored, func(b *book) { b.servesNodePorts.Replace(func(*Node, netip.Addr) bool { return true }) }},
-	{fault.ExternalIPTakesNodeAddress, nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
+	{rulebook.Fault("node-port-addresses-ignored", "Node ports are reachable on all node IPs, regardless of nodePortAddresses.",
+		spec.ProxyNodePortAddresses, spec.ProxyNftablesNodePortsPrimary),
+		func(b *book) { nodePortAddress.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
+	{rulebook.Fault("external-ip-takes-node-address", "Node ports are unreachable on a node IP that is also an external IP.",
+		spec.ProxyExternalIPOfNode), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
 		for t, ds := range n.programmed.byTarget {
 			if t.address == a && ds[0].kind == ExternalIP {
 				return false
@@ -155,16 +174,21 @@ var nodePortFaults = []wrong{
 		}
 		return right
 	})},
-	{fault.NodePortLoopbackNotServed, nodePortsIf(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
-	{fault.NodePortOnOneNode, nodePortsIf(func(n *Node, _ netip.Addr, right bool) bool { return right && n.Name[len(n.Name)-1] == '1' })},
-	{fault.NFTablesLoopback, nodePortsIf(func(n *Node, a netip.Addr, right bool) bool { return right || n.nftables() && a.IsLoopback() })},
-	{fault.NFTablesAllAddresses, func(b *book) { b.nodePortDefault.Replace(func(*Node, netip.Addr) bool { return true }) }},
+	{rulebook.Fault("node-port-loopback-not-served", "In iptables mode, node ports are unreachable on loopback addresses, contrary to the declaration.",
+		spec.ProxyNodePortLoopbackDeclared), nodePortsIf(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
+	{rulebook.Fault("node-port-on-one-node", "Node ports are reachable on only one node.",
+		spec.ProxyNodePortEveryNode, spec.ProxyNodePortReachable),
+		nodePortsIf(func(n *Node, _ netip.Addr, right bool) bool { return right && n.Name[len(n.Name)-1] == '1' })},
+	{rulebook.Fault("nftables-node-ports-on-loopback", "In nftables mode, node ports are reachable on loopback addresses.",
+		spec.ProxyNftablesNodePortsPrimary), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool { return right || n.nftables() && a.IsLoopback() })},
+	{rulebook.Fault("nftables-node-ports-everywhere", "In nftables mode, node ports are reachable on all node IPs.",
+		spec.ProxyNftablesNodePortsPrimary), func(b *book) { nodePortDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 }
 
 // nodePortsIf is a fault: node ports are served on other addresses.
 func nodePortsIf(wrong func(n *Node, a netip.Addr, right bool) bool) func(*book) {
 	return func(b *book) {
-		b.servesNodePorts.Wrap(func(right addressing) addressing {
+		nodePortAddress.In(b).Wrap(func(right addressing) addressing {
 			return func(n *Node, a netip.Addr) bool { return wrong(n, a, right(n, a)) }
 		})
 	}
@@ -172,35 +196,41 @@ func nodePortsIf(wrong func(n *Node, a netip.Addr, right bool) bool) func(*book)
 
 // What can be wrong with the source address that an endpoint sees.
 var seenFaults = []wrong{
-	{fault.MasqueradeAll, func(b *book) {
-		for _, r := range []*rule.Rule[asking]{&b.clusterIPMasquerades, &b.clusterMasquerades, &b.localMasquerades} {
+	{rulebook.Fault("client-address-always-rewritten", "All traffic is masqueraded to a node IP.",
+		spec.ProxyClientAddressKept, spec.ProxyExternalLocalClientAddress), func(b *book) {
+		for _, r := range []*rule.Rule[asking]{clusterIPMasquerades.In(b), clusterMasquerades.In(b), localMasquerades.In(b)} {
 			r.Replace(func(*connection) bool { return true })
 		}
 	}},
-	{fault.MasqueradeUnderLocal, func(b *book) {
-		b.localMasquerades.Wrap(func(right asking) asking {
+	{rulebook.Fault("masquerade-under-local", "The client source IP is not preserved with externalTrafficPolicy Local.",
+		spec.ProxyExternalLocalClientAddress), func(b *book) {
+		localMasquerades.In(b).Wrap(func(right asking) asking {
 			return func(c *connection) bool { return right(c) || !c.Inside }
 		})
 	}},
-	{fault.NoMasquerade, func(b *book) {
-		b.clusterMasquerades.Off()
-		b.localMasquerades.Off()
+	{rulebook.Fault("node-port-client-address-kept", "Node port traffic is not masqueraded with externalTrafficPolicy Cluster, so replies from other nodes are lost.",
+		spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered), func(b *book) {
+		clusterMasquerades.In(b).Off()
+		localMasquerades.In(b).Off()
 	}},
-	{fault.NoMasqueradeForLoadBalancer, func(b *book) {
+	{rulebook.Fault("load-balancer-client-address-kept", "The client source IP is preserved through a load balancer with externalTrafficPolicy Cluster.",
+		spec.ProxyLoadBalancerClientAddressAltered), func(b *book) {
 		others := func(right asking) asking {
 			return func(c *connection) bool { return right(c) && c.dest.kind != LoadBalancer }
 		}
-		b.clusterMasquerades.Wrap(others)
-		b.localMasquerades.Wrap(others)
+		clusterMasquerades.In(b).Wrap(others)
+		localMasquerades.In(b).Wrap(others)
 	}},
-	{fault.HairpinLost, func(b *book) { b.hairpinAnswered.Off() }},
-	{fault.HairpinWithoutNodeLost, func(b *book) { b.hairpinAnswered.Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
+	{rulebook.Fault("hairpin-lost", "Hairpin traffic from a Pod to itself gets no response.",
+		spec.ProxyHairpin), func(b *book) { hairpinAnswered.In(b).Off() }},
+	{rulebook.Fault("hairpin-without-node-lost", "Hairpin traffic gets no response if the endpoint has no nodeName.",
+		spec.ProxyHairpin), func(b *book) { hairpinAnswered.In(b).Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
 }
 
 // flowKeptToo is a fault: some flows go on although they should not.
 func flowKeptToo(some func(Decision, []*Endpoint) bool) func(*book) {
 	return func(b *book) {
-		b.flowKept.Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
+		flowKept.In(b).Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
 			return func(d Decision, es []*Endpoint) bool { return some(d, es) || right(d, es) }
 		})
 	}
@@ -208,11 +238,15 @@ func flowKeptToo(some func(Decision, []*Endpoint) bool) func(*book) {
 
 // What can be wrong with flows of datagrams.
 var flowFaults = []wrong{
-	{fault.UDPFlowStale, func(b *book) {
-		b.flowKept.Replace(func(Decision, []*Endpoint) bool { return true })
-		b.flowOutlives.Replace(func() bool { return true })
+	{rulebook.Fault("stale-udp-flow", "A UDP flow stays pinned to a removed endpoint.",
+		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
+		flowKept.In(b).Replace(func(Decision, []*Endpoint) bool { return true })
+		flowOutlives.In(b).Replace(func() bool { return true })
 	}},
-	{fault.UDPFlowOutlivesLast, flowKeptToo(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
-	{fault.UDPFlowStaleOutside, flowKeptToo(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
-	{fault.UDPFlowOutlivesService, func(b *book) { b.flowOutlives.Replace(func() bool { return true }) }},
+	{rulebook.Fault("udp-flow-outlives-last-endpoint", "A UDP flow stays pinned to a removed endpoint while the Service has no other endpoints.",
+		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
+	{rulebook.Fault("stale-udp-flow-outside", "A UDP flow through a node port or an external address stays pinned to a removed endpoint.",
+		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
+	{rulebook.Fault("udp-flow-outlives-service", "A UDP flow keeps reaching its endpoint after the Service is deleted.",
+		spec.ProxyUDPFlowEndsWithService), func(b *book) { flowOutlives.In(b).Replace(func() bool { return true }) }},
 }

@@ -7,37 +7,43 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with the endpoints of a port.
 var endpointFaults = []wrong{
 	// Which slices and ports are looked at.
-	{fault.OneSliceOnly, func(b *book) {
-		b.joined.Wrap(func(right joining) joining {
+	{rulebook.Fault("one-slice-only", "Only one EndpointSlice of a Service is used.", spec.ProxyEndpointSlicesJoined), func(b *book) {
+		joined.In(b).Wrap(func(right joining) joining {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) { right(o, sp, of[:min(1, len(of))]) }
 		})
 	}},
-	{fault.SelectorlessNotServed, joinUnless(func(_ *Objects, sp *servicePort, _ []*discoveryv1.EndpointSlice) bool {
+	{rulebook.Fault("selectorless-not-served", "Services without a selector are not proxied.",
+		spec.ProxySelectorlessSlicesUsed), joinUnless(func(_ *Objects, sp *servicePort, _ []*discoveryv1.EndpointSlice) bool {
 		return len(sp.service.Spec.Selector) == 0
 	})},
-	{fault.UnusableEndpointBreaks, joinUnless(func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) bool {
+	{rulebook.Fault("unusable-endpoint-breaks-service", "One unusable EndpointSlice causes all slices of the Service to be ignored.",
+		spec.ProxyEndpointUnusableIgnored), joinUnless(func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(of, func(slice *discoveryv1.EndpointSlice) bool {
 			return sp.list(slice.AddressType) == nil || slices.ContainsFunc(slice.Ports, func(p discoveryv1.EndpointPort) bool {
-				return p.Port == nil && o.endpointPort.Do(sp, &p)
+				return p.Port == nil && endpointPort.In(o.book).Do(sp, &p)
 			})
 		})
 	})},
-	{fault.PortNameIgnored, func(b *book) {
-		b.endpointPort.Replace(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })
+	{rulebook.Fault("endpoint-port-name-ignored", "Endpoint ports match every Service port, regardless of name.",
+		spec.ProxyEndpointPortNameMatched, spec.ProxyPortsIndependent), func(b *book) {
+		endpointPort.In(b).Replace(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })
 	}},
-	{fault.ServicePortToPods, func(b *book) {
-		b.targetPort.Replace(func(sp *servicePort, _ *discoveryv1.EndpointSlice, _ *discoveryv1.EndpointPort) int32 {
+	{rulebook.Fault("target-port-ignored", "Pods receive connections on port instead of targetPort.",
+		spec.ProxyTargetPortNumber, spec.ProxyClusterIPReachable), func(b *book) {
+		targetPort.In(b).Replace(func(sp *servicePort, _ *discoveryv1.EndpointSlice, _ *discoveryv1.EndpointPort) int32 {
 			return sp.port.Port
 		})
 	}},
-	{fault.TrafficToFirstTarget, func(b *book) {
-		b.targetPort.Wrap(func(right numbering) numbering {
+	{rulebook.Fault("target-port-of-first-port", "Every Service port routes to the targetPort of the first port.",
+		spec.ProxyPortsIndependent, spec.ProxyTargetPortNumber, spec.ProxyCapturesProtocol), func(b *book) {
+		targetPort.In(b).Wrap(func(right numbering) numbering {
 			return func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
 				if ports := sp.service.ports; len(ports) > 0 {
 					if first := *ports[0].list(slice.AddressType); len(first) > 0 {
@@ -48,16 +54,21 @@ var endpointFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DuplicateEndpointsCount, func(b *book) {
-		b.countedOnce.Replace(func(_ *Objects, list []*Endpoint, e *Endpoint) []*Endpoint { return append(list, e) })
+	{rulebook.Fault("duplicate-endpoints-count", "An endpoint listed in two EndpointSlices receives twice its share of traffic.",
+		spec.ProxyEndpointDuplicate), func(b *book) {
+		countedOnce.In(b).Replace(func(_ *Objects, list []*Endpoint, e *Endpoint) []*Endpoint { return append(list, e) })
 	}},
-	{fault.ServingUnsetIsNot, func(b *book) {
-		b.servingUnset.Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready == nil || *c.Ready })
+	{rulebook.Fault("serving-unset-is-not", "An unset serving condition is treated as false unless the endpoint is ready.",
+		spec.ProxyConditionUnset), func(b *book) {
+		servingUnset.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready == nil || *c.Ready })
 	}},
-	{fault.ReadyUnsetIsNot, func(b *book) { b.readyUnset.Off() }},
-	{fault.TerminatingTwinWins, func(b *book) { b.outweighs.Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
-	{fault.UnreadyTwinWins, func(b *book) {
-		b.outweighs.Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
+	{rulebook.Fault("ready-unset-is-not", "An unset ready condition is treated as false.",
+		spec.ProxyReadyUnsetUsed), func(b *book) { readyUnset.In(b).Off() }},
+	{rulebook.Fault("terminating-twin-wins", "If two endpoints have the same address, the terminating one takes precedence.",
+		spec.ProxyEndpointAddressReused), func(b *book) { outweighs.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
+	{rulebook.Fault("unready-twin-wins", "If two endpoints have the same address, the unready one takes precedence.",
+		spec.ProxyEndpointReadyInOneSlice), func(b *book) {
+		outweighs.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
 			return func(e, other *Endpoint) bool {
 				if e.Terminating || other.Terminating || e.Ready == other.Ready {
 					return right(e, other)
@@ -66,10 +77,11 @@ var endpointFaults = []wrong{
 			}
 		})
 	}},
-	{fault.EndpointsBeyondTable, func(b *book) {
+	{rulebook.SlowFault("endpoints-beyond-5000-lost", "After the first 5000 endpoints, only one endpoint of each further Service is used.",
+		spec.ProxyManyServices), func(b *book) {
 		var of *Objects
 		endpoints := 0 // of these objects
-		b.joined.Wrap(func(right joining) joining {
+		joined.In(b).Wrap(func(right joining) joining {
 			return func(o *Objects, sp *servicePort, slices []*discoveryv1.EndpointSlice) {
 				right(o, sp, slices)
 				if o != of {
@@ -83,8 +95,10 @@ var endpointFaults = []wrong{
 	}},
 
 	// Changes of endpoints.
-	{fault.EndpointsFrozen, remembering(func(b *book, earlier func() *Objects) {
-		b.joined.Wrap(func(right joining) joining {
+	{rulebook.Fault("endpoints-frozen", "The proxy keeps using a Service's initial endpoints.",
+		spec.ProxyClusterIPOutlivesBackends, spec.ProxyBackendChangeTransparent, spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved,
+		spec.ProxyEndpointSlicesJoined, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyIPVSWatches), remembering(func(b *book, earlier func() *Objects) {
+		joined.In(b).Wrap(func(right joining) joining {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				if was := earlier().find(sp); was != nil && len(was.v4)+len(was.v6) > 0 {
 					sp.v4, sp.v6 = was.v4, was.v6
@@ -94,7 +108,9 @@ var endpointFaults = []wrong{
 			}
 		})
 	})},
-	{fault.RemovedEndpointKept, afterJoin(func(now, before []*Endpoint) []*Endpoint {
+	{rulebook.Fault("removed-endpoint-kept", "A removed endpoint keeps receiving new connections.",
+		spec.ProxyEndpointRemoved, spec.ProxyBackendChangeTransparent, spec.ProxyAffinityBackendLost, spec.ProxyClusterIPOutlivesBackends,
+		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range before {
 			if indexOf(now, e.Address) < 0 {
 				now = append(now, e)
@@ -102,14 +118,17 @@ var endpointFaults = []wrong{
 		}
 		return now
 	})},
-	{fault.AddedEndpointIgnored, afterJoin(func(now, before []*Endpoint) []*Endpoint {
+	{rulebook.Fault("added-endpoint-ignored", "An endpoint added to a Service that already has endpoints receives no connections.",
+		spec.ProxyEndpointAdded, spec.ProxyBackendChangeTransparent, spec.ProxyIPVSWatches), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		if len(before) == 0 {
 			return now
 		}
 		return slices.DeleteFunc(now, func(e *Endpoint) bool { return indexOf(before, e.Address) < 0 })
 	})},
-	{fault.ReturnedEndpointUnused, terminatedStay},
-	{fault.ReadinessLatched, afterJoin(func(now, before []*Endpoint) []*Endpoint {
+	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
+		spec.ProxyEndpointComesBack), terminatedStay},
+	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",
+		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range now {
 			if i := indexOf(before, e.Address); i >= 0 {
 				e.Ready, e.Serving = before[i].Ready, before[i].Serving
@@ -122,7 +141,7 @@ var endpointFaults = []wrong{
 // terminatedStay is a fault: what was terminating once is never ready again.
 func terminatedStay(b *book) {
 	terminated := map[string]bool{}
-	b.joined.Wrap(func(right joining) joining {
+	joined.In(b).Wrap(func(right joining) joining {
 		return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 			right(o, sp, of)
 			for _, e := range slices.Concat(sp.v4, sp.v6) {
@@ -148,7 +167,7 @@ func anyProtocolOfName(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 // joinUnless is a fault: some ports have no endpoints.
 func joinUnless(some func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) bool) func(*book) {
 	return func(b *book) {
-		b.joined.Wrap(func(right joining) joining {
+		joined.In(b).Wrap(func(right joining) joining {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				if !some(o, sp, of) {
 					right(o, sp, of)
@@ -161,7 +180,7 @@ func joinUnless(some func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) 
 // afterJoin is a fault: what endpoints there were before has a say in what there are now.
 func afterJoin(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
 	return remembering(func(b *book, earlier func() *Objects) {
-		b.joined.Wrap(func(right joining) joining {
+		joined.In(b).Wrap(func(right joining) joining {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				right(o, sp, of)
 				if was := earlier().find(sp); was != nil {
@@ -177,7 +196,7 @@ func remembering(edit func(b *book, earlier func() *Objects)) func(*book) {
 	return func(b *book) {
 		last := &Objects{}
 		edit(b, func() *Objects { return last })
-		b.indexed.Wrap(func(right indexing) indexing {
+		indexed.In(b).Wrap(func(right indexing) indexing {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				last = o

@@ -9,25 +9,33 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with health check node ports.
 var healthCheckFaults = []wrong{
-	{fault.HealthCheckCountsTerminating, func(b *book) {
-		b.countsForHealth.Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
+	{rulebook.Fault("health-check-counts-terminating", "The health check counts terminating endpoints.",
+		spec.ProxyTerminatingHealthCheckFails), func(b *book) {
+		countsForHealth.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
 			return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Terminating && e.Serving && n.isLocal(e) }
 		})
 	}},
-	{fault.HealthCheckFirstPort, func(b *book) {
-		b.healthPorts.Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
+	{rulebook.Fault("health-check-first-port", "The health check counts only the endpoints of the first port.",
+		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
+		healthPorts.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
 	}},
-	{fault.HealthCheckCountsUnready, func(b *book) { b.countsForHealth.Replace((*Node).isLocal) }},
-	{fault.HealthCheckCountsRemote, func(b *book) { b.countsForHealth.Replace(func(_ *Node, e *Endpoint) bool { return e.Ready }) }},
-	{fault.HealthCheckAlwaysOK, func(b *book) { b.healthCode.Replace(func(*Node, int) int { return http.StatusOK }) }},
-	{fault.DrainFailsHealthCheck, func(b *book) {
-		b.healthCode.Wrap(func(right func(*Node, int) int) func(*Node, int) int {
+	{rulebook.Fault("health-check-counts-unready", "The health check counts endpoints that are not ready.",
+		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails), func(b *book) { countsForHealth.In(b).Replace((*Node).isLocal) }},
+	{rulebook.Fault("health-check-counts-remote", "The health check counts endpoints on other nodes.",
+		spec.ProxyHealthCheckLocalEndpoints), func(b *book) { countsForHealth.In(b).Replace(func(_ *Node, e *Endpoint) bool { return e.Ready }) }},
+	{rulebook.Fault("health-check-always-ok", "The health check node port always reports success.",
+		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails),
+		func(b *book) { healthCode.In(b).Replace(func(*Node, int) int { return http.StatusOK }) }},
+	{rulebook.Fault("drain-fails-health-check-port", "Health check node ports report failure on a node that is being drained.",
+		spec.ProxyNodeDrainHealthCheckPort), func(b *book) {
+		healthCode.In(b).Wrap(func(right func(*Node, int) int) func(*Node, int) int {
 			return func(n *Node, count int) int {
 				if n.Draining {
 					return http.StatusServiceUnavailable
@@ -36,14 +44,16 @@ var healthCheckFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HealthCheckOnEveryAddress, func(b *book) { b.healthOn.Replace(func(*Node, netip.Addr) bool { return true }) }},
-	{fault.HealthCheckPortGivenUp, func(b *book) {
+	{rulebook.Fault("health-check-on-every-address", "Health check node ports are reachable on node IPs that nodePortAddresses excludes.",
+		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { healthOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
+	{rulebook.Fault("health-check-port-given-up", "A health check node port is never opened if a host process was temporarily using it.",
+		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
 		type place struct {
 			node *Node
 			of   types.UID
 		}
 		given := map[place]bool{}
-		b.healthOpened.Wrap(func(right func(*Node, *service, bool) bool) func(*Node, *service, bool) bool {
+		healthOpened.In(b).Wrap(func(right func(*Node, *service, bool) bool) func(*Node, *service, bool) bool {
 			return func(n *Node, s *service, taken bool) bool {
 				at := place{n, s.UID}
 				given[at] = given[at] || taken
@@ -51,8 +61,9 @@ var healthCheckFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HealthCheckNoWeight, func(b *book) {
-		b.healthAnswer.Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
+	{rulebook.Fault("health-check-without-weight", "The health check response has no X-Load-Balancing-Endpoint-Weight header.",
+		spec.ProxyHealthCheckResponse), func(b *book) {
+		healthAnswer.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
 			return func(s *service, count int) *candidate.HTTPAnswer {
 				answer := right(s, count)
 				delete(answer.Header, weightHeader)
@@ -60,8 +71,9 @@ var healthCheckFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HealthCheckWrongCount, func(b *book) { // in the body only
-		b.healthAnswer.Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
+	{rulebook.Fault("health-check-miscounts", "The health check response reports one endpoint too many.",
+		spec.ProxyHealthCheckResponse), func(b *book) { // in the body only
+		healthAnswer.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
 			return func(s *service, count int) *candidate.HTTPAnswer {
 				answer := right(s, count+1)
 				answer.Header[weightHeader] = []string{strconv.Itoa(count)}
@@ -73,28 +85,37 @@ var healthCheckFaults = []wrong{
 
 // What can be wrong with the health of the proxy, and with its metrics.
 var healthFaults = []wrong{
-	{fault.HealthzOnLoopback, func(b *book) { b.healthAddress.Replace(func(loopback bool) bool { return loopback }) }},
-	{fault.OverdueHealthy, func(b *book) { b.overdue.Off() }},
-	{fault.DrainIgnored, func(b *book) { b.healthz.Replace((*Node).upToDate) }},
-	{fault.HealthzAlwaysFails, func(b *book) {
-		b.healthz.Off()
-		b.livez.Off()
+	{rulebook.Fault("healthz-on-loopback", "The proxy's health port listens only on loopback.",
+		spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) { healthAddress.In(b).Replace(func(loopback bool) bool { return loopback }) }},
+	{rulebook.Fault("overdue-healthy", "/healthz reports healthy no matter how overdue a sync is.", spec.ProxyHealthz), func(b *book) { overdue.In(b).Off() }},
+	{rulebook.Fault("drain-ignored", "The proxy health check still passes on a node that is being drained.",
+		spec.ProxyNodeDrainHealth), func(b *book) { healthz.In(b).Replace((*Node).upToDate) }},
+	{rulebook.Fault("healthz-always-fails", "The proxy always reports itself as unhealthy.", spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) {
+		healthz.In(b).Off()
+		livez.In(b).Off()
 	}},
-	{fault.LivezFollowsNode, func(b *book) {
-		b.livez.Wrap(func(right reporting) reporting {
+	{rulebook.Fault("livez-follows-node", "/livez fails when the node is about to be deleted.", spec.ProxyHealthz), func(b *book) {
+		livez.In(b).Wrap(func(right reporting) reporting {
 			return func(n *Node, now time.Time) bool { return right(n, now) && !n.Draining }
 		})
 	}},
 
-	{fault.SyncMetricMissing, func(b *book) { rule.Find(b.metrics, syncMetric.Name).Off() }},
-	{fault.SyncMetricFrozen, measured(syncMetric, func(*Node) string { return syncDurations(1) })},
-	{fault.ProgrammingMetricFrozen, measured(programmingMetric, func(*Node) string { return programmingDurations(0) })},
-	{fault.RestoreMetricsMissing, func(b *book) { rule.Find(b.metrics, restoreMetrics.Name).Off() }},
-	{fault.RestoreFailuresGrow, measured(restoreMetrics, func(n *Node) string { return restoreFailures(n.syncs) })},
-	{fault.NoLocalMetricZero, measured(noLocalMetric, func(*Node) string { return withoutLocalEndpoints(0, 0) })},
+	{rulebook.Fault("sync-metric-missing", "The sync duration metric is missing.",
+		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod), func(b *book) { metricRules.Find(b, syncMetric).Off() }},
+	{rulebook.Fault("sync-metric-frozen", "The sync duration metric records only the first sync.",
+		spec.ProxySyncDurationMetric), measured(syncMetric, func(*Node) string { return syncDurations(1) })},
+	{rulebook.Fault("programming-metric-frozen", "The network programming latency metric records nothing.",
+		spec.ProxyProgrammingDurationMetric), measured(programmingMetric, func(*Node) string { return programmingDurations(0) })},
+	{rulebook.Fault("restore-metrics-missing", "The iptables-restore failure metrics are missing.",
+		spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric), func(b *book) { metricRules.Find(b, restoreMetrics).Off() }},
+	{rulebook.Fault("restore-failures-grow", "The proxy records iptables-restore failures during normal operation.",
+		spec.ProxyRestoreFailuresNone, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric),
+		measured(restoreMetrics, func(n *Node) string { return restoreFailures(n.syncs) })},
+	{rulebook.Fault("no-local-endpoints-metric-zero", "The metric for Services without local endpoints is always zero.",
+		spec.ProxyNoLocalEndpointsMetric), measured(noLocalMetric, func(*Node) string { return withoutLocalEndpoints(0, 0) })},
 }
 
 // measured is a fault: a metric says something else.
 func measured(r rule.Rule[measuring], wrong measuring) func(*book) {
-	return func(b *book) { rule.Find(b.metrics, r.Name).Replace(wrong) }
+	return func(b *book) { metricRules.Find(b, r).Replace(wrong) }
 }

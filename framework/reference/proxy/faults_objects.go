@@ -10,36 +10,44 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with which Services are served.
 var serviceFaults = []wrong{
-	{fault.ProxyNameIgnored, func(b *book) { rule.Find(b.unserved, ofAnotherProxy.Name).Off() }},
-	{fault.HeadlessLabelObeyed, func(b *book) {
-		b.unserved = append(b.unserved, bug(func(svc *corev1.Service) bool {
+	{rulebook.Fault("proxy-name-ignored", "Services assigned to another proxy are still proxied.",
+		spec.ProxyServiceProxyName), func(b *book) { unserved.Find(b, ofAnotherProxy).Off() }},
+	{rulebook.Fault("headless-label-obeyed", "A Service with the service.kubernetes.io/headless label is not proxied, regardless of clusterIP.",
+		spec.ProxyHeadlessLabel), func(b *book) {
+		unserved.Append(b, func(svc *corev1.Service) bool {
 			_, labelled := svc.Labels[corev1.IsHeadlessService]
 			return labelled
-		}))
+		})
 	}},
-	{fault.ExternalNameProxied, func(b *book) { // with a cluster IP of None, too
-		rule.Find(b.unserved, externalNameLeft.Name).Off()
-		rule.Find(b.unserved, headlessLeft.Name).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
+	{rulebook.Fault("external-name-proxied", "An ExternalName Service is proxied on any addresses that it lists.",
+		spec.ProxyExternalNameNotProxied), func(b *book) { // with a cluster IP of None, too
+		unserved.Find(b, externalNameLeft).Off()
+		unserved.Find(b, headlessLeft).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return svc.Spec.Type != corev1.ServiceTypeExternalName && right(svc) }
 		})
 	}},
-	{fault.HeadlessProxied, func(b *book) { rule.Find(b.unserved, headlessLeft.Name).Off() }},
-	{fault.DeletedServiceStops, func(b *book) {
-		b.unserved = append(b.unserved, bug(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil }))
+	// Declared in package reference, which has the other half of the edit.
+	{fault.HeadlessProxied, func(b *book) { unserved.Find(b, headlessLeft).Off() }},
+	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",
+		spec.ProxyFinalizerKeepsTraffic), func(b *book) {
+		unserved.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
 	}},
-	{fault.DualStackIgnored, func(b *book) {
-		b.unserved = append(b.unserved, bug(func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 }))
+	{rulebook.Fault("dual-stack-ignored", "Dual-stack Services are not proxied.",
+		spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyDualStackPolicies, spec.ProxyDualStackTransition), func(b *book) {
+		unserved.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
 		announceIf(clusterIPServed, func(sp *servicePort) bool {
 			policy := sp.service.Spec.IPFamilyPolicy
 			return policy == nil || *policy == corev1.IPFamilyPolicySingleStack
 		})(b)
 	}},
-	{fault.ServicesBeyondTable, func(b *book) {
-		b.indexed.Wrap(func(right indexing) indexing {
+	{rulebook.SlowFault("services-beyond-500-not-served", "Only the first 500 Services are proxied.", spec.ProxyManyServices), func(b *book) {
+		indexed.In(b).Wrap(func(right indexing) indexing {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				var few []*corev1.Service
 				for _, svc := range services {
@@ -51,8 +59,10 @@ var serviceFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DeletedServiceServed, keepServing(func(now *corev1.Service) bool { return now == nil })},
-	{fault.ExternalNameKeepsClusterIP, keepServing(func(now *corev1.Service) bool {
+	{rulebook.Fault("deleted-service-served", "A deleted Service keeps receiving traffic.",
+		spec.ProxyServiceRemoved), keepServing(func(now *corev1.Service) bool { return now == nil })},
+	{rulebook.Fault("external-name-keeps-cluster-ip", "A cluster IP is still proxied after its Service changes to type ExternalName.",
+		spec.ProxyExternalNameStopsProxying), keepServing(func(now *corev1.Service) bool {
 		return now != nil && now.Spec.Type == corev1.ServiceTypeExternalName
 	})},
 }
@@ -63,7 +73,7 @@ const fewServices = 500
 // keepServing is a fault: what a Service was before goes on to be served, by what has become of the Service.
 func keepServing(some func(now *corev1.Service) bool) func(*book) {
 	return remembering(func(b *book, earlier func() *Objects) {
-		b.indexed.Wrap(func(right indexing) indexing {
+		indexed.In(b).Wrap(func(right indexing) indexing {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				now := map[types.UID]*corev1.Service{}
 				for _, s := range services {
@@ -103,37 +113,57 @@ func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (n
 
 // What can be wrong with the addresses that lead to a port.
 var announceFaults = []wrong{
-	{fault.TCPNotServed, noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
-	{fault.UDPNotServed, noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolUDP })},
-	{fault.SCTPNotServed, noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolSCTP })},
-	{fault.AppProtocolNotServed, noPort(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
-	{fault.FirstPortOnly, noPort(func(sp *servicePort) bool { return !isFirst(sp) })},
+	{rulebook.Fault("tcp-not-served", "TCP ports are not proxied.",
+		spec.ProxyTCPForwarded, spec.ProxyClusterIPReachable), noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
+	{rulebook.Fault("udp-not-served", "UDP ports are not proxied.",
+		spec.ProxyUDPForwarded, spec.ProxyUDPFlowFollowsEndpoints), noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolUDP })},
+	{rulebook.Fault("sctp-not-served", "SCTP ports are not proxied.",
+		spec.ProxySCTPForwarded), noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolSCTP })},
+	{rulebook.Fault("app-protocol-not-served", "Ports that have an appProtocol are not proxied.",
+		spec.ProxyAppProtocolForwarded), noPort(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
+	{rulebook.Fault("first-port-only", "Only the first port of a Service is proxied.",
+		spec.ProxyPortsIndependent), noPort(func(sp *servicePort) bool { return !isFirst(sp) })},
 
-	{fault.ClusterIPNotServed, func(b *book) { rule.Find(b.announces, clusterIPServed.Name).Off() }},
-	{fault.ClusterIPLostWithNodePort, announceIf(clusterIPServed, func(sp *servicePort) bool {
+	{rulebook.Fault("cluster-ip-not-served", "Cluster IPs are not proxied.",
+		spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode, spec.ProxyNoClientKnowledge, spec.ProxyRedirectTransparent, spec.ProxyServiceAdded,
+		spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPOutlivesBackends, spec.ProxyDualStackAddresses, spec.ProxyScale,
+		spec.ProxyBackendChangeTransparent), func(b *book) { announces.Find(b, clusterIPServed).Off() }},
+	{rulebook.Fault("cluster-ip-lost-with-node-port", "The cluster IP is proxied only for Services of type ClusterIP.",
+		spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP), announceIf(clusterIPServed, func(sp *servicePort) bool {
 		return sp.service.Spec.Type == corev1.ServiceTypeClusterIP
 	})},
-	{fault.SecondaryNotServed, func(b *book) {
-		rule.Find(b.announces, clusterIPServed.Name).Replace(func(o *Objects, sp *servicePort) {
+	{rulebook.Fault("secondary-address-not-served", "Only the primary cluster IP of a Service is proxied.",
+		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies), func(b *book) {
+		announces.Find(b, clusterIPServed).Replace(func(o *Objects, sp *servicePort) {
 			for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
 				o.lead(ClusterIP, ip, sp.port.Port, sp)
 			}
 		})
 	}},
 
-	{fault.LoadBalancerNotServed, func(b *book) { rule.Find(b.announces, loadBalancerServed.Name).Off() }},
-	{fault.LoadBalancerNeedsNodePort, announceIf(loadBalancerServed, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
-	{fault.LoadBalancerOneProtocol, announceIf(loadBalancerServed, func(sp *servicePort) bool {
+	{rulebook.Fault("load-balancer-not-served", "Load balancer IPs are not proxied.",
+		spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerIPModeVIP),
+		func(b *book) { announces.Find(b, loadBalancerServed).Off() }},
+	{rulebook.Fault("load-balancer-needs-node-port", "Load balancer IPs are proxied only for ports that have a node port.",
+		spec.ProxyLoadBalancerWithoutNodePorts), announceIf(loadBalancerServed, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
+	{rulebook.Fault("load-balancer-one-protocol", "A load balancer IP is proxied only for the protocol of the first port.",
+		spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerReachable), announceIf(loadBalancerServed, func(sp *servicePort) bool {
 		return sp.port.Protocol == sp.service.ports[0].port.Protocol
 	})},
-	{fault.IPModeProxyCaptured, func(b *book) { b.captured.Replace(func(*corev1.LoadBalancerIngress) bool { return true }) }},
-	{fault.IPModeVIPIgnored, func(b *book) {
-		b.captured.Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
+	{rulebook.Fault("ip-mode-proxy-captured", "Nodes intercept traffic to a load balancer IP with ipMode Proxy.",
+		spec.ProxyLoadBalancerIPModeProxy), func(b *book) { captured.In(b).Replace(func(*corev1.LoadBalancerIngress) bool { return true }) }},
+	{rulebook.Fault("ip-mode-vip-ignored", "A load balancer IP with ipMode VIP is not proxied.",
+		spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerReachable), func(b *book) {
+		captured.In(b).Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
 	}},
 
-	{fault.NodePortNotServed, func(b *book) { rule.Find(b.announces, nodePortServed.Name).Off() }},
-	{fault.NodePortOfFirstOnly, announceIf(nodePortServed, isFirst)},
-	{fault.OtherFamilyExternalIPBlocks, noPort(func(sp *servicePort) bool {
+	{rulebook.Fault("node-port-not-served", "Node ports are not proxied.",
+		spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyDualStackNodePorts, spec.ProxyNodePortEveryNode, spec.ProxyNodePortAddresses,
+		spec.ProxyNftablesNodePortsPrimary), func(b *book) { announces.Find(b, nodePortServed).Off() }},
+	{rulebook.Fault("node-port-of-first-port-only", "Only the first node port of a Service is proxied.",
+		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), announceIf(nodePortServed, isFirst)},
+	{rulebook.Fault("other-family-external-ip-blocks", "A Service with an external IP from another IP family is not proxied.",
+		spec.ProxyExternalIPOtherFamily), noPort(func(sp *servicePort) bool {
 		return slices.ContainsFunc(sp.service.Spec.ExternalIPs, func(ip string) bool {
 			a, err := netip.ParseAddr(ip)
 			family := corev1.IPv4Protocol
@@ -143,13 +173,15 @@ var announceFaults = []wrong{
 			return err == nil && !slices.Contains(sp.service.Spec.IPFamilies, family)
 		})
 	})},
-	{fault.SharedAddressGoesWithFirst, loseShared},
-	{fault.ClusterIPOnNodes, func(b *book) {
-		b.announces = append(b.announces, bug(func(o *Objects, sp *servicePort) {
+	{rulebook.Fault("shared-address-goes-with-first", "Deleting a Service makes other Services unreachable on the external IPs and load balancer IPs that they shared with it.",
+		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), loseShared},
+	{rulebook.Fault("cluster-ip-service-on-node-addresses", "A ClusterIP Service is also exposed on node IPs.",
+		spec.ProxyClusterIPClusterInternal), func(b *book) {
+		announces.Append(b, func(o *Objects, sp *servicePort) {
 			if sp.service.Spec.Type == corev1.ServiceTypeClusterIP {
 				o.lead(NodePort, "", sp.port.Port, sp)
 			}
-		}))
+		})
 	}},
 }
 
@@ -157,7 +189,7 @@ var announceFaults = []wrong{
 func loseShared(b *book) {
 	lost := map[target]types.UID{} // of whom
 	remembering(func(b *book, earlier func() *Objects) {
-		b.indexed.Wrap(func(right indexing) indexing {
+		indexed.In(b).Wrap(func(right indexing) indexing {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				there := map[types.UID]bool{}
@@ -189,7 +221,7 @@ func isFirst(sp *servicePort) bool { return sp == sp.service.ports[0] }
 // noPort is a fault: some ports are not served.
 func noPort(some func(*servicePort) bool) func(*book) {
 	return func(b *book) {
-		b.portServed.Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
+		portServed.In(b).Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
 			return func(sp *servicePort) bool { return right(sp) && !some(sp) }
 		})
 	}
@@ -198,7 +230,7 @@ func noPort(some func(*servicePort) bool) func(*book) {
 // announceIf is a fault: addresses of one kind lead to some ports only.
 func announceIf(r rule.Rule[announcing], some func(*servicePort) bool) func(*book) {
 	return func(b *book) {
-		rule.Find(b.announces, r.Name).Wrap(func(right announcing) announcing {
+		announces.Find(b, r).Wrap(func(right announcing) announcing {
 			return func(o *Objects, sp *servicePort) {
 				if some(sp) {
 					right(o, sp)
@@ -210,21 +242,24 @@ func announceIf(r rule.Rule[announcing], some func(*servicePort) bool) func(*boo
 
 // What can be wrong with which health check node ports there are.
 var healthPortFaults = []wrong{
-	{fault.HealthCheckPortKept, keepHealths(func(was, now *service) *service {
+	{rulebook.Fault("health-check-port-kept-by-deleted", "The health check node port of a deleted Service stays open.",
+		spec.ProxyHealthCheckPortCloses), keepHealths(func(was, now *service) *service {
 		if now == nil {
 			return was
 		}
 		return nil
 	})},
-	{fault.HealthCheckPortUnneeded, keepHealths(func(_, now *service) *service {
+	{rulebook.Fault("health-check-port-kept-unneeded", "A health check node port stays open after its Service stops needing it.",
+		spec.ProxyHealthCheckPortCloses), keepHealths(func(_, now *service) *service {
 		if now != nil && now.Spec.HealthCheckNodePort == 0 {
 			return now
 		}
 		return nil
 	})},
-	{fault.HealthCheckPortFirst, func(b *book) {
+	{rulebook.Fault("health-check-port-first-only", "The proxy keeps a Service's first health check node port and ignores later ones.",
+		spec.ProxyHealthCheckPortFollows), func(b *book) {
 		first := map[types.UID]int{} // the first port that a Service ever had
-		b.healthPort.Wrap(func(right func(*Objects, *service)) func(*Objects, *service) {
+		healthPort.In(b).Wrap(func(right func(*Objects, *service)) func(*Objects, *service) {
 			return func(o *Objects, s *service) {
 				switch port := int(s.Spec.HealthCheckNodePort); {
 				case port == 0:
@@ -242,7 +277,7 @@ var healthPortFaults = []wrong{
 // keepHealths is a fault: a port that was open stays open for the Service that keep returns, if any.
 func keepHealths(keep func(was, now *service) *service) func(*book) {
 	return remembering(func(b *book, earlier func() *Objects) {
-		b.indexed.Wrap(func(right indexing) indexing {
+		indexed.In(b).Wrap(func(right indexing) indexing {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				now := map[types.UID]*service{}

@@ -11,27 +11,31 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong where a proxy goes by what was before, or by what other Services have.
 var rememberedFaults = []wrong{
-	{fault.AffinityLostWithEndpoints, func(b *book) {
+	{rulebook.Fault("affinity-lost-with-endpoints", "Session affinity stops working once a Service has had no endpoints.",
+		spec.ProxyAffinityClientIP), func(b *book) {
 		lost := noting(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
 		noAffinity(func(d *destination) bool { return lost[d.port.service.UID] })(b)
 	}},
-	{fault.AffinityChangeUnserves, func(b *book) {
+	{rulebook.Fault("affinity-change-unserves", "A Service becomes unreachable after its sessionAffinity changes.",
+		spec.ProxyAffinityClientIP), func(b *book) {
 		changed := noting(b, func(was, now *service) bool {
 			return was != nil && was.Spec.SessionAffinity != now.Spec.SessionAffinity
 		})
 		ignore(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
 	}},
-	{fault.NodePortOfNewOnly, func(b *book) {
+	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType), func(b *book) {
 		without := noting(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
 		announceIf(nodePortServed, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
-	{fault.PortAddedLaterUnserved, func(b *book) {
+	{rulebook.Fault("port-added-later-unserved", "A port added to an existing Service is not proxied.",
+		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
 		first := map[types.UID][]*servicePort{}
 		noting(b, func(was, now *service) bool {
 			if was == nil {
@@ -45,7 +49,8 @@ var rememberedFaults = []wrong{
 			})
 		})(b)
 	}},
-	{fault.RemovedPortServed, remembering(func(b *book, earlier func() *Objects) {
+	{rulebook.Fault("removed-port-served", "A port removed from a Service is still proxied if other ports remain.",
+		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), remembering(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range earlier().byTarget {
 				if now := o.findService(ds[0].port.service.UID); now != nil && len(o.byTarget[t]) == 0 && ds[0].kind == ClusterIP && len(now.ports) > 0 && now.Spec.ClusterIP == t.address.String() {
@@ -54,7 +59,8 @@ var rememberedFaults = []wrong{
 			}
 		})
 	})},
-	{fault.LaterFamilyUnserved, func(b *book) {
+	{rulebook.Fault("later-family-unserved", "A dual-stack Service is proxied only for the IP families of its first endpoint.",
+		spec.ProxyDualStackAddresses), func(b *book) {
 		four, six := map[types.UID]bool{}, map[types.UID]bool{}
 		afterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
@@ -72,27 +78,31 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.SourceRangesChangeRefuses, func(b *book) {
+	{rulebook.Fault("source-ranges-change-refuses", "After loadBalancerSourceRanges changes, all clients are blocked.",
+		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
 		changed := noting(b, func(was, now *service) bool {
 			return was != nil && !reflect.DeepEqual(was.Spec.LoadBalancerSourceRanges, now.Spec.LoadBalancerSourceRanges)
 		})
 		refuse(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
 	}},
-	{fault.SourceRangesOfOthers, func(b *book) {
+	{rulebook.Fault("source-ranges-of-others", "Load balancers without loadBalancerSourceRanges block all clients while another Service sets the field.",
+		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		refuse(b, func(c *connection) bool {
 			return c.dest.kind == LoadBalancer && len(c.serviceSpec().LoadBalancerSourceRanges) == 0 &&
 				slices.ContainsFunc(c.programmed.services, func(s *service) bool { return len(s.Spec.LoadBalancerSourceRanges) > 0 })
 		})
 	}},
-	{fault.OtherFamilyIngressBlocks, remembering(func(b *book, earlier func() *Objects) {
+	{rulebook.Fault("other-family-ingress-blocks", "No changes are programmed while a Service has a load balancer ingress IP from another IP family.",
+		spec.ProxyLoadBalancerOtherFamily), remembering(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			if slices.ContainsFunc(o.services, ingressOfOtherFamily) {
 				o.services, o.byTarget, o.virtualIPs, o.healths = earlier().services, earlier().byTarget, earlier().virtualIPs, earlier().healths
 			}
 		})
 	})},
-	{fault.HeadlessTwinUnserves, func(b *book) {
-		b.indexed.Wrap(func(right indexing) indexing {
+	{rulebook.Fault("headless-twin-unserves", "A Service is not proxied while a headless Service selects the same Pods.",
+		spec.ProxyHeadlessNotProxied), func(b *book) {
+		indexed.In(b).Wrap(func(right indexing) indexing {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				for _, headless := range services {
@@ -108,7 +118,8 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.SharedIngressOneProtocol, func(b *book) {
+	{rulebook.Fault("shared-ingress-one-protocol", "If two Services share a load balancer IP and port number, the UDP Service is not proxied.",
+		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range o.byTarget {
 				other := t
@@ -119,8 +130,9 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NodePortsOnOthersAddresses, func(b *book) {
-		b.claims.Wrap(func(right claiming) claiming {
+	{rulebook.Fault("node-ports-on-others-addresses", "Node ports are reachable on the external IPs and load balancer IPs of other Services.",
+		spec.ProxyExternalIPReachable), func(b *book) {
+		claims.In(b).Wrap(func(right claiming) claiming {
 			return func(c *connection, t target) *destination {
 				if d := right(c, t); d != nil {
 					return d
@@ -138,7 +150,8 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ExternalIPNewEndpointLost, func(b *book) {
+	{rulebook.Fault("external-ip-new-endpoint-lost", "Traffic through an external IP to a newly added endpoint is dropped for a minute.",
+		spec.ProxyEndpointAdded, spec.ProxyExternalIPReachable), func(b *book) {
 		type member struct {
 			service types.UID
 			at      netip.AddrPort
@@ -158,7 +171,7 @@ var rememberedFaults = []wrong{
 			}
 			last = o
 		})
-		b.clusterPolicy.Wrap(func(right governing) governing {
+		clusterPolicy.In(b).Wrap(func(right governing) governing {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				chosen, none := right(c, all)
 				if c.dest.kind != ExternalIP || len(chosen) == 0 {
@@ -176,11 +189,13 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.OtherFamilyNodePortSwallowed, unanswered(func(c *connection) bool {
+	{rulebook.Fault("other-family-node-port-swallowed", "On node IPs of an IP family that the Service does not use, node port connections are accepted but get no response.",
+		spec.ProxyNodePortOtherFamily), unanswered(func(c *connection) bool {
 		return c.dest.kind == NodePort && !slices.Contains(c.serviceSpec().IPFamilies, familyOf(c.To.Addr()))
 	})},
-	{fault.ExternalIPFirstPort, func(b *book) {
-		b.claims.Wrap(func(right claiming) claiming {
+	{rulebook.Fault("external-ip-first-port", "On an external IP, all ports of a Service route to the endpoints of the first port.",
+		spec.ProxyCapturesProtocol), func(b *book) {
+		claims.In(b).Wrap(func(right claiming) claiming {
 			return func(c *connection, t target) *destination {
 				d := right(c, t)
 				if d != nil && d.kind == ExternalIP {
@@ -190,18 +205,21 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.AffinityOutsideUnserved, func(b *book) {
+	{rulebook.Fault("affinity-outside-unserved", "A Service with session affinity is reachable only on its cluster IP.",
+		spec.ProxyAffinityClientIP), func(b *book) {
 		for _, r := range []rule.Rule[announcing]{externalIPServed, loadBalancerServed, nodePortServed} {
 			announceIf(r, func(sp *servicePort) bool { return sp.service.Spec.SessionAffinity != corev1.ServiceAffinityClientIP })(b)
 		}
 	}},
-	{fault.NodePortsFirstAddress, nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
+	{rulebook.Fault("node-ports-first-address", "Node ports are reachable only on a node's first IP address.",
+		spec.ProxyNodePortAddresses, spec.ProxyNftablesNodePortsPrimary), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
 		first := slices.IndexFunc(n.Addresses, func(b netip.Addr) bool { return b.Is4() == a.Is4() })
 		return right && (a.IsLoopback() || first >= 0 && n.Addresses[first] == a)
 	})},
-	{fault.UnreadyAtStopForgotten, func(b *book) {
+	{rulebook.Fault("unready-at-stop-forgotten", "An endpoint that is unready when a node's proxy exits is never selected on that node again.",
+		spec.ProxyRestartKeepsTraffic, spec.ProxyEndpointAdded, spec.ProxyGapFollowed), func(b *book) {
 		forgotten := map[*Node]map[netip.AddrPort]bool{}
-		b.stopped.Wrap(func(right func(*Node)) func(*Node) {
+		stopped.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed == nil {
@@ -222,9 +240,10 @@ var rememberedFaults = []wrong{
 		})
 		among(b, func(c *connection, e *Endpoint) bool { return !forgotten[c.Node][e.Address] })
 	}},
-	{fault.FormerModeRefuses, func(b *book) {
+	{rulebook.Fault("former-mode-refuses", "A Service that had no endpoints when a node's proxy mode changed stays unreachable on that node.",
+		spec.ProxyModeConfigured, spec.ProxyClusterIPReachable), func(b *book) {
 		refused := map[*Node]map[types.UID]bool{}
-		b.configured.Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		configured.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
 			return func(n *Node, config *candidate.ProxyConfiguration) {
 				if n.programmed != nil && n.config.Mode != config.Mode {
 					refused[n] = map[types.UID]bool{}
@@ -237,9 +256,10 @@ var rememberedFaults = []wrong{
 		})
 		among(b, func(c *connection, _ *Endpoint) bool { return !refused[c.Node][c.dest.port.service.UID] })
 	}},
-	{fault.BigServiceStopsSync, func(b *book) {
+	{rulebook.Fault("big-service-stops-sync", "Nodes stop programming changes once a Service has more than 800 endpoints.",
+		spec.ProxyManyEndpoints, spec.ProxyClusterIPReachable), func(b *book) {
 		stuck := map[*Node]bool{}
-		rule.Find(b.writes, servicesWritten.Name).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
 			return func(n *Node, earlier, current *Objects) {
 				stuck[n] = stuck[n] || slices.ContainsFunc(current.services, func(s *service) bool { return s.endpointsOfFamily() > 800 })
 				if !stuck[n] || earlier == nil {
@@ -248,8 +268,10 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.BigServiceUnserved, ignore(func(_ *connection, d *destination) bool { return d.port.service.endpointsOfFamily() > 900 })},
-	{fault.BalancerPolicyOfCreation, func(b *book) {
+	{rulebook.Fault("big-service-unserved", "A Service with more than 900 endpoints is not proxied.",
+		spec.ProxyManyEndpoints), ignore(func(_ *connection, d *destination) bool { return d.port.service.endpointsOfFamily() > 900 })},
+	{rulebook.Fault("load-balancer-policy-of-creation", "Traffic to a load balancer IP uses the externalTrafficPolicy that the Service was created with.",
+		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyLoadBalancerReachable), func(b *book) {
 		known, wasLocal := map[types.UID]bool{}, map[types.UID]bool{}
 		afterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
@@ -258,7 +280,7 @@ var rememberedFaults = []wrong{
 				}
 			}
 		})
-		b.externalLocal.Wrap(func(right asking) asking {
+		externalLocal.In(b).Wrap(func(right asking) asking {
 			return func(c *connection) bool {
 				if c.dest.kind == LoadBalancer {
 					return wasLocal[c.dest.port.service.UID]
@@ -267,7 +289,8 @@ var rememberedFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NewIngressGoesWithOld, func(b *book) {
+	{rulebook.Fault("new-ingress-goes-with-old", "Deleting a LoadBalancer Service makes the load balancer IP of the newest remaining one unreachable.",
+		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerReachable, spec.ProxyServiceRemoved), func(b *book) {
 		gone, last := map[types.UID]bool{}, &Objects{}
 		balanced := func(s *service) bool { return len(s.Status.LoadBalancer.Ingress) > 0 }
 		afterIndexing(b, func(o *Objects) {
@@ -289,9 +312,10 @@ var rememberedFaults = []wrong{
 		})
 		ignore(func(_ *connection, d *destination) bool { return d.kind == LoadBalancer && gone[d.port.service.UID] })(b)
 	}},
-	{fault.RestartSharedPortsLost, func(b *book) {
+	{rulebook.Fault("restart-shared-ports-lost", "After a restart, the proxy programs only one of the Services that share a load balancer IP.",
+		spec.ProxyLoadBalancerAddressShared, spec.ProxyRestartKeepsTraffic), func(b *book) {
 		lost := map[*Node]map[types.UID]bool{}
-		b.started.Wrap(func(right func(*Node)) func(*Node) {
+		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed == nil {
@@ -314,7 +338,8 @@ var rememberedFaults = []wrong{
 			return d.kind == LoadBalancer && lost[c.Node][d.port.service.UID]
 		})(b)
 	}},
-	{fault.SwappedPortsStale, remembering(func(b *book, earlier func() *Objects) {
+	{rulebook.Fault("swapped-ports-stale", "When two Services swap ports on a shared load balancer IP, each is still proxied on its old port.",
+		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), remembering(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range o.byTarget {
 				was := earlier().byTarget[t]
@@ -324,13 +349,16 @@ var rememberedFaults = []wrong{
 			}
 		})
 	})},
-	{fault.SecondaryMasqueraded, func(b *book) {
-		b.localMasquerades.Wrap(func(right asking) asking {
+	{rulebook.Fault("secondary-address-masqueraded", "With externalTrafficPolicy Local, the client source IP is preserved only on a node's first IP address.",
+		spec.ProxyExternalLocalClientAddress), func(b *book) {
+		localMasquerades.In(b).Wrap(func(right asking) asking {
 			return func(c *connection) bool { return right(c) || slices.Contains(c.SecondaryAddresses, c.To.Addr()) }
 		})
 	}},
-	{fault.NoEndpointsHostRefused, unanswered(func(c *connection) bool { return !c.Host })},
-	{fault.NoEndpointsNodePortHangs, unanswered(func(c *connection) bool { return c.dest.kind == NodePort })},
+	{rulebook.Fault("no-endpoints-host-refused", "A Service without endpoints rejects only connections from hosts; other clients time out.",
+		spec.ProxyNoEndpointsRefused), unanswered(func(c *connection) bool { return !c.Host })},
+	{rulebook.Fault("no-endpoints-node-port-hangs", "Connections to the node ports of a Service without endpoints time out.",
+		spec.ProxyNoEndpointsRefused), unanswered(func(c *connection) bool { return c.dest.kind == NodePort })},
 }
 
 // hasEndpoints reports whether any port of the Service has some.
@@ -379,7 +407,7 @@ func (s *service) endpointsOfFamily() (most int) {
 
 // among is a fault: some endpoints are never chosen.
 func among(b *book, some func(*connection, *Endpoint) bool) {
-	for _, r := range []*rule.Rule[governing]{&b.clusterPolicy, &b.localPolicy} {
+	for _, r := range []*rule.Rule[governing]{clusterPolicy.In(b), localPolicy.In(b)} {
 		r.Wrap(func(right governing) governing {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				chosen, none := right(c, all)
@@ -391,7 +419,7 @@ func among(b *book, some func(*connection, *Endpoint) bool) {
 
 // afterIndexing changes what was indexed.
 func afterIndexing(b *book, change func(*Objects)) {
-	b.indexed.Wrap(func(right indexing) indexing {
+	indexed.In(b).Wrap(func(right indexing) indexing {
 		return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 			right(o, services, of)
 			change(o)
@@ -415,13 +443,13 @@ func noting(b *book, some func(was, now *service) bool) map[types.UID]bool {
 
 // refuse is a fault: some connections are dropped.
 func refuse(b *book, some func(*connection) bool) {
-	b.admits = append(b.admits, bug(func(c *connection) bool { return !some(c) }))
+	admits.Append(b, func(c *connection) bool { return !some(c) })
 }
 
 // unanswered is a fault: some clients of a Service without endpoints hear nothing.
 func unanswered(some func(*connection) bool) func(*book) {
 	return func(b *book) {
-		for _, r := range []*rule.Rule[governing]{&b.clusterPolicy, &b.localPolicy} {
+		for _, r := range []*rule.Rule[governing]{clusterPolicy.In(b), localPolicy.In(b)} {
 			r.Wrap(func(right governing) governing {
 				return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 					among, none := right(c, all)

@@ -1,11 +1,15 @@
 package proxy
 
-import "github.com/service-conformance/conformance/framework/reference/fault"
+import (
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
+)
 
 // What can be wrong with the choice of an endpoint.
 var scheduleFaults = []wrong{
-	{fault.BalancedUnevenly, func(b *book) {
-		b.anyEndpoint.Wrap(func(right choosing) choosing {
+	{rulebook.Fault("balanced-unevenly", "One endpoint gets most of the connections.",
+		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyIptablesRandom), func(b *book) {
+		anyEndpoint.In(b).Wrap(func(right choosing) choosing {
 			return func(c *connection, among []*Endpoint) *Endpoint {
 				if len(among) > 1 && c.random.IntN(10) < 8 {
 					return among[0]
@@ -14,8 +18,9 @@ var scheduleFaults = []wrong{
 			}
 		})
 	}},
-	{fault.RetriesDead, func(b *book) { // it looks whether the endpoint is there, and takes another one if it is not
-		b.anyEndpoint.Wrap(func(right choosing) choosing {
+	{rulebook.Fault("dead-endpoint-retried", "A connection to a Pod that does not respond is retried on another one.",
+		spec.ProxyIptablesNoRetry), func(b *book) { // it looks whether the endpoint is there, and takes another one if it is not
+		anyEndpoint.In(b).Wrap(func(right choosing) choosing {
 			return func(c *connection, among []*Endpoint) *Endpoint {
 				for range 20 {
 					if e := right(c, among); c.open(e.Address) >= 0 {
@@ -26,8 +31,9 @@ var scheduleFaults = []wrong{
 			}
 		})
 	}},
-	{fault.LastGetsRest, func(b *book) {
-		b.anyEndpoint.Replace(func(c *connection, among []*Endpoint) *Endpoint {
+	{rulebook.Fault("last-endpoint-gets-the-rest", "Endpoints are tried in order with the same fixed probability, so the last one gets all remaining connections.",
+		spec.ProxyInternalClusterAllEndpoints), func(b *book) {
+		anyEndpoint.In(b).Replace(func(c *connection, among []*Endpoint) *Endpoint {
 			for _, e := range among[:len(among)-1] {
 				if c.random.IntN(len(among)) == 0 {
 					return e
@@ -36,10 +42,16 @@ var scheduleFaults = []wrong{
 			return among[len(among)-1]
 		})
 	}},
-	{fault.SchedulerRRRandom, func(b *book) { b.roundRobin.Replace(atRandom) }},
-	{fault.SchedulerLCRandom, func(b *book) { b.leastConnection.Replace(atRandom) }},
-	{fault.SchedulerSEDRandom, func(b *book) { b.shortestDelay.Replace(atRandom) }},
-	{fault.SchedulerNQRandom, func(b *book) { b.neverQueue.Replace(atRandom) }},
-	{fault.SchedulerDHRandom, func(b *book) { b.destinationHash.Replace(atRandom) }},
-	{fault.SchedulerSHRandom, func(b *book) { b.sourceHash.Replace(atRandom) }},
+	{rulebook.Fault("scheduler-rr-random", "The IPVS rr scheduler selects backends at random.",
+		spec.ProxyIPVSSchedulerRr), func(b *book) { roundRobin.In(b).Replace(atRandom) }},
+	{rulebook.Fault("scheduler-lc-random", "The IPVS lc scheduler selects backends at random.",
+		spec.ProxyIPVSSchedulerLc), func(b *book) { leastConnection.In(b).Replace(atRandom) }},
+	{rulebook.Fault("scheduler-sed-random", "The IPVS sed scheduler selects backends at random.",
+		spec.ProxyIPVSSchedulerSed), func(b *book) { shortestDelay.In(b).Replace(atRandom) }},
+	{rulebook.Fault("scheduler-nq-random", "The IPVS nq scheduler selects backends at random.",
+		spec.ProxyIPVSSchedulerNq), func(b *book) { neverQueue.In(b).Replace(atRandom) }},
+	{rulebook.Fault("scheduler-dh-random", "The IPVS dh scheduler selects backends at random.",
+		spec.ProxyIPVSSchedulerDh), func(b *book) { destinationHash.In(b).Replace(atRandom) }},
+	{rulebook.Fault("scheduler-sh-random", "The IPVS sh scheduler selects backends at random.",
+		spec.ProxyIPVSSchedulerSh), func(b *book) { sourceHash.In(b).Replace(atRandom) }},
 }

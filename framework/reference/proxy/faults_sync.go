@@ -9,17 +9,19 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with the start and the end of the proxy, and with its configuration.
 var startFaults = []wrong{
-	{fault.IPVSUnchecked, func(b *book) { // it runs as if all were well, and serves nothing
-		b.verified.Replace(func(*candidate.ProxyConfiguration) bool { return true })
+	{rulebook.Fault("ipvs-unchecked", "The proxy does not detect that the kernel lacks IPVS, and keeps running.",
+		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // it runs as if all were well, and serves nothing
+		verified.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
 	}},
-	{fault.IPVSFallsBack, func(b *book) {
-		b.verified.Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
+	{rulebook.Fault("ipvs-falls-back", "The proxy falls back to iptables mode if the kernel lacks IPVS.", spec.ProxyIPVSExits), func(b *book) {
+		verified.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
 			return func(config *candidate.ProxyConfiguration) bool {
 				if !right(config) {
 					config.Mode = "iptables"
@@ -28,14 +30,18 @@ var startFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ModeIgnored, configuredBy(func(_ *Node, config *candidate.ProxyConfiguration) { config.Mode = "iptables" })},
-	{fault.ConfigurationLost, configuredBy(func(n *Node, config *candidate.ProxyConfiguration) {
-		if n.Own {
-			*config = candidate.ProxyConfiguration{Mode: config.Mode}
-		}
-	})},
-	{fault.FlagsWin, func(b *book) {
-		b.configured.Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+	{rulebook.Fault("mode-ignored", "The proxy runs in iptables mode regardless of its configuration.",
+		spec.ProxyModeConfigured, spec.ProxyNftablesUnusedPortRejected, spec.ProxyNftablesUnallocatedAddressDropped, spec.ProxyNftablesNodePortsPrimary,
+		spec.ProxyIPVSBalances, spec.ProxyIPVSSchedulerRr), configuredBy(func(_ *Node, config *candidate.ProxyConfiguration) { config.Mode = "iptables" })},
+	{rulebook.Fault("configuration-lost", "Most of the configuration file is ignored.",
+		spec.ProxyNodePortAddresses, spec.ProxyExternalIPsGate, spec.ProxySyncConfigurable, spec.ProxySyncPeriodInterference),
+		configuredBy(func(n *Node, config *candidate.ProxyConfiguration) {
+			if n.Own {
+				*config = candidate.ProxyConfiguration{Mode: config.Mode}
+			}
+		})},
+	{rulebook.Fault("flags-win", "Flags take precedence over the configuration file.", spec.ProxyConfigFileWins), func(b *book) {
+		configured.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
 			return func(n *Node, config *candidate.ProxyConfiguration) {
 				right(n, config)
 				for _, flag := range config.Flags {
@@ -45,23 +51,26 @@ var startFaults = []wrong{
 			}
 		})
 	}},
-	{fault.MinSyncDefaultLong, minSyncOf(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
+	{rulebook.Fault("min-sync-period-default-long", "minSyncPeriod is ten seconds by default.",
+		spec.ProxySyncMinPeriodDefault), minSyncOf(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if config.MinSyncPeriod == "default" || config.MinSyncPeriod == "" {
 			return 10 * time.Second
 		}
 		return right
 	})},
-	{fault.MinSyncZeroIgnored, minSyncOf(func(_ *candidate.ProxyConfiguration, right time.Duration) time.Duration {
+	{rulebook.Fault("min-sync-period-zero-ignored", "A minSyncPeriod of 0s is replaced with the default.",
+		spec.ProxySyncMinPeriodZero), minSyncOf(func(_ *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if right == 0 {
 			return defaultMinSync
 		}
 		return right
 	})},
-	{fault.ConfigurationReloaded, func(b *book) {
-		b.rewritten.Replace(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })
+	{rulebook.Fault("configuration-reloaded", "Changes to the configuration file take effect without a restart.", spec.ProxyConfigNotReloaded), func(b *book) {
+		rewritten.In(b).Replace(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })
 	}},
-	{fault.RestartFlushes, func(b *book) {
-		b.started.Wrap(func(right func(*Node)) func(*Node) {
+	{rulebook.Fault("restarted-proxy-flushes", "On startup, the proxy flushes the existing rules and does not sync.",
+		spec.ProxyRestartKeepsTraffic), func(b *book) {
+		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed != nil {
@@ -70,9 +79,10 @@ var startFaults = []wrong{
 			}
 		})
 	}},
-	{fault.StartedProxyRefuses, func(b *book) {
+	{rulebook.Fault("started-proxy-refuses", "After a restart, the proxy refuses the first connections to each previously programmed Service.",
+		spec.ProxyRestartKeepsTraffic), func(b *book) {
 		refused := map[*Node]map[types.UID]int{} // how many more connections
-		b.started.Wrap(func(right func(*Node)) func(*Node) {
+		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				refused[n] = map[types.UID]int{}
@@ -83,7 +93,7 @@ var startFaults = []wrong{
 				}
 			}
 		})
-		for _, r := range []*rule.Rule[governing]{&b.clusterPolicy, &b.localPolicy} {
+		for _, r := range []*rule.Rule[governing]{clusterPolicy.In(b), localPolicy.In(b)} {
 			r.Wrap(func(right governing) governing {
 				return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 					if uid := c.dest.port.service.UID; refused[c.Node][uid] > 0 {
@@ -95,9 +105,10 @@ var startFaults = []wrong{
 			})
 		}
 	}},
-	{fault.OneNodeStopsFollowing, func(b *book) {
+	{rulebook.Fault("one-node-stops-following", "One node does not program any changes.",
+		spec.ProxyServiceAdded, spec.ProxyClusterIPReachable), func(b *book) {
 		var stuck *Node
-		rule.Find(b.writes, servicesWritten.Name).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
 			return func(n *Node, earlier, current *Objects) {
 				if stuck == nil && earlier != nil && !n.Own {
 					stuck = n
@@ -108,9 +119,10 @@ var startFaults = []wrong{
 			}
 		})
 	}},
-	{fault.StartedProxyKeepsGone, func(b *book) {
+	{rulebook.Fault("started-proxy-keeps-gone", "After a restart, the proxy keeps the rules for objects deleted while it was down.",
+		spec.ProxyGapFollowed), func(b *book) {
 		before := map[*Node]*Objects{} // what was programmed when the proxy started again
-		b.started.Wrap(func(right func(*Node)) func(*Node) {
+		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed != nil {
@@ -118,7 +130,7 @@ var startFaults = []wrong{
 				}
 			}
 		})
-		rule.Find(b.writes, servicesWritten.Name).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if was := before[n]; was != nil {
@@ -127,37 +139,44 @@ var startFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ReconnectedKeepsGone, keepsGone(func(b *book) *rule.Rule[func(*Node)] { return &b.reconnected })},
-	{fault.ExpiredWatchKeepsGone, keepsGone(func(b *book) *rule.Rule[func(*Node)] { return &b.listedAnew })},
-	{fault.ReconnectedDeaf, func(b *book) { // its watch has ended, and it does not notice
-		b.reconnected.Replace(func(n *Node) { n.cutOff = true })
+	{rulebook.Fault("reconnected-proxy-keeps-gone", "The proxy keeps the rules for objects deleted while it was disconnected from the API server.",
+		spec.ProxyGapFollowed), keepsGone(func(b *book) *rule.Rule[func(*Node)] { return reconnected.In(b) })},
+	{rulebook.Fault("expired-watch-keeps-gone", "After its watches expire, the proxy keeps the rules for objects deleted in the meantime.",
+		spec.ProxyGapFollowed), keepsGone(func(b *book) *rule.Rule[func(*Node)] { return listedAnew.In(b) })},
+	{rulebook.Fault("reconnected-proxy-deaf", "The proxy stops applying changes after being disconnected from the API server.",
+		spec.ProxyGapFollowed), func(b *book) { // its watch has ended, and it does not notice
+		reconnected.In(b).Replace(func(n *Node) { n.cutOff = true })
 	}},
-	{fault.ExpiredWatchDeaf, func(b *book) { // it asks for what it missed, is told that nobody knows, and asks again
-		b.listedAnew.Replace(func(n *Node) { n.cutOff = true })
+	{rulebook.Fault("expired-watch-deaf", "The proxy stops applying changes after its watches expire.",
+		spec.ProxyGapFollowed), func(b *book) { // it asks for what it missed, is told that nobody knows, and asks again
+		listedAnew.In(b).Replace(func(n *Node) { n.cutOff = true })
 	}},
-	{fault.RestartedServerUnheard, func(b *book) { // it goes on to listen to the one that has gone
-		b.serverMetAgain.Replace(func(n *Node) { n.cutOff = true })
+	{rulebook.Fault("restarted-server-unheard", "The proxy stops applying changes after the API server restarts.",
+		spec.ProxyGapFollowed), func(b *book) { // it goes on to listen to the one that has gone
+		serverMetAgain.In(b).Replace(func(n *Node) { n.cutOff = true })
 	}},
-	{fault.NeighboursFlushed, func(b *book) { b.neighboursKept.Replace(func(n *Node) { n.neighbours = false }) }},
-	{fault.NeighboursDisturb, func(b *book) {
-		b.changeDue.Wrap(func(right timing) timing {
+	{rulebook.Fault("neighbours-flushed", "The proxy deletes other software's rules when it writes its own.",
+		spec.ProxyNeighboursUntouched), func(b *book) { neighboursKept.In(b).Replace(func(n *Node) { n.neighbours = false }) }},
+	{rulebook.Fault("neighbours-disturb", "The proxy stops writing rules once other software has packet filter rules.",
+		spec.ProxyNeighboursUntouched), func(b *book) {
+		changeDue.In(b).Wrap(func(right timing) timing {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !n.neighbours && right(n, current, since)
 			}
 		})
-		b.periodDue.Wrap(func(right timing) timing {
+		periodDue.In(b).Wrap(func(right timing) timing {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !n.neighbours && right(n, current, since)
 			}
 		})
 	}},
-	{fault.RemovalsLinger, func(b *book) {
+	{rulebook.Fault("removals-linger", "Removed objects keep receiving some new connections for 15 seconds.", spec.ProxyChangeLatency), func(b *book) {
 		type change struct {
 			last, before *Objects
 			until        time.Time
 		}
 		changes := map[*Node]*change{}
-		b.synced.Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
+		synced.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
 				right(n, now, current)
 				if n.Own {
@@ -177,8 +196,8 @@ var startFaults = []wrong{
 			}
 		})
 	}},
-	{fault.StopFlushes, func(b *book) {
-		b.stopped.Wrap(func(right func(*Node)) func(*Node) {
+	{rulebook.Fault("stopped-proxy-flushes", "The proxy deletes its rules when it exits.", spec.ProxyRestartKeepsTraffic), func(b *book) {
+		stopped.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				n.programmed = nil
@@ -192,7 +211,7 @@ func keepsGone(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
 	return func(b *book) {
 		before := map[*Node]*Objects{}
 		from(b).Replace(func(n *Node) { before[n] = n.programmed })
-		rule.Find(b.writes, servicesWritten.Name).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if was := before[n]; was != nil {
@@ -209,7 +228,7 @@ var farFuture = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 // configuredBy is a fault: the proxy reads another configuration than it is given.
 func configuredBy(change func(*Node, *candidate.ProxyConfiguration)) func(*book) {
 	return func(b *book) {
-		b.configured.Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		configured.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
 			return func(n *Node, config *candidate.ProxyConfiguration) {
 				change(n, config)
 				right(n, config)
@@ -234,7 +253,7 @@ func (n *Node) setByFlag(name, value string) {
 // minSyncOf is a fault: minSyncPeriod is another one.
 func minSyncOf(wrong func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration) func(*book) {
 	return func(b *book) {
-		b.minSyncPeriod.Wrap(func(right func(*candidate.ProxyConfiguration) time.Duration) func(*candidate.ProxyConfiguration) time.Duration {
+		minSyncPeriod.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) time.Duration) func(*candidate.ProxyConfiguration) time.Duration {
 			return func(config *candidate.ProxyConfiguration) time.Duration { return wrong(config, right(config)) }
 		})
 	}
@@ -243,36 +262,40 @@ func minSyncOf(wrong func(config *candidate.ProxyConfiguration, right time.Durat
 // What can be wrong with syncs.
 var syncFaults = []wrong{
 	// When there is one.
-	{fault.MinSyncIgnored, func(b *book) {
-		b.changeDue.Replace(func(n *Node, current *Objects, since time.Duration) bool { return n.changed(current) && since >= 0 })
-		b.writes = append(b.writes, bug(func(n *Node, earlier, current *Objects) {
+	{rulebook.Fault("min-sync-period-ignored", "Every change is programmed separately, regardless of minSyncPeriod.",
+		spec.ProxySyncMinPeriod, spec.ProxySyncMergesChanges), func(b *book) {
+		changeDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool { return n.changed(current) && since >= 0 })
+		syncSteps.Append(b, func(n *Node, earlier, current *Objects) {
 			if n.Own && earlier != nil {
 				n.syncs += int(current.Version - earlier.Version) // one for each change
 			}
-		}))
+		})
 	}},
-	{fault.ProgrammedLate, func(b *book) {
-		b.changeDue.Replace(func(n *Node, current *Objects, since time.Duration) bool {
+	{rulebook.Fault("changes-programmed-late", "A change waits for the next periodic sync.",
+		spec.ProxySyncMinPeriodDelay, spec.ProxySyncMinPeriodDefault), func(b *book) {
+		changeDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool {
 			return n.changed(current) && since >= n.period
 		})
 	}},
-	{fault.PeriodicSyncMissing, func(b *book) { b.periodDue.Off() }},
-	{fault.IPVSNotFollowing, func(b *book) {
+	{rulebook.Fault("periodic-sync-missing", "Nothing is programmed unless something changes.",
+		spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { periodDue.In(b).Off() }},
+	{rulebook.Fault("ipvs-not-following", "In ipvs mode, endpoint changes are ignored.", spec.ProxyIPVSWatches), func(b *book) {
 		first := func(right timing) timing {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !(n.ipvs() && n.programmed != nil) && right(n, current, since)
 			}
 		}
-		b.changeDue.Wrap(first)
-		b.periodDue.Wrap(first)
+		changeDue.In(b).Wrap(first)
+		periodDue.In(b).Wrap(first)
 	}},
-	{fault.LateAmongMany, func(b *book) {
-		b.sharedDue.Replace(func(_ *Node, current *Objects, since time.Duration) bool {
+	{rulebook.SlowFault("changes-late-among-many", "With more than 500 Services, changes are programmed two minutes late.", spec.ProxyScale), func(b *book) {
+		sharedDue.In(b).Replace(func(_ *Node, current *Objects, since time.Duration) bool {
 			return len(current.services) <= fewServices || since >= 2*time.Minute
 		})
 	}},
-	{fault.MergedChangesLost, func(b *book) {
-		b.synced.Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
+	{rulebook.Fault("merged-changes-lost", "Changes that are batched into one sync are lost.",
+		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay), func(b *book) {
+		synced.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
 				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSync) >= n.minSync {
 					n.lastSync, n.syncs = now, n.syncs+1 // a burst, of which it believes that it was programmed
@@ -285,8 +308,9 @@ var syncFaults = []wrong{
 	}},
 
 	// What it writes.
-	{fault.PartialSyncLoses, func(b *book) {
-		rule.Find(b.writes, servicesWritten.Name).Wrap(func(right writing) writing {
+	{rulebook.Fault("partial-sync-loses-services", "A partial sync drops the rules of other Services.",
+		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable), func(b *book) {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if earlier != nil {
@@ -295,8 +319,9 @@ var syncFaults = []wrong{
 			}
 		})
 	}},
-	{fault.FlushNotRepaired, repairIf(flushRepaired, func(_ *Node, first bool) bool { return first })},
-	{fault.FlushRepairedOnce, func(b *book) {
+	{rulebook.Fault("flushed-rules-not-repaired", "Rules flushed by another process are not restored.",
+		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull), repairIf(flushRepaired, func(_ *Node, first bool) bool { return first })},
+	{rulebook.Fault("flushed-rules-repaired-once", "Rules are not restored after a second flush.", spec.ProxySyncPeriodInterference), func(b *book) {
 		repaired := map[*Node]bool{}
 		repairIf(flushRepaired, func(n *Node, first bool) bool {
 			if n.flushed && !first && repaired[n] {
@@ -306,9 +331,12 @@ var syncFaults = []wrong{
 			return true
 		})(b)
 	}},
-	{fault.DroppedRulesNotRepaired, func(b *book) { rule.Find(b.writes, dropRepaired.Name).Off() }},
-	{fault.VirtualServersKept, func(b *book) { rule.Find(b.writes, virtualServersCleared.Name).Off() }},
-	{fault.RealServersNotRepaired, func(b *book) { rule.Find(b.writes, realServersRepaired.Name).Off() }},
+	{rulebook.Fault("dropped-rules-not-repaired", "Individual rules deleted by another process are not restored.",
+		spec.ProxySyncPeriodInterference), func(b *book) { syncSteps.Find(b, dropRepaired).Off() }},
+	{rulebook.Fault("virtual-servers-kept", "An IPVS virtual server added by another process is not removed.",
+		spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, virtualServersCleared).Off() }},
+	{rulebook.Fault("real-servers-not-repaired", "External changes to IPVS real servers are not reverted.",
+		spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, realServersRepaired).Off() }},
 }
 
 // as is the same with another version.
@@ -370,7 +398,7 @@ func joinedWith(now, before []*Endpoint) []*Endpoint {
 // repairIf is a fault: a sync repairs something only sometimes.
 func repairIf(r rule.Rule[writing], some func(n *Node, first bool) bool) func(*book) {
 	return func(b *book) {
-		rule.Find(b.writes, r.Name).Wrap(func(right writing) writing {
+		syncSteps.Find(b, r).Wrap(func(right writing) writing {
 			return func(n *Node, earlier, current *Objects) {
 				if some(n, earlier == nil) {
 					right(n, earlier, current)

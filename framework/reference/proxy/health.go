@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // HealthCheck answers a GET on a port of an address of the node if it is the health check node port of a Service. Who asks at an address of IPv6 learns of endpoints of
@@ -23,48 +24,48 @@ func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidat
 	}
 	ipv6 := at.Addr().Unmap().Is6()
 	s := n.programmed.healths[int(at.Port())]
-	if s == nil || !n.running || !n.healthOn.Do(n, at.Addr()) || !n.healthOpened.Do(n, s, taken) {
+	if s == nil || !n.running || !healthOn.In(n.book).Do(n, at.Addr()) || !healthOpened.In(n.book).Do(n, s, taken) {
 		return nil
 	}
 	if path != candidate.HealthCheckPath {
 		return &candidate.HTTPAnswer{Code: http.StatusNotFound}
 	}
 	seen := map[netip.Addr]bool{}
-	for _, sp := range n.healthPorts.Do(s) {
+	for _, sp := range healthPorts.In(n.book).Do(s) {
 		for _, e := range sp.endpoints(ipv6) {
-			if n.countsForHealth.Do(n, e) {
+			if countsForHealth.In(n.book).Do(n, e) {
 				seen[e.Address.Addr()] = true
 			}
 		}
 	}
-	answer := n.healthAnswer.Do(s, len(seen))
-	answer.Code = n.healthCode.Do(n, len(seen))
+	answer := healthAnswer.In(n.book).Do(s, len(seen))
+	answer.Code = healthCode.In(n.book).Do(n, len(seen))
 	return answer
 }
 
 // Rules for health check node ports.
 var (
-	countsForHealth = rule.New("proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
+	countsForHealth = rulebook.Rule(registry, "proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
 		return e.Ready && n.isLocal(e)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails)
 
 	// nodePortAddresses are for them, too.
-	healthOn = rule.New("proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
-		return len(n.config.NodePortAddresses) == 0 || n.servesNodePorts.Do(n, a)
+	healthOn = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
+		return len(n.config.NodePortAddresses) == 0 || nodePortAddress.In(n.book).Do(n, a)
 	}, spec.ProxyHealthCheckNodePortAddresses)
 
 	// The proxy opens the port when it can.
-	healthOpened = rule.New("proxy-health-check-port-opened", func(_ *Node, _ *service, taken bool) bool { return !taken }, spec.ProxyHealthCheckLocalEndpoints)
+	healthOpened = rulebook.Rule(registry, "proxy-health-check-port-opened", func(_ *Node, _ *service, taken bool) bool { return !taken }, spec.ProxyHealthCheckLocalEndpoints)
 
 	// Each port may have pods of its own.
-	healthPorts = rule.New("proxy-health-check-every-port", func(s *service) []*servicePort { return s.ports }, spec.ProxyHealthCheckLocalEndpoints)
+	healthPorts = rulebook.Rule(registry, "proxy-health-check-every-port", func(s *service) []*servicePort { return s.ports }, spec.ProxyHealthCheckLocalEndpoints)
 
 	// The node's endpoints alone decide, not whether the node is about to go.
-	healthCode = rule.New("proxy-health-check-code", func(_ *Node, count int) int {
+	healthCode = rulebook.Rule(registry, "proxy-health-check-code", func(_ *Node, count int) int {
 		return codeOf(count > 0)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails, spec.ProxyNodeDrainHealthCheckPort)
 
-	healthAnswer = rule.New("proxy-health-check-answer", func(s *service, count int) *candidate.HTTPAnswer {
+	healthAnswer = rulebook.Rule(registry, "proxy-health-check-answer", func(s *service, count int) *candidate.HTTPAnswer {
 		body, _ := json.Marshal(map[string]any{ // of plain values
 			"service": map[string]string{"namespace": s.Namespace, "name": s.Name}, "localEndpoints": count, "serviceProxyHealthy": true,
 		})
@@ -92,11 +93,11 @@ func (n *Node) Serve(now time.Time, loopback bool, port int, path string) *candi
 		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: n.exported()}
 	case port == candidate.ProxyMetricsPort && loopback && path == "/proxyMode":
 		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: cmp.Or(n.config.Mode, "iptables")}
-	case port == candidate.ProxyHealthPort && !n.healthAddress.Do(loopback):
+	case port == candidate.ProxyHealthPort && !healthAddress.In(n.book).Do(loopback):
 	case port == candidate.ProxyHealthPort && path == "/healthz":
-		return n.health(now, n.healthz.Do(n, now))
+		return n.health(now, healthz.In(n.book).Do(n, now))
 	case port == candidate.ProxyHealthPort && path == "/livez":
-		return n.health(now, n.livez.Do(n, now))
+		return n.health(now, livez.In(n.book).Do(n, now))
 	}
 	return nil
 }
@@ -108,30 +109,34 @@ func (n *Node) health(now time.Time, healthy bool) *candidate.HTTPAnswer {
 
 // Rules for the health of the proxy.
 var (
-	healthAddress = rule.New("proxy-health-on-every-address", func(bool) bool { return true }, spec.ProxyHealthz)
+	healthAddress = rulebook.Rule(registry, "proxy-health-on-every-address", func(bool) bool { return true }, spec.ProxyHealthz)
 
-	healthz = rule.New("proxy-health-with-node", func(n *Node, now time.Time) bool {
+	healthz = rulebook.Rule(registry, "proxy-health-with-node", func(n *Node, now time.Time) bool {
 		return n.upToDate(now) && !n.Draining
 	}, spec.ProxyHealthz, spec.ProxyNodeDrainHealth)
 
-	livez = rule.New("proxy-health-without-node", (*Node).upToDate, spec.ProxyHealthz)
+	livez = rulebook.Rule(registry, "proxy-health-without-node", (*Node).upToDate, spec.ProxyHealthz)
 
-	overdue = rule.New("proxy-sync-overdue", func(n *Node, now time.Time) bool {
+	overdue = rulebook.Rule(registry, "proxy-sync-overdue", func(n *Node, now time.Time) bool {
 		return !n.pending.IsZero() && now.Sub(n.pending) >= 2*n.period
 	}, spec.ProxyHealthz)
 )
 
 // upToDate reports whether something is programmed and no sync is overdue.
-func (n *Node) upToDate(now time.Time) bool { return n.programmed != nil && !n.overdue.Do(n, now) }
+func (n *Node) upToDate(now time.Time) bool {
+	return n.programmed != nil && !overdue.In(n.book).Do(n, now)
+}
 
 // exported are the metrics, as far as the specification speaks of them.
 func (n *Node) exported() string {
 	var b strings.Builder
-	for i := range n.metrics {
-		b.WriteString(n.metrics[i].Do(n))
+	for i := range metricRules.In(n.book) {
+		b.WriteString(metricRules.In(n.book)[i].Do(n))
 	}
 	return b.String()
 }
+
+var metricRules = rulebook.List(registry, syncMetric, programmingMetric, restoreMetrics, noLocalMetric)
 
 // Rules for the metrics.
 var (

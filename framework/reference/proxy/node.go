@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Node is a node with its proxy: what the proxy has programmed, and what the kernel remembers. It is not safe for concurrent use.
@@ -68,13 +68,13 @@ func (n *Node) ipvs() bool     { return n.config.Mode == "ipvs" }
 
 // Rules for the addresses of a node that serve node ports.
 var (
-	nodePortAddress = rule.New("proxy-node-ports-on-address", func(n *Node, a netip.Addr) bool {
+	nodePortAddress = rulebook.Rule(registry, "proxy-node-ports-on-address", func(n *Node, a netip.Addr) bool {
 		allowed := n.config.NodePortAddresses
 		switch {
 		case n.nftables() && a.IsLoopback():
 			return false
 		case len(allowed) == 0:
-			return n.nodePortDefault.Do(n, a)
+			return nodePortDefault.In(n.book).Do(n, a)
 		case slices.Contains(allowed, "primary"):
 			return slices.Contains(n.Addresses, a)
 		}
@@ -85,7 +85,7 @@ var (
 	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary)
 
 	// Every address serves them, in nftables mode the primary ones.
-	nodePortDefault = rule.New("proxy-node-ports-by-default", func(n *Node, a netip.Addr) bool {
+	nodePortDefault = rulebook.Rule(registry, "proxy-node-ports-by-default", func(n *Node, a netip.Addr) bool {
 		return !n.nftables() || slices.Contains(n.Addresses, a)
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyDualStackNodePorts, spec.ProxyNftablesNodePortsPrimary)
 )

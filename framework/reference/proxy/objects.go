@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Rules are the rules of the proxies of one cluster. All of its nodes and objects share them.
@@ -86,12 +87,12 @@ type destination struct {
 // NewObjects indexes Services and EndpointSlices. Moments are indexed one after the other.
 func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []*discoveryv1.EndpointSlice, ranges []netip.Prefix) *Objects {
 	o := &Objects{Version: version, ServiceRanges: ranges, book: r.book, byTarget: map[target][]*destination{}, virtualIPs: map[netip.Addr]bool{}, healths: map[int]*service{}}
-	o.indexed.Do(o, services, slices)
+	indexed.In(o.book).Do(o, services, slices)
 	return o
 }
 
 // A Service is served while it is there, also while it is being deleted, and with all of its ports.
-var indexed = rule.New("proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
+var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
 	bySvc := map[string][]*discoveryv1.EndpointSlice{}
 	for _, s := range slices {
 		if name := s.Labels[serviceLabel]; name != "" {
@@ -106,28 +107,30 @@ var indexed = rule.New("proxy-services-served", func(o *Objects, services []*cor
 		o.services = append(o.services, s)
 		for _, p := range svc.Spec.Ports {
 			sp := &servicePort{service: s, port: p}
-			o.joined.Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
+			joined.In(o.book).Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
 			s.ports = append(s.ports, sp)
-			if o.portServed.Do(sp) {
-				for i := range o.announces {
-					o.announces[i].Do(o, sp)
+			if portServed.In(o.book).Do(sp) {
+				for i := range announces.In(o.book) {
+					announces.In(o.book)[i].Do(o, sp)
 				}
 			}
 		}
-		o.healthPort.Do(o, s)
+		healthPort.In(o.book).Do(o, s)
 	}
 }, spec.ProxyServiceAdded, spec.ProxyServiceRemoved, spec.ProxyFinalizerKeepsTraffic, spec.ProxyManyServices, spec.ProxyVIPForEveryType,
 	spec.ProxyDualStackTransition)
 
 // leaves reports whether this proxy has nothing to do with a Service.
 func (b *book) leaves(svc *corev1.Service) bool {
-	for i := range b.unserved {
-		if b.unserved[i].Do(svc) {
+	for i := range unserved.In(b) {
+		if unserved.In(b)[i].Do(svc) {
 			return true
 		}
 	}
 	return false
 }
+
+var unserved = rulebook.List(registry, ofAnotherProxy, externalNameLeft, headlessLeft)
 
 // Rules for Services that this proxy does not serve.
 var (
@@ -144,10 +147,12 @@ var (
 	}, spec.ProxyHeadlessNotProxied, spec.ProxyHeadlessLabel)
 )
 
+var announces = rulebook.List(registry, virtualIPKnown, clusterIPServed, externalIPServed, loadBalancerServed, nodePortServed)
+
 // Rules for the addresses that lead to a port of a Service.
 var (
 	// Every port is served, whatever its protocol is and whether or not somebody knows its appProtocol.
-	portServed = rule.New("proxy-every-port-served", func(*servicePort) bool {
+	portServed = rulebook.Rule(registry, "proxy-every-port-served", func(*servicePort) bool {
 		return true
 	}, spec.ProxyTCPForwarded, spec.ProxyUDPForwarded, spec.ProxySCTPForwarded, spec.ProxyAppProtocolForwarded, spec.ProxyPortsIndependent)
 
@@ -174,7 +179,7 @@ var (
 
 	loadBalancerServed = rule.New("proxy-load-balancer-served", func(o *Objects, sp *servicePort) {
 		for i := range sp.service.Status.LoadBalancer.Ingress {
-			if in := &sp.service.Status.LoadBalancer.Ingress[i]; in.IP != "" && o.captured.Do(in) {
+			if in := &sp.service.Status.LoadBalancer.Ingress[i]; in.IP != "" && captured.In(o.book).Do(in) {
 				o.lead(LoadBalancer, in.IP, sp.port.Port, sp)
 			}
 		}
@@ -182,7 +187,7 @@ var (
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerOtherFamily)
 
 	// The node takes traffic for a load-balancer address itself with ipMode VIP, which is the default (KEP-1860).
-	captured = rule.New("proxy-ip-mode", func(in *corev1.LoadBalancerIngress) bool {
+	captured = rulebook.Rule(registry, "proxy-ip-mode", func(in *corev1.LoadBalancerIngress) bool {
 		return in.IPMode == nil || *in.IPMode != corev1.LoadBalancerIPModeProxy
 	}, spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerIPModeProxy)
 
@@ -192,7 +197,7 @@ var (
 		}
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyClusterIPClusterInternal)
 
-	healthPort = rule.New("proxy-health-check-node-port", func(o *Objects, s *service) {
+	healthPort = rulebook.Rule(registry, "proxy-health-check-node-port", func(o *Objects, s *service) {
 		if port := int(s.Spec.HealthCheckNodePort); port != 0 {
 			o.healths[port] = s
 		}
@@ -208,6 +213,6 @@ func (o *Objects) lead(kind Kind, address string, port int32, to *servicePort) {
 			return
 		}
 	}
-	t := o.targeted.Do(a, uint16(port), to.port.Protocol)
+	t := targeted.In(o.book).Do(a, uint16(port), to.port.Protocol)
 	o.byTarget[t] = append(o.byTarget[t], &destination{kind: kind, port: to})
 }

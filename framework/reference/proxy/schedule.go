@@ -4,33 +4,33 @@ import (
 	"hash/fnv"
 	"net/netip"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // choose picks the endpoint of a connection: at random or, in ipvs mode, as the scheduler says (virtual-ips#proxy-mode-ipvs).
 func (c *connection) choose(among []*Endpoint) *Endpoint {
 	if !c.ipvs() {
-		return c.anyEndpoint.Do(c, among)
+		return anyEndpoint.In(c.book).Do(c, among)
 	}
 	switch c.config.Scheduler {
 	case "", "rr":
-		return c.roundRobin.Do(c, among)
+		return roundRobin.In(c.book).Do(c, among)
 	case "lc":
-		return c.leastConnection.Do(c, among)
+		return leastConnection.In(c.book).Do(c, among)
 	case "sed":
-		return c.shortestDelay.Do(c, among)
+		return shortestDelay.In(c.book).Do(c, among)
 	case "nq":
-		return c.neverQueue.Do(c, among)
+		return neverQueue.In(c.book).Do(c, among)
 	case "dh":
-		return c.destinationHash.Do(c, among)
+		return destinationHash.In(c.book).Do(c, among)
 	case "sh":
-		return c.sourceHash.Do(c, among)
+		return sourceHash.In(c.book).Do(c, among)
 	}
 	return atRandom(c, among)
 }
 
-var anyEndpoint = rule.New("proxy-endpoint-at-random", atRandom,
+var anyEndpoint = rulebook.Rule(registry, "proxy-endpoint-at-random", atRandom,
 	spec.ProxyIptablesRandom, spec.ProxyIptablesAffinityOrRandom, spec.ProxyIptablesNoRetry, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints)
 
 // atRandom gives each endpoint the same probability. Nobody looks whether the endpoint answers.
@@ -38,17 +38,17 @@ func atRandom(c *connection, among []*Endpoint) *Endpoint { return among[c.rando
 
 // Rules for the IPVS schedulers.
 var (
-	roundRobin = rule.New("proxy-scheduler-rr", func(c *connection, among []*Endpoint) *Endpoint {
+	roundRobin = rulebook.Rule(registry, "proxy-scheduler-rr", func(c *connection, among []*Endpoint) *Endpoint {
 		c.turns[c.dest.port]++
 		return among[c.turns[c.dest.port]%len(among)]
 	}, spec.ProxyIPVSSchedulerRr)
 
-	leastConnection = rule.New("proxy-scheduler-lc", leastConnected, spec.ProxyIPVSSchedulerLc)
+	leastConnection = rulebook.Rule(registry, "proxy-scheduler-lc", leastConnected, spec.ProxyIPVSSchedulerLc)
 
 	// All weights are the same, so the delay of one connection more is the shortest where the fewest are open.
-	shortestDelay = rule.New("proxy-scheduler-sed", leastConnected, spec.ProxyIPVSSchedulerSed)
+	shortestDelay = rulebook.Rule(registry, "proxy-scheduler-sed", leastConnected, spec.ProxyIPVSSchedulerSed)
 
-	neverQueue = rule.New("proxy-scheduler-nq", func(c *connection, among []*Endpoint) *Endpoint {
+	neverQueue = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, among []*Endpoint) *Endpoint {
 		for _, e := range among {
 			if c.open(e.Address) <= 0 {
 				return e
@@ -57,11 +57,11 @@ var (
 		return leastConnected(c, among)
 	}, spec.ProxyIPVSSchedulerNq)
 
-	destinationHash = rule.New("proxy-scheduler-dh", func(c *connection, among []*Endpoint) *Endpoint {
+	destinationHash = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, among []*Endpoint) *Endpoint {
 		return among[hashed(c.To.Addr())%len(among)]
 	}, spec.ProxyIPVSSchedulerDh)
 
-	sourceHash = rule.New("proxy-scheduler-sh", func(c *connection, among []*Endpoint) *Endpoint {
+	sourceHash = rulebook.Rule(registry, "proxy-scheduler-sh", func(c *connection, among []*Endpoint) *Endpoint {
 		return among[hashed(c.Source.Addr())%len(among)]
 	}, spec.ProxyIPVSSchedulerSh)
 )

@@ -5,6 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // candidates returns the endpoints that the connection may be given. none is why there are none.
@@ -14,41 +15,41 @@ func (c *connection) candidates() (among []*Endpoint, none Answer) {
 		all = nil
 	}
 	if c.underLocal() {
-		return c.localPolicy.Do(c, all)
+		return localPolicy.In(c.book).Do(c, all)
 	}
-	return c.clusterPolicy.Do(c, all)
+	return clusterPolicy.In(c.book).Do(c, all)
 }
 
 // underLocal reports whether only endpoints of this node count. trafficDistribution changes nothing of it.
 func (c *connection) underLocal() bool {
 	if c.dest.kind == ClusterIP {
-		return c.internalLocal.Do(c)
+		return internalLocal.In(c.book).Do(c)
 	}
-	return c.externalLocal.Do(c) && c.externalTraffic.Do(c)
+	return externalLocal.In(c.book).Do(c) && externalTraffic.In(c.book).Do(c)
 }
 
 // Rules for the traffic policies.
 var (
-	internalLocal = rule.New("proxy-internal-policy", func(c *connection) bool {
+	internalLocal = rulebook.Rule(registry, "proxy-internal-policy", func(c *connection) bool {
 		return local(c.serviceSpec(), ClusterIP)
 	}, spec.ProxyInternalPolicyScope, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyTrafficDistributionLocalFirst)
 
-	externalLocal = rule.New("proxy-external-policy", func(c *connection) bool {
+	externalLocal = rulebook.Rule(registry, "proxy-external-policy", func(c *connection) bool {
 		return local(c.serviceSpec(), NodePort)
 	}, spec.ProxyExternalPolicyScope, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyExternalIPShared, spec.ProxyTrafficDistributionLocalFirst)
 
 	// What comes from inside of the cluster to an address that is meant for the outside always follows Cluster.
-	externalTraffic = rule.New("proxy-external-policy-of-outside-traffic", func(c *connection) bool {
+	externalTraffic = rulebook.Rule(registry, "proxy-external-policy-of-outside-traffic", func(c *connection) bool {
 		return !c.Inside
 	}, spec.ProxyExternalLocalFromCluster)
 
 	// Any endpoint of the cluster may be given, and every node serves.
-	clusterPolicy = rule.New("proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+	clusterPolicy = rulebook.Rule(registry, "proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 		return c.clusterEndpoints(all), Refuse
 	}, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyNoEndpointsRefused,
 		spec.ProxyClusterIPSpreads, spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyNodePortEveryNode, spec.ProxyTrafficDistributionExternal)
 
-	localPolicy = rule.New("proxy-policy-local", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+	localPolicy = rulebook.Rule(registry, "proxy-policy-local", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 		if near := c.localEndpoints(all); len(near) > 0 {
 			return near, 0
 		}
@@ -56,10 +57,10 @@ var (
 		if len(elsewhere) == 0 {
 			return nil, Refuse // as under policy Cluster: there is nobody anywhere
 		}
-		return c.onlyElsewhere.Do(c, elsewhere)
+		return onlyElsewhere.In(c.book).Do(c, elsewhere)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyNoEndpointsRefused)
 
-	onlyElsewhere = rule.New("proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
+	onlyElsewhere = rulebook.Rule(registry, "proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
 		return nil, Drop
 	}, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalSilent)
 )
@@ -67,66 +68,69 @@ var (
 // clusterEndpoints are those of policy Cluster: ready ones, and of these the ones that hints single out. Without any
 // ready one, they are those that are terminating and still serve (KEP-1669, KEP-2433).
 func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
-	ready := filter(all, n.ready.Do)
+	ready := filter(all, readyEndpoint.In(n.book).Do)
 	if len(ready) == 0 {
-		return n.clusterLastResort.Do(n, all)
+		return clusterLastResort.In(n.book).Do(n, all)
 	}
-	return n.hinted.Do(n, ready, all)
+	return hinted.In(n.book).Do(n, ready, all)
 }
 
 // localEndpoints are those of policy Local: ready ones of this node, or, without any, those that are terminating and still serve.
 func (n *Node) localEndpoints(all []*Endpoint) []*Endpoint {
-	near := n.nodeEndpoints.Do(n, all)
-	if ready := filter(near, n.ready.Do); len(ready) > 0 {
+	near := nodeEndpoints.In(n.book).Do(n, all)
+	if ready := filter(near, readyEndpoint.In(n.book).Do); len(ready) > 0 {
 		return ready
 	}
-	return n.localLastResort.Do(n, near)
+	return localLastResort.In(n.book).Do(n, near)
 }
 
 // Rules for which endpoints are used.
 var (
-	readyEndpoint = rule.New("proxy-ready-endpoints", func(e *Endpoint) bool {
+	readyEndpoint = rulebook.Rule(registry, "proxy-ready-endpoints", func(e *Endpoint) bool {
 		return e.Ready
 	}, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided, spec.ProxyTerminatingAvoided, spec.ProxyEndpointComesBack)
 
-	lastResort = rule.New("proxy-last-resort", func(e *Endpoint) bool {
+	lastResort = rulebook.Rule(registry, "proxy-last-resort", func(e *Endpoint) bool {
 		return e.Terminating && e.Serving
 	}, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends)
 
-	clusterLastResort = rule.New("proxy-last-resort-of-policy-cluster", serving, spec.ProxyTerminatingClusterUsed)
+	clusterLastResort = rulebook.Rule(registry, "proxy-last-resort-of-policy-cluster", serving, spec.ProxyTerminatingClusterUsed)
 
-	localLastResort = rule.New("proxy-last-resort-of-policy-local", serving, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
+	localLastResort = rulebook.Rule(registry, "proxy-last-resort-of-policy-local", serving, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
 
-	nodeEndpoints = rule.New("proxy-endpoints-of-node", func(n *Node, all []*Endpoint) []*Endpoint {
+	nodeEndpoints = rulebook.Rule(registry, "proxy-endpoints-of-node", func(n *Node, all []*Endpoint) []*Endpoint {
 		return filter(all, n.isLocal)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints)
 
 	// An endpoint without a node name is local to no node.
-	onNode = rule.New("proxy-endpoint-on-node", func(n *Node, e *Endpoint) bool {
+	onNode = rulebook.Rule(registry, "proxy-endpoint-on-node", func(n *Node, e *Endpoint) bool {
 		return e.Node == n.Name
 	}, spec.ProxyEndpointWithoutNodeRemote)
 )
 
-func (n *Node) isLocal(e *Endpoint) bool { return n.onNode.Do(n, e) }
+func (n *Node) isLocal(e *Endpoint) bool { return onNode.In(n.book).Do(n, e) }
 
-func serving(n *Node, es []*Endpoint) []*Endpoint { return filter(es, n.lastResort.Do) }
+func serving(n *Node, es []*Endpoint) []*Endpoint { return filter(es, lastResort.In(n.book).Do) }
+
+// The first kind of hint takes precedence.
+var hintKinds = rulebook.List(registry, nodeHint, zoneHint)
 
 // Rules for hints.
 var (
 	// Hints for nodes come before those for zones. They count where every ready endpoint has one and one fits.
-	hinted = rule.New("proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
-		for i := range n.hints {
-			if !n.hintsComplete.Do(n, n.hints[i].Do, ready, all) {
+	hinted = rulebook.Rule(registry, "proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
+		for i := range hintKinds.In(n.book) {
+			if !hintsComplete.In(n.book).Do(n, hintKinds.In(n.book)[i].Do, ready, all) {
 				continue
 			}
-			if fitting := n.fitting(n.hints[i].Do, ready); len(fitting) > 0 {
+			if fitting := n.fitting(hintKinds.In(n.book)[i].Do, ready); len(fitting) > 0 {
 				return fitting
 			}
 		}
 		return ready
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyEveryEndpointSelected)
 
-	hintsComplete = rule.New("proxy-hints-complete", func(n *Node, kind hinting, ready, _ []*Endpoint) bool {
+	hintsComplete = rulebook.Rule(registry, "proxy-hints-complete", func(n *Node, kind hinting, ready, _ []*Endpoint) bool {
 		return n.allHave(kind, ready)
 	}, spec.ProxyTopologyHintsIncomplete)
 

@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The periods that kube-proxy has by default (virtual-ips#optimizing-iptables-mode-performance).
@@ -17,59 +18,59 @@ const (
 
 // Start starts the proxy with a configuration. It reports whether the proxy runs.
 func (n *Node) Start(config candidate.ProxyConfiguration) bool {
-	if !n.verified.Do(&config) {
+	if !verified.In(n.book).Do(&config) {
 		n.running = false
 		return false
 	}
-	n.configured.Do(n, &config)
-	n.started.Do(n)
+	configured.In(n.book).Do(n, &config)
+	started.In(n.book).Do(n)
 	return true
 }
 
 // Rewrite changes the configuration that the next start reads.
-func (n *Node) Rewrite(config candidate.ProxyConfiguration) { n.rewritten.Do(n, &config) }
+func (n *Node) Rewrite(config candidate.ProxyConfiguration) { rewritten.In(n.book).Do(n, &config) }
 
 // Stop ends the proxy.
-func (n *Node) Stop() { n.stopped.Do(n) }
+func (n *Node) Stop() { stopped.In(n.book).Do(n) }
 
 // Rules for the start and the end of the proxy.
 var (
 	// Without IPVS in the kernel the proxy does not run in ipvs mode.
-	verified = rule.New("proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
+	verified = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
 		return !config.WithoutIPVS || config.Mode != "ipvs"
 	}, spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits)
 
 	// The configuration file is read. It makes almost all flags void.
-	configured = rule.New("proxy-configured-by-file", func(n *Node, config *candidate.ProxyConfiguration) {
+	configured = rulebook.Rule(registry, "proxy-configured-by-file", func(n *Node, config *candidate.ProxyConfiguration) {
 		n.config = *config
-		n.minSync, n.period = n.minSyncPeriod.Do(config), duration(config.SyncPeriod, defaultPeriod)
+		n.minSync, n.period = minSyncPeriod.In(n.book).Do(config), duration(config.SyncPeriod, defaultPeriod)
 	}, spec.ProxyModeConfigured, spec.ProxyConfigFileWins, spec.ProxySyncConfigurable)
 
-	minSyncPeriod = rule.New("proxy-min-sync-period", func(config *candidate.ProxyConfiguration) time.Duration {
+	minSyncPeriod = rulebook.Rule(registry, "proxy-min-sync-period", func(config *candidate.ProxyConfiguration) time.Duration {
 		return duration(config.MinSyncPeriod, defaultMinSync)
 	}, spec.ProxySyncMinPeriod, spec.ProxySyncMinPeriodDefault, spec.ProxySyncMinPeriodZero)
 
 	// A running proxy does not look at its configuration again.
-	rewritten = rule.New("proxy-configuration-not-reloaded", func(*Node, *candidate.ProxyConfiguration) {}, spec.ProxyConfigNotReloaded)
+	rewritten = rulebook.Rule(registry, "proxy-configuration-not-reloaded", func(*Node, *candidate.ProxyConfiguration) {}, spec.ProxyConfigNotReloaded)
 
 	// What is programmed stays.
-	started = rule.New("proxy-start-keeps-rules", func(n *Node) {
+	started = rulebook.Rule(registry, "proxy-start-keeps-rules", func(n *Node) {
 		n.running, n.starts, n.lastSync = true, n.starts+1, time.Time{}
 	}, spec.ProxyRestartKeepsTraffic)
 
 	// What has been missed is followed.
-	reconnected = rule.New("proxy-reconnected-follows", func(*Node) {}, spec.ProxyGapFollowed)
+	reconnected = rulebook.Rule(registry, "proxy-reconnected-follows", func(*Node) {}, spec.ProxyGapFollowed)
 
 	// An API server that was started again is followed as it was before.
-	serverMetAgain = rule.New("proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed)
+	serverMetAgain = rulebook.Rule(registry, "proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed)
 
 	// Watches that the API server can no longer continue are begun anew, with everything that there is.
-	listedAnew = rule.New("proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)
+	listedAnew = rulebook.Rule(registry, "proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)
 
 	// Rules of other programs are none of the proxy's business.
-	neighboursKept = rule.New("proxy-neighbours-kept", func(*Node) {}, spec.ProxyNeighboursUntouched)
+	neighboursKept = rulebook.Rule(registry, "proxy-neighbours-kept", func(*Node) {}, spec.ProxyNeighboursUntouched)
 
-	stopped = rule.New("proxy-end-keeps-rules", func(n *Node) { n.running = false }, spec.ProxyRestartKeepsTraffic)
+	stopped = rulebook.Rule(registry, "proxy-end-keeps-rules", func(n *Node) { n.running = false }, spec.ProxyRestartKeepsTraffic)
 )
 
 func duration(text string, byDefault time.Duration) time.Duration {
@@ -89,7 +90,7 @@ func (n *Node) MeetServerAgain() {
 		n.expired = true
 		return
 	}
-	n.serverMetAgain.Do(n)
+	serverMetAgain.In(n.book).Do(n)
 }
 
 // Running reports whether the proxy runs.
@@ -114,10 +115,10 @@ func (n *Node) Interfere(what candidate.Interference) {
 		n.cutOff = true
 	case candidate.Reconnect:
 		n.cutOff = false
-		n.reconnected.Do(n)
+		reconnected.In(n.book).Do(n)
 		if n.expired {
 			n.expired = false
-			n.listedAnew.Do(n)
+			listedAnew.In(n.book).Do(n)
 		}
 	case candidate.AddNeighbours:
 		n.neighbours = true
@@ -136,37 +137,37 @@ func (n *Node) Advance(now time.Time, current *Objects) {
 	}
 	since := now.Sub(n.lastSync)
 	if !n.Own {
-		if n.sharedDue.Do(n, current, since) {
-			n.synced.Do(n, now, current)
+		if sharedDue.In(n.book).Do(n, current, since) {
+			synced.In(n.book).Do(n, now, current)
 		}
 		return
 	}
 	if n.cutOff && n.programmed != nil {
 		current = n.programmed
 	}
-	if n.changeDue.Do(n, current, since) || n.periodDue.Do(n, current, since) {
-		n.synced.Do(n, now, current)
+	if changeDue.In(n.book).Do(n, current, since) || periodDue.In(n.book).Do(n, current, since) {
+		synced.In(n.book).Do(n, now, current)
 	}
 }
 
 // Rules for when the proxy programs the kernel.
 var (
 	// What has changed is programmed at once, or when minSyncPeriod is over since the last sync.
-	changeDue = rule.New("proxy-sync-of-change", func(n *Node, current *Objects, since time.Duration) bool {
+	changeDue = rulebook.Rule(registry, "proxy-sync-of-change", func(n *Node, current *Objects, since time.Duration) bool {
 		return n.changed(current) && since >= n.minSync
 	}, spec.ProxySyncMinPeriod, spec.ProxySyncMinPeriodZero, spec.ProxySyncMinPeriodDelay, spec.ProxySyncMergesChanges, spec.ProxyIPVSWatches)
 
 	// What others have changed is repaired once in a syncPeriod.
-	periodDue = rule.New("proxy-sync-of-period", func(n *Node, _ *Objects, since time.Duration) bool {
+	periodDue = rulebook.Rule(registry, "proxy-sync-of-period", func(n *Node, _ *Objects, since time.Duration) bool {
 		return since >= n.period
 	}, spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 
 	// The proxies of the shared nodes are always up to date.
-	sharedDue = rule.New("proxy-sync-of-shared-nodes", func(*Node, *Objects, time.Duration) bool {
+	sharedDue = rulebook.Rule(registry, "proxy-sync-of-shared-nodes", func(*Node, *Objects, time.Duration) bool {
 		return true
 	}, spec.ProxyScale, spec.ProxyServiceAdded)
 
-	synced = rule.New("proxy-sync", program, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
+	synced = rulebook.Rule(registry, "proxy-sync", program, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 )
 
 // changed reports whether the objects are others than those that are programmed.
@@ -197,12 +198,14 @@ func program(n *Node, now time.Time, current *Objects) {
 			n.failures++ // it refers to rules that are no longer there; the next one writes everything
 		}
 	}
-	for i := range n.writes {
-		n.writes[i].Do(n, earlier, current)
+	for i := range syncSteps.In(n.book) {
+		syncSteps.In(n.book)[i].Do(n, earlier, current)
 	}
-	n.neighboursKept.Do(n)
+	neighboursKept.In(n.book).Do(n)
 	n.lastSync, n.syncs = now, n.syncs+1
 }
+
+var syncSteps = rulebook.List(registry, servicesWritten, flushRepaired, dropRepaired, virtualServersCleared, realServersRepaired)
 
 // Rules for what a sync writes.
 var (

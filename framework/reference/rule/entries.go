@@ -9,6 +9,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
+// Declared is a field of a book that stands for many: each element points to a rule, a list of rules or a Pure.
+type Declared []any
+
 // Entries returns what is told of the rules of a book, sorted by name. A book is a struct, or a pointer to one. Its rules are
 // the fields that are rules or lists of rules.
 func Entries(book any) []Entry {
@@ -20,6 +23,10 @@ func Entries(book any) []Entry {
 // entriesIn reads the fields, as the fields of a book are not exported.
 func entriesIn(v reflect.Value) (entries []Entry) {
 	switch {
+	case v.Type() == declaredType:
+		for i := range v.Len() {
+			entries = append(entries, entriesIn(declared(v, i))...)
+		}
 	case v.Kind() == reflect.Slice:
 		for i := range v.Len() {
 			entries = append(entries, entriesIn(v.Index(i))...)
@@ -38,6 +45,12 @@ func entriesIn(v reflect.Value) (entries []Entry) {
 	}
 	return entries
 }
+
+// declaredType is checked before other slices, which are lists of rules.
+var declaredType = reflect.TypeFor[Declared]()
+
+// declared returns what element i of a value of declaredType points to.
+func declared(v reflect.Value, i int) reflect.Value { return v.Index(i).Elem().Elem() }
 
 // isRule reports whether a type is Rule[F] for some F.
 func isRule(t reflect.Type) bool {

@@ -29,6 +29,10 @@ type walk struct {
 
 func (w *walk) through(v reflect.Value, list int) {
 	switch {
+	case v.Type() == declaredType:
+		for i := range v.Len() {
+			w.through(declared(v, i), 0)
+		}
 	case v.Kind() == reflect.Slice:
 		w.lists++
 		in := w.lists
@@ -77,6 +81,16 @@ func Copy[B any](book *B) *B {
 
 func ownLists(v reflect.Value) {
 	switch {
+	case v.Type() == declaredType:
+		entries, own := settable(v), make(Declared, v.Len())
+		for i := range own {
+			entry := declared(entries, i)
+			c := reflect.New(entry.Type())
+			c.Elem().Set(entry)
+			ownLists(c.Elem())
+			own[i] = c.Interface()
+		}
+		entries.Set(reflect.ValueOf(own))
 	case v.Kind() == reflect.Slice:
 		list := settable(v)
 		own := reflect.MakeSlice(list.Type(), list.Len(), list.Len())

@@ -23,6 +23,13 @@ func kindsIn(v reflect.Value, kinds *Pure) {
 		return
 	}
 	for _, field := range v.Fields() {
+		if field.Type() == declaredType {
+			for _, entry := range settable(field).Interface().(Declared) {
+				if pure, ok := entry.(*Pure); ok {
+					*kinds = *pure
+				}
+			}
+		}
 		if field.Kind() == reflect.Struct && !isRule(field.Type()) {
 			kindsIn(field, kinds)
 		}

@@ -10,8 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // addresses is the cluster IPs of all ranges. Ranges may overlap: an address is taken in every range that it belongs to, so
@@ -44,7 +44,7 @@ func (a *addresses) addRange(name string, prefixes []netip.Prefix) error {
 		if slices.ContainsFunc(a.ranges, func(r serviceRange) bool { return r.name == name && r.Prefix() == prefix }) {
 			continue
 		}
-		alloc, err := a.rangeDivided.Do(a, name, prefix)
+		alloc, err := rangeDivided.In(a.book).Do(a, name, prefix)
 		if err != nil {
 			return fmt.Errorf("range %s: %w", name, err)
 		}
@@ -60,20 +60,20 @@ func (a *addresses) addRange(name string, prefixes []netip.Prefix) error {
 	return nil
 }
 
-func (a *addresses) removeRange(name string) { a.removedRangeGivesNothing.Do(a, name) }
+func (a *addresses) removeRange(name string) { removedRangeGivesNothing.In(a.book).Do(a, name) }
 
 // Rules for the ranges.
 var (
-	rangeDivided = rule.New("each-range-divided", func(a *addresses, _ string, prefix netip.Prefix) (allocator.Allocator, error) {
+	rangeDivided = rulebook.Rule(registry, "each-range-divided", func(a *addresses, _ string, prefix netip.Prefix) (allocator.Allocator, error) {
 		return a.newAllocator(prefix)
 	}, spec.AllocServiceCIDRAddsRange, spec.AllocServiceCIDROwnBands, spec.AllocRangeIPv6Shorter)
 
 	// Addresses in use stay in use.
-	removedRangeGivesNothing = rule.New("removed-range-gives-nothing", func(a *addresses, name string) {
+	removedRangeGivesNothing = rulebook.Rule(registry, "removed-range-gives-nothing", func(a *addresses, name string) {
 		a.ranges = slices.DeleteFunc(a.ranges, func(r serviceRange) bool { return r.name == name })
 	}, spec.AllocServiceCIDRDeletionWaits, spec.AllocOutOfRangeKept)
 
-	chosenAddressTakenInEveryRange = rule.New("chosen-address-taken-in-every-range", func(a *addresses, ip netip.Addr) error {
+	chosenAddressTakenInEveryRange = rulebook.Rule(registry, "chosen-address-taken-in-every-range", func(a *addresses, ip netip.Addr) error {
 		taken := 0
 		for i, r := range a.ranges {
 			err := r.Allocate(ip)
@@ -96,7 +96,7 @@ var (
 	}, spec.AllocStaticExact, spec.AllocStaticOutOfRange, spec.AllocServiceCIDROverlapUnique)
 
 	// The address is of the first range of a family that has a free one.
-	freeAddressOfFirstRange = rule.New("free-address-of-first-range", func(a *addresses, family corev1.IPFamily) (netip.Addr, error) {
+	freeAddressOfFirstRange = rulebook.Rule(registry, "free-address-of-first-range", func(a *addresses, family corev1.IPFamily) (netip.Addr, error) {
 		for i, r := range a.ranges {
 			if familyOf(r.Prefix().Addr()) != family {
 				continue
@@ -108,14 +108,14 @@ var (
 			if err != nil {
 				return netip.Addr{}, err
 			}
-			a.otherRangesTakeIt.Do(a, i, ip)
+			otherRangesTakeIt.In(a.book).Do(a, i, ip)
 			a.inUse[ip] = byService
 			return ip, nil
 		}
 		return netip.Addr{}, allocator.ErrFull
 	}, spec.AllocDynamicInRange, spec.AllocDualStackEachFamily, spec.AllocNoRangeNoAddress)
 
-	otherRangesTakeIt = rule.New("other-ranges-take-a-given-address", func(a *addresses, i int, ip netip.Addr) {
+	otherRangesTakeIt = rulebook.Rule(registry, "other-ranges-take-a-given-address", func(a *addresses, i int, ip netip.Addr) {
 		for j, other := range a.ranges {
 			if i != j && other.Prefix().Contains(ip) {
 				_ = other.Allocate(ip) // it is free there, or not usable
@@ -125,11 +125,13 @@ var (
 )
 
 // allocate takes a chosen address in every range that has it.
-func (a *addresses) allocate(ip netip.Addr) error { return a.chosenAddressTakenInEveryRange.Do(a, ip) }
+func (a *addresses) allocate(ip netip.Addr) error {
+	return chosenAddressTakenInEveryRange.In(a.book).Do(a, ip)
+}
 
 // allocateNext takes an address of a family.
 func (a *addresses) allocateNext(family corev1.IPFamily) (netip.Addr, error) {
-	return a.freeAddressOfFirstRange.Do(a, family)
+	return freeAddressOfFirstRange.In(a.book).Do(a, family)
 }
 
 func isOutOfRange(err error) bool { return errors.As(err, new(*allocator.NotInRangeError)) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 const (
@@ -58,14 +59,14 @@ var (
 		if !hasAffinityTimeout(config) {
 			return field.ErrorList{field.Required(path, required)}
 		}
-		least, most := r.affinityTimeoutLimits.Do()
+		least, most := affinityTimeoutLimits.In(r.book).Do()
 		if seconds := *config.ClientIP.TimeoutSeconds; seconds < least || seconds > most {
 			return field.ErrorList{field.Invalid(path, seconds, fmt.Sprintf("must be greater than 0 and not greater than %d", maxAffinitySeconds))}
 		}
 		return nil
 	}, spec.APISessionAffinityConfig, spec.APISessionAffinityTimeoutPositive, spec.APISessionAffinityTimeoutMaximum)
 
-	affinityTimeoutLimits = rule.New("session-affinity-timeout-limits", func() (least, most int32) { return 1, maxAffinitySeconds },
+	affinityTimeoutLimits = rulebook.Rule(registry, "session-affinity-timeout-limits", func() (least, most int32) { return 1, maxAffinitySeconds },
 		spec.APISessionAffinityTimeoutPositive, spec.APISessionAffinityTimeoutMaximum)
 
 	affinityNoneHasNoConfig = rule.New("session-affinity-none-has-no-config", func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {

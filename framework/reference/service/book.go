@@ -6,10 +6,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	apivalidation "k8s.io/apimachinery/pkg/api/validation"
-
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The kinds of rules. Old is the stored Service, and nil for a new one.
@@ -58,224 +57,39 @@ type (
 	rangesInformed = func(a *addresses, i int, ip netip.Addr)
 )
 
-// book is the rules of the Service resource, in the order in which they are applied. It is read only once it is in use.
-type book struct {
-	pure rule.Pure
+// book is the rules of the Service resource. It is read only once it is in use.
+type book rulebook.Book
 
-	// Defaults.
-	portDefaults []rule.Rule[portDefaulting]
-	defaults     []rule.Rule[defaulting]
+var registry = rulebook.NewRegistry[book](pureKinds)
 
-	// A create and an update as a whole, and what they do to the object before anything is taken.
-	create   rule.Rule[creating]
-	update   rule.Rule[updating]
-	prepares []rule.Rule[adjusting] // of a create
-	keeps    []rule.Rule[adjusting] // of an update
-
-	// IP families.
-	familiesDecided       rule.Rule[allocating]
-	policyDefaults        []rule.Rule[adjusting]
-	clusterIPChecks       []rule.Rule[checking]
-	clusterIPSyntax       rule.Rule[checking]
-	clusterIPsStrict      rule.Rule[func(*Rules) bool]
-	clusterIPsAtMostTwo   rule.Rule[checking]
-	clusterIPFamilyChecks []rule.Rule[checking]
-	familyChecks          []rule.Rule[checking]
-	familiesInferred      rule.Rule[inferring]
-	configuredChecks      []rule.Rule[checking]
-	familyDefault         rule.Rule[func(*Rules) corev1.IPFamily]
-	policyGetsBoth        rule.Rule[deciding]
-
-	// Addresses and node ports.
-	typeHasClusterIPs      rule.Rule[deciding]
-	addressPerFamily       rule.Rule[allocating]
-	clusterIPTaken         rule.Rule[clusterIPTaking]
-	addressChanges         []rule.Rule[allocating] // of an update
-	portsTaken             []rule.Rule[allocating]
-	portsFreed             []rule.Rule[allocating] // of an update
-	nodePortsWanted        rule.Rule[deciding]
-	nodePortShared         rule.Rule[sharing]
-	nodePortRefused        rule.Rule[nodePortRefusing]
-	nodePortAssigned       rule.Rule[nodePortAssigning]
-	nodePortsOwned         rule.Rule[func(*corev1.Service) []int]
-	healthCheckNeeded      rule.Rule[deciding]
-	healthCheckPortRefused rule.Rule[func(*corev1.Service, error) error]
-
-	// Transactions.
-	chosenAddressTaken     rule.Rule[addressTaking]
-	freeAddressTaken       rule.Rule[freeAddressTaking]
-	takenAddressHeld       rule.Rule[addressNoting]
-	droppedAddressFreed    rule.Rule[addressNoting]
-	freedAddressReleased   rule.Rule[addressNoting]
-	chosenNodePortTaken    rule.Rule[nodePortTaking]
-	droppedNodePortFreed   rule.Rule[nodePortNoting]
-	freedNodePortReleased  rule.Rule[nodePortNoting]
-	failedAllocationUndone rule.Rule[returning]
-	refusalUndone          rule.Rule[returning]
-	takenAddressesReturned rule.Rule[returning]
-	takenNodePortsReturned rule.Rule[returning]
-	dryRunValidated        rule.Rule[func() bool]
-
-	// Ranges.
-	rangeDivided                   rule.Rule[dividing]
-	removedRangeGivesNothing       rule.Rule[rangeRemoving]
-	chosenAddressTakenInEveryRange rule.Rule[rangeTaking]
-	freeAddressOfFirstRange        rule.Rule[rangeGiving]
-	otherRangesTakeIt              rule.Rule[rangesInformed]
-
-	// What an update clears, and what is refused.
-	clears                []rule.Rule[adjusting]
-	createChecks          []rule.Rule[checking]
-	metadataChecks        []rule.Rule[checking] // of an update, and of one of the status
-	updateChecks          []rule.Rule[checking]
-	checks                []rule.Rule[checking]
-	nameSyntax            rule.Rule[func(*Rules) apivalidation.ValidateNameFunc]
-	storedStays           rule.Rule[func(stored []string) []string]
-	portChecks            []rule.Rule[portChecking]
-	portNumber            rule.Rule[numberChecking]
-	protocolKnown         rule.Rule[protocolChecking]
-	affinityTimeoutLimits rule.Rule[func() (least, most int32)]
-	externalIPsStrict     rule.Rule[func(*Rules) bool]
-	externalIPReachable   rule.Rule[externalIPChecking]
-	sourceRangesStrict    rule.Rule[func(*Rules) bool]
-	sourceRangesTrimmed   rule.Rule[func([]string) []string]
-	distributions         rule.Rule[func(*Rules) []string]
-
-	// The status.
-	statusKeeps     []rule.Rule[adjusting]
-	statusChecks    []rule.Rule[checking]
-	ingressByType   rule.Rule[checking]
-	ingressChecks   []rule.Rule[ingressChecking]
-	ingressIPStrict rule.Rule[func(*Rules) bool]
-	portErrorSyntax rule.Rule[portErrorChecking]
-
-	// What a deletion gives back, what readers see, and what clients are warned of.
-	releases []rule.Rule[releasing]
-	views    []rule.Rule[defaulting]
-	warnings []rule.Rule[warning]
-}
-
-// newBook is the right rules.
-func newBook() *book {
-	return &book{
-		pure: pureKinds,
-
-		portDefaults: []rule.Rule[portDefaulting]{protocolDefault, targetPortDefault},
-		defaults: []rule.Rule[defaulting]{
-			affinityDefault, affinityNoneDropsConfig, affinityTimeoutDefault, typeDefault, externalPolicyDefault, internalPolicyDefault,
-			balancerNodePortsDefault, ipModeDefault,
-		},
-
-		create:   addressBeforeCreate,
-		update:   clearBeforeValidation,
-		prepares: []rule.Rule[adjusting]{newHasNoStatus, clusterIPsFromClusterIP},
-		keeps: []rule.Rule[adjusting]{
-			updateKeepsStatus, clusterIPsKept, headlessFamiliesKept, nodePortsKept, healthCheckPortKept, clusterIPsFollowClusterIP,
-		},
-
-		familiesDecided:       familiesDecided,
-		policyDefaults:        []rule.Rule[adjusting]{policyKept, selectorlessPolicyDefault, policyDefault},
-		clusterIPChecks:       []rule.Rule[checking]{clusterIPsBeginWithClusterIP, familiesKnown, policyKnown},
-		clusterIPSyntax:       clusterIPSyntax,
-		clusterIPsStrict:      clusterIPsStrict,
-		clusterIPsAtMostTwo:   clusterIPsAtMostTwo,
-		clusterIPFamilyChecks: []rule.Rule[checking]{clusterIPsOnePerFamily, clusterIPsMatchFamilies},
-		familyChecks: []rule.Rule[checking]{
-			singleStackDropsSecondary, dualStackKeepsSecondary, singleStackHasOneFamily,
-		},
-		familiesInferred: familiesFollowAddresses,
-		configuredChecks: []rule.Rule[checking]{dualStackConfigured, familiesConfigured},
-		familyDefault:    familyDefault,
-		policyGetsBoth:   policyGetsBoth,
-
-		typeHasClusterIPs: typeHasClusterIPs,
-		addressPerFamily:  addressPerFamily,
-		clusterIPTaken:    clusterIPTaken,
-		addressChanges: []rule.Rule[allocating]{
-			fromAliasGetsClusterIPs, toAliasFreesClusterIPs, secondaryClusterIPGained, secondaryClusterIPFreed,
-		},
-		portsTaken: []rule.Rule[allocating]{
-			namedNodePortsTaken, namedHealthCheckPortTaken, missingNodePortsAssigned, missingHealthCheckPortAssigned,
-		},
-		portsFreed:             []rule.Rule[allocating]{droppedNodePortsFreed, uselessHealthCheckPortFreed},
-		nodePortsWanted:        nodePortsWanted,
-		nodePortShared:         nodePortShared,
-		nodePortRefused:        nodePortRefused,
-		nodePortAssigned:       nodePortAssigned,
-		nodePortsOwned:         nodePortsOwned,
-		healthCheckNeeded:      healthCheckNeeded,
-		healthCheckPortRefused: healthCheckPortRefused,
-
-		chosenAddressTaken:     chosenAddressTaken,
-		freeAddressTaken:       freeAddressTaken,
-		takenAddressHeld:       takenAddressHeld,
-		droppedAddressFreed:    droppedAddressFreed,
-		freedAddressReleased:   freedAddressReleased,
-		chosenNodePortTaken:    chosenNodePortTaken,
-		droppedNodePortFreed:   droppedNodePortFreed,
-		freedNodePortReleased:  freedNodePortReleased,
-		failedAllocationUndone: failedAllocationUndone,
-		refusalUndone:          refusalUndone,
-		takenAddressesReturned: takenAddressesReturned,
-		takenNodePortsReturned: takenNodePortsReturned,
-		dryRunValidated:        dryRunValidated,
-
-		rangeDivided:                   rangeDivided,
-		removedRangeGivesNothing:       removedRangeGivesNothing,
-		chosenAddressTakenInEveryRange: chosenAddressTakenInEveryRange,
-		freeAddressOfFirstRange:        freeAddressOfFirstRange,
-		otherRangesTakeIt:              otherRangesTakeIt,
-
-		clears: []rule.Rule[adjusting]{
-			clusterIPsCleared, familiesCleared, nodePortsCleared, healthCheckPortCleared, balancerNodePortsCleared, balancerClassCleared,
-			externalPolicyCleared, balancerStatusCleared,
-		},
-		createChecks:   []rule.Rule[checking]{metadataValid, finalizersQualified},
-		metadataChecks: []rule.Rule[checking]{metadataUpdateValid, updateFinalizersQualified},
-		updateChecks: []rule.Rule[checking]{
-			clusterIPsImmutable, secondaryClusterIPGoesWithPolicy, primaryFamilyImmutable, secondaryFamilyGoesWithPolicy,
-			balancerClassImmutable, healthCheckPortImmutable,
-		},
-		checks: []rule.Rule[checking]{
-			topologyAnnotationsAgree, portsNeeded, headlessType, aliasHasNoClusterIPs, aliasHasNoFamilies, externalNameNeeded,
-			externalNameSyntax, eachPortValid, selectorSyntax, affinityKnown, affinityTimeoutInLimits, affinityNoneHasNoConfig,
-			clusterIPFieldsValid, externalIPsValid, typeKnown, nodePortsByType, nodePortsDistinct, portsDistinct, sourceRangesByType,
-			sourceRangesSyntax, balancerNodePortsByType, balancerNodePortsSet, balancerClassByType, balancerClassSyntax,
-			externalPolicyForExternalTraffic, externalPolicyKnown, healthCheckPortByType, healthCheckPortValid, internalPolicySet,
-			internalPolicyKnown, distributionKnown,
-		},
-		nameSyntax:  nameSyntax,
-		storedStays: storedStays,
-		portChecks: []rule.Rule[portChecking]{
-			portNameNeeded, portNameSyntax, portNamesUnique, portValid, portProtocolValid, targetPortNumber, targetPortName,
-			appProtocolSyntax,
-		},
-		portNumber:            portNumber,
-		protocolKnown:         protocolKnown,
-		affinityTimeoutLimits: affinityTimeoutLimits,
-		externalIPsStrict:     externalIPsStrict,
-		externalIPReachable:   externalIPReachable,
-		sourceRangesStrict:    sourceRangesStrict,
-		sourceRangesTrimmed:   sourceRangesTrimmed,
-		distributions:         distributions,
-
-		statusKeeps:   []rule.Rule[adjusting]{statusUpdateKeepsSpec},
-		statusChecks:  []rule.Rule[checking]{ingressValid, conditionsValid},
-		ingressByType: ingressByType,
-		ingressChecks: []rule.Rule[ingressChecking]{
-			ingressIPSyntax, ipModeNeeded, ipModeNeedsIP, ipModeKnown, ingressHostnameSyntax, portStatusValid,
-		},
-		ingressIPStrict: ingressIPStrict,
-		portErrorSyntax: portErrorSyntax,
-
-		releases: []rule.Rule[releasing]{deletedAddressesFreed, deletedNodePortsFreed, deletedHealthCheckPortFreed},
-		views:    []rule.Rule[defaulting]{internalPolicyHidden},
-		warnings: []rule.Rule[warning]{
-			topologyHintsWarned, headlessIgnoresWarned, aliasIgnoresExternalIPsWarned, externalNameIgnoredWarned, clusterIPFormWarned,
-			externalIPFormWarned, balancerIPFormWarned, sourceRangeFormWarned, externalIPsWarned, preferCloseWarned,
-		},
-	}
-}
+// Ordered lists whose rules are declared in several files. Other lists are declared with their rules.
+var (
+	serviceDefaults = rulebook.List(registry,
+		affinityDefault, affinityNoneDropsConfig, affinityTimeoutDefault, typeDefault, externalPolicyDefault, internalPolicyDefault,
+		balancerNodePortsDefault, ipModeDefault)
+	createPreparations = rulebook.List(registry, newHasNoStatus, clusterIPsFromClusterIP)
+	keptOnUpdate       = rulebook.List(registry,
+		updateKeepsStatus, clusterIPsKept, headlessFamiliesKept, nodePortsKept, healthCheckPortKept, clusterIPsFollowClusterIP)
+	clusterIPChecks = rulebook.List(registry, clusterIPsBeginWithClusterIP, familiesKnown, policyKnown)
+	portsTaken      = rulebook.List(registry,
+		namedNodePortsTaken, namedHealthCheckPortTaken, missingNodePortsAssigned, missingHealthCheckPortAssigned)
+	// portsFreed applies to updates.
+	portsFreed      = rulebook.List(registry, droppedNodePortsFreed, uselessHealthCheckPortFreed)
+	clearedOnUpdate = rulebook.List(registry,
+		clusterIPsCleared, familiesCleared, nodePortsCleared, healthCheckPortCleared, balancerNodePortsCleared, balancerClassCleared,
+		externalPolicyCleared, balancerStatusCleared)
+	updateChecks = rulebook.List(registry,
+		clusterIPsImmutable, secondaryClusterIPGoesWithPolicy, primaryFamilyImmutable, secondaryFamilyGoesWithPolicy,
+		balancerClassImmutable, healthCheckPortImmutable)
+	serviceChecks = rulebook.List(registry,
+		topologyAnnotationsAgree, portsNeeded, headlessType, aliasHasNoClusterIPs, aliasHasNoFamilies, externalNameNeeded,
+		externalNameSyntax, eachPortValid, selectorSyntax, affinityKnown, affinityTimeoutInLimits, affinityNoneHasNoConfig,
+		clusterIPFieldsValid, externalIPsValid, typeKnown, nodePortsByType, nodePortsDistinct, portsDistinct, sourceRangesByType,
+		sourceRangesSyntax, balancerNodePortsByType, balancerNodePortsSet, balancerClassByType, balancerClassSyntax,
+		externalPolicyForExternalTraffic, externalPolicyKnown, healthCheckPortByType, healthCheckPortValid, internalPolicySet,
+		internalPolicyKnown, distributionKnown)
+	releasedOnDelete = rulebook.List(registry, deletedAddressesFreed, deletedNodePortsFreed, deletedHealthCheckPortFreed)
+)
 
 // Book returns the rules of the Service resource with the requirements that they follow, sorted by name.
-func Book() []rule.Entry { return rule.Entries(newBook()) }
+func Book() []rule.Entry { return rule.Entries(registry.NewBook()) }

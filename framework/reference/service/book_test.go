@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule/ruletest"
 )
 
-func TestBook(t *testing.T) { ruletest.Book(t, newBook, wrongs()) }
+func TestBook(t *testing.T) { ruletest.Book(t, registry.NewBook, wrongs()) }
 
 // The file lists faults by name. A fault that is moved to another package is taken off it.
 func TestNoFaultIsLost(t *testing.T) {

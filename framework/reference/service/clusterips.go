@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var clusterIPsPath = specPath.Child("clusterIPs")
@@ -82,9 +83,9 @@ var clusterIPsKept = rule.New("cluster-ips-kept", func(_ *Rules, svc, old *corev
 
 // How a Service gets its addresses.
 var (
-	addressPerFamily = rule.New("address-per-family", func(t *Transaction, svc, _ *corev1.Service) error {
+	addressPerFamily = rulebook.Rule(registry, "address-per-family", func(t *Transaction, svc, _ *corev1.Service) error {
 		r := t.rules
-		if !r.typeHasClusterIPs.Do(svc) || isHeadless(svc) {
+		if !typeHasClusterIPs.In(r.book).Do(svc) || isHeadless(svc) {
 			return nil
 		}
 		ips := make([]string, 0, 2)
@@ -93,7 +94,7 @@ var (
 			if i < len(svc.Spec.ClusterIPs) {
 				chosen = svc.Spec.ClusterIPs[i]
 			}
-			ip, err := r.clusterIPTaken.Do(t, svc, family, chosen)
+			ip, err := clusterIPTaken.In(r.book).Do(t, svc, family, chosen)
 			if err != nil {
 				return err
 			}
@@ -104,7 +105,7 @@ var (
 	}, spec.APIClusterIPAssigned, spec.APIClusterIPsAssigned, spec.APIClusterIPNone, spec.AllocClusterIPAssigned, spec.AllocDualStackEachFamily)
 
 	// The address is the chosen one, kept as it is written, or any of the family.
-	clusterIPTaken = rule.New("cluster-ip-taken", func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
+	clusterIPTaken = rulebook.Rule(registry, "cluster-ip-taken", func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
 		if chosen != "" {
 			return chosen, takeChosenClusterIP(t, svc, chosen)
 		}
@@ -136,13 +137,17 @@ func refuseClusterIP(svc *corev1.Service, format string, args ...any) error {
 	return refusal(svc, field.ErrorList{field.Invalid(clusterIPsPath, svc.Spec.ClusterIPs, fmt.Sprintf(format, args...))})
 }
 
+// addressChanges applies to updates.
+var addressChanges = rulebook.List(registry,
+	fromAliasGetsClusterIPs, toAliasFreesClusterIPs, secondaryClusterIPGained, secondaryClusterIPFreed)
+
 // What an update takes and gives back. A headless Service keeps having no addresses.
 var (
 	fromAliasGetsClusterIPs = rule.New("change-from-alias-gets-cluster-ips", func(t *Transaction, svc, old *corev1.Service) error {
 		if hasClusterIP(old) {
 			return nil
 		}
-		return t.rules.addressPerFamily.Do(t, svc, old)
+		return addressPerFamily.In(t.rules.book).Do(t, svc, old)
 	}, spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP)
 
 	toAliasFreesClusterIPs = rule.New("change-to-alias-frees-cluster-ips", func(t *Transaction, svc, old *corev1.Service) error {
@@ -201,7 +206,7 @@ func addSecondaryClusterIP(t *Transaction, svc *corev1.Service) error {
 	if len(svc.Spec.ClusterIPs) > 1 {
 		chosen = svc.Spec.ClusterIPs[1]
 	}
-	ip, err := t.rules.clusterIPTaken.Do(t, svc, svc.Spec.IPFamilies[1], chosen)
+	ip, err := clusterIPTaken.In(t.rules.book).Do(t, svc, svc.Spec.IPFamilies[1], chosen)
 	if err != nil {
 		return err
 	}
@@ -225,15 +230,17 @@ func validateClusterIPFields(r *Rules, svc, old *corev1.Service) field.ErrorList
 	if !hasClusterIP(svc) {
 		return nil
 	}
-	errs := r.refusals(nil, r.clusterIPChecks, svc, old)
-	invalid := r.clusterIPSyntax.Do(r, svc, old)
+	errs := r.refusals(nil, clusterIPChecks.In(r.book), svc, old)
+	invalid := clusterIPSyntax.In(r.book).Do(r, svc, old)
 	errs = append(errs, invalid...)
-	errs = append(errs, r.clusterIPsAtMostTwo.Do(r, svc, old)...)
+	errs = append(errs, clusterIPsAtMostTwo.In(r.book).Do(r, svc, old)...)
 	if len(invalid) > 0 {
 		return errs // the families of addresses that are none would be guesses
 	}
-	return r.refusals(errs, r.clusterIPFamilyChecks, svc, old)
+	return r.refusals(errs, clusterIPFamilyChecks.In(r.book), svc, old)
 }
+
+var clusterIPFamilyChecks = rulebook.List(registry, clusterIPsOnePerFamily, clusterIPsMatchFamilies)
 
 // Rules for clusterIP and clusterIPs.
 var (
@@ -253,7 +260,7 @@ var (
 	}, spec.APIClusterIPsFirst)
 
 	// Each of clusterIPs is an IP address, or the only one is None. A value that is stored may stay as it is.
-	clusterIPSyntax = rule.New("cluster-ip-syntax", func(r *Rules, svc, old *corev1.Service) (errs field.ErrorList) {
+	clusterIPSyntax = rulebook.Rule(registry, "cluster-ip-syntax", func(r *Rules, svc, old *corev1.Service) (errs field.ErrorList) {
 		var stored []string
 		if old != nil {
 			stored = old.Spec.ClusterIPs
@@ -265,14 +272,14 @@ var (
 				}
 				continue
 			}
-			errs = append(errs, validation.IsValidIPForLegacyField(clusterIPsPath.Index(i), ip, r.clusterIPsStrict.Do(r), r.storedStays.Do(stored))...)
+			errs = append(errs, validation.IsValidIPForLegacyField(clusterIPsPath.Index(i), ip, clusterIPsStrict.In(r.book).Do(r), storedStays.In(r.book).Do(stored))...)
 		}
 		return errs
 	}, spec.APIClusterIPSyntax, spec.APIClusterIPsValues, spec.APIClusterIPsEmptyEntry)
 
-	clusterIPsStrict = rule.New("cluster-ips-strict", (*Rules).strictIPs, spec.APIClusterIPStrict)
+	clusterIPsStrict = rulebook.Rule(registry, "cluster-ips-strict", (*Rules).strictIPs, spec.APIClusterIPStrict)
 
-	clusterIPsAtMostTwo = rule.New("cluster-ips-at-most-two", func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	clusterIPsAtMostTwo = rulebook.Rule(registry, "cluster-ips-at-most-two", func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 		if len(svc.Spec.ClusterIPs) > 2 {
 			return field.ErrorList{field.Invalid(clusterIPsPath, svc.Spec.ClusterIPs, "may only hold up to 2 values")}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Rules for external IPs. Kubernetes does not manage them: any of them may occur any number of times.
@@ -21,7 +22,7 @@ var (
 		}
 		for i, s := range svc.Spec.ExternalIPs {
 			path := externalIPPath(i)
-			if invalid := validation.IsValidIPForLegacyField(path, s, r.externalIPsStrict.Do(r), r.storedStays.Do(stored)); len(invalid) > 0 {
+			if invalid := validation.IsValidIPForLegacyField(path, s, externalIPsStrict.In(r.book).Do(r), storedStays.In(r.book).Do(stored)); len(invalid) > 0 {
 				errs = append(errs, invalid...)
 				continue
 			}
@@ -30,15 +31,15 @@ var (
 				errs = append(errs, field.Invalid(path, s, "must be a valid IP address"))
 				continue
 			}
-			errs = append(errs, r.externalIPReachable.Do(r, svc, i, ip)...)
+			errs = append(errs, externalIPReachable.In(r.book).Do(r, svc, i, ip)...)
 		}
 		return errs
 	}, spec.APIExternalIPsValues, spec.APIExternalIPsUnmanaged)
 
-	externalIPsStrict = rule.New("external-ips-strict", (*Rules).strictIPs, spec.APIExternalIPsStrict)
+	externalIPsStrict = rulebook.Rule(registry, "external-ips-strict", (*Rules).strictIPs, spec.APIExternalIPsStrict)
 
 	// A packet on the network can have an external IP as its destination.
-	externalIPReachable = rule.New("external-ip-reachable", func(_ *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
+	externalIPReachable = rulebook.Rule(registry, "external-ip-reachable", func(_ *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
 		switch {
 		case ip.IsUnspecified():
 			return refuseExternalIP(svc, i, "may not be unspecified")

@@ -35,14 +35,14 @@ var (
 	}, spec.APIExternalNameSyntax, spec.APIExternalNameTrailingDot)
 
 	aliasHasNoClusterIPs = rule.New("alias-has-no-cluster-ips", func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
-		if !r.typeHasClusterIPs.Do(svc) && (len(svc.Spec.ClusterIPs) > 0 || svc.Spec.ClusterIP != "") {
+		if !typeHasClusterIPs.In(r.book).Do(svc) && (len(svc.Spec.ClusterIPs) > 0 || svc.Spec.ClusterIP != "") {
 			return field.ErrorList{field.Forbidden(clusterIPsPath, notForAlias)}
 		}
 		return nil
 	}, spec.APITypeExternalName, spec.APIExternalNameOtherFields, spec.APIClusterIPExternalNameRefused, spec.APIClusterIPToExternalName)
 
 	aliasHasNoFamilies = rule.New("alias-has-no-ip-families", func(r *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
-		if r.typeHasClusterIPs.Do(svc) {
+		if typeHasClusterIPs.In(r.book).Do(svc) {
 			return nil
 		}
 		if len(svc.Spec.IPFamilies) > 0 {

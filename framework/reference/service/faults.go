@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
-	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
 // Faults are the deliberate bugs that are switched on.
@@ -24,24 +23,6 @@ func wrongs() []wrong {
 
 // edit makes the faults that are switched on part of the book.
 func (b *book) edit(on Faults) { fault.Apply(b, wrongs(), on) }
-
-// bug is a rule that a fault adds. It follows no requirement.
-func bug[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }
-
-// at finds a rule in a list of the book.
-func at[F any](list []rule.Rule[F], right rule.Rule[F]) *rule.Rule[F] {
-	return rule.Find(list, right.Name)
-}
-
-// before adds a bug to a list, before a rule.
-func before[F any](list []rule.Rule[F], right rule.Rule[F], do F) []rule.Rule[F] {
-	return rule.Before(list, right.Name, bug(do))
-}
-
-// after adds a bug to a list, after a rule.
-func after[F any](list []rule.Rule[F], right rule.Rule[F], do F) []rule.Rule[F] {
-	return rule.After(list, right.Name, bug(do))
-}
 
 // refusing wraps a check: what the bug refuses is refused for that reason only.
 func refusing(wrongly checking) func(checking) checking {

@@ -6,56 +6,64 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with session affinity.
 var affinityFaults = []wrong{
-	{fault.AffinityDefaultClientIP, func(b *book) {
-		at(b.defaults, affinityDefault).Replace(defaultAffinityOf(corev1.ServiceAffinityClientIP))
+	{rulebook.Fault("affinity-default-client-ip", "sessionAffinity defaults to ClientIP.", spec.APISessionAffinityDefault), func(b *book) {
+		serviceDefaults.Find(b, affinityDefault).Replace(defaultAffinityOf(corev1.ServiceAffinityClientIP))
 	}},
-	{fault.AffinityConfigKept, func(b *book) {
-		at(b.defaults, affinityNoneDropsConfig).Off()
-		at(b.checks, affinityNoneHasNoConfig).Off()
+	{rulebook.Fault("affinity-config-kept", "sessionAffinityConfig is kept when sessionAffinity is None.",
+		spec.APISessionAffinityConfigNone, spec.APISessionAffinityConfigCleared), func(b *book) {
+		serviceDefaults.Find(b, affinityNoneDropsConfig).Off()
+		serviceChecks.Find(b, affinityNoneHasNoConfig).Off()
 	}},
-	{fault.AffinityTimeoutHour, func(b *book) { at(b.defaults, affinityTimeoutDefault).Replace(defaultAffinityTimeoutOf(3600)) }},
-	{fault.AffinityConfigIgnored, func(b *book) {
-		b.defaults = before(b.defaults, affinityTimeoutDefault, func(svc *corev1.Service) {
+	{rulebook.Fault("affinity-timeout-hour", "The session affinity timeout defaults to one hour.",
+		spec.APISessionAffinityTimeoutDefault, spec.ProxyAffinityTimeoutDefault),
+		func(b *book) { serviceDefaults.Find(b, affinityTimeoutDefault).Replace(defaultAffinityTimeoutOf(3600)) }},
+	{rulebook.Fault("affinity-config-ignored", "The session affinity timeout is always three hours.",
+		spec.APISessionAffinityConfig, spec.APISessionAffinityTimeoutPositive, spec.APISessionAffinityTimeoutMaximum), func(b *book) {
+		serviceDefaults.InsertBefore(b, affinityTimeoutDefault, func(svc *corev1.Service) {
 			if svc.Spec.SessionAffinity == corev1.ServiceAffinityClientIP {
 				svc.Spec.SessionAffinityConfig = nil
 			}
 		})
 	}},
 
-	{fault.AffinityUnsupported, func(b *book) {
-		at(b.checks, affinityKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("affinity-unsupported", "sessionAffinity accepts only None.", spec.APISessionAffinityValues), func(b *book) {
+		serviceChecks.Find(b, affinityKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if affinity := svc.Spec.SessionAffinity; affinity == corev1.ServiceAffinityClientIP {
 				return unknownAffinity(affinity)
 			}
 			return nil
 		}))
-		at(b.checks, affinityTimeoutInLimits).Off()
+		serviceChecks.Find(b, affinityTimeoutInLimits).Off()
 	}},
-	{fault.AffinityUnchecked, func(b *book) {
-		at(b.checks, affinityKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("affinity-unchecked", "sessionAffinity accepts any string.", spec.APISessionAffinityValues), func(b *book) {
+		serviceChecks.Find(b, affinityKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if svc.Spec.SessionAffinity == "" {
 				return field.ErrorList{field.Required(affinityPath, "")}
 			}
 			return nil
 		})
-		at(b.checks, affinityTimeoutInLimits).Off()
-		at(b.checks, affinityNoneHasNoConfig).Off()
+		serviceChecks.Find(b, affinityTimeoutInLimits).Off()
+		serviceChecks.Find(b, affinityNoneHasNoConfig).Off()
 	}},
 
-	{fault.AffinityTimeoutZero, affinityLimits(func(_, most int32) (int32, int32) { return 0, most })},
-	{fault.AffinityTimeoutBelowDay, affinityLimits(func(least, most int32) (int32, int32) { return least, most - 1 })},
-	{fault.AffinityTimeoutUnbounded, affinityLimits(func(least, _ int32) (int32, int32) { return least, math.MaxInt32 })},
+	{rulebook.Fault("affinity-timeout-zero", "A session affinity timeout of 0 is accepted.",
+		spec.APISessionAffinityTimeoutPositive), affinityLimits(func(_, most int32) (int32, int32) { return 0, most })},
+	{rulebook.Fault("affinity-timeout-below-day", "A session affinity timeout of exactly one day is rejected.",
+		spec.APISessionAffinityTimeoutMaximum), affinityLimits(func(least, most int32) (int32, int32) { return least, most - 1 })},
+	{rulebook.Fault("affinity-timeout-unbounded", "The session affinity timeout has no upper limit.",
+		spec.APISessionAffinityTimeoutMaximum), affinityLimits(func(least, _ int32) (int32, int32) { return least, math.MaxInt32 })},
 }
 
 // affinityLimits is a fault: other limits than the right ones.
 func affinityLimits(other func(least, most int32) (int32, int32)) func(*book) {
 	return func(b *book) {
-		b.affinityTimeoutLimits.Wrap(func(right func() (int32, int32)) func() (int32, int32) {
+		affinityTimeoutLimits.In(b).Wrap(func(right func() (int32, int32)) func() (int32, int32) {
 			return func() (int32, int32) { return other(right()) }
 		})
 	}

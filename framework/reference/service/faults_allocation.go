@@ -12,6 +12,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // lateHold is how late an address is reserved with the fault AddressHeldLate.
@@ -20,7 +22,8 @@ const lateHold = 50 * time.Millisecond
 // What can be wrong in who has an address or a node port, and until when.
 var allocationFaults = []wrong{
 	// What is taken beside what the Service needs.
-	{fault.HiddenAddress, takeMore(func(t *Transaction, svc *corev1.Service) error {
+	{rulebook.Fault("hidden-address", "Services that need no cluster IP consume a hidden one.",
+		spec.AllocExhaustedOthersUnaffected), takeMore(func(t *Transaction, svc *corev1.Service) error {
 		if isHeadless(svc) || !hasClusterIP(svc) {
 			if _, err := t.takeNextIP(t.rules.families[0]); err != nil {
 				return exhausted(svc, "cluster IP", err)
@@ -28,15 +31,17 @@ var allocationFaults = []wrong{
 		}
 		return nil
 	})},
-	{fault.PortRangeForEveryone, takeMore(func(t *Transaction, svc *corev1.Service) error {
-		if !t.rules.nodePortsWanted.Do(svc) {
+	{rulebook.Fault("node-port-for-everyone", "Every Service consumes a node port, even if its spec shows none.",
+		spec.AllocNodePortExhaustedOthersUnaffected), takeMore(func(t *Transaction, svc *corev1.Service) error {
+		if !nodePortsWanted.In(t.rules.book).Do(svc) {
 			if _, err := t.takeNextPort(); err != nil {
 				return exhausted(svc, "node port", err)
 			}
 		}
 		return nil
 	})},
-	{fault.ExternalIPsAllocated, takeMore(func(t *Transaction, svc *corev1.Service) error {
+	{rulebook.Fault("external-ips-allocated", "An external IP within the Service CIDR is allocated from that CIDR.",
+		spec.APIExternalIPsUnmanaged), takeMore(func(t *Transaction, svc *corev1.Service) error {
 		for _, s := range svc.Spec.ExternalIPs {
 			if ip, ok := parseIP(s); ok {
 				_ = t.takeIP(ip)
@@ -46,7 +51,8 @@ var allocationFaults = []wrong{
 	})},
 
 	// Updates that are in order, and are refused.
-	{fault.UpdateNeedsFree, refuseUpdate(func(r *Rules, svc *corev1.Service) error {
+	{rulebook.Fault("update-needs-free-address", "Updates are rejected while the Service CIDR is exhausted.",
+		spec.AllocExhaustedOthersUnaffected), refuseUpdate(func(r *Rules, svc *corev1.Service) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.ips.anyFull(r.families[0]) {
@@ -54,7 +60,8 @@ var allocationFaults = []wrong{
 		}
 		return nil
 	})},
-	{fault.UpdateNeedsAddress, refuseUpdate(func(_ *Rules, svc *corev1.Service) error {
+	{rulebook.Fault("update-needs-address", "An update must include the Service's existing cluster IP.",
+		spec.AllocWellKnownStays, spec.APITypeChange), refuseUpdate(func(_ *Rules, svc *corev1.Service) error {
 		if svc.Spec.ClusterIP == "" {
 			return refusal(svc, field.ErrorList{field.Required(specPath.Child("clusterIP"), "")})
 		}
@@ -62,13 +69,15 @@ var allocationFaults = []wrong{
 	})},
 
 	// A chosen address that is not to be had.
-	{fault.RefusedCreateFreesTaken, onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
+	{rulebook.Fault("refused-create-frees-taken", "A create that requests an allocated cluster IP is rejected, but releases that address.",
+		spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused), onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
 		if isInUse(err) {
 			t.rules.ips.release(ip)
 		}
 		return err
 	})},
-	{fault.RefusedDualStackKeeps, func(b *book) {
+	{rulebook.Fault("refused-dual-stack-keeps-address", "A dual-stack request that cannot allocate one cluster IP leaks the other.",
+		spec.AllocRefusedUpdateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.APIDualStackUpgradeRefused), func(b *book) {
 		onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
 			if ips := t.owner.Spec.ClusterIPs; len(ips) == 2 && ips[0] == ip.String() {
 				if other, ok := parseIP(ips[1]); ok {
@@ -79,13 +88,22 @@ var allocationFaults = []wrong{
 		})(b)
 		keepTaken(b, func(t *Transaction) bool { return len(t.takenIPs) == 1 && len(t.owner.Spec.IPFamilies) == 2 })
 	}},
-	{fault.DuplicateAccepted, onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return unlessIt(isInUse(err), err) })},
-	{fault.DryRunDuplicate, onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return unlessIt(t.dryRun && isInUse(err), err) })},
-	{fault.StaticOutOfRange, onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return unlessIt(!isInUse(err), err) })},
-	{fault.DryRunOutOfRange, onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return unlessIt(t.dryRun && !isInUse(err), err) })},
+	{rulebook.Fault("duplicate-accepted", "A request for an already allocated cluster IP is accepted.",
+		spec.AllocDuplicateRefused, spec.AllocUnique, spec.AllocConcurrentStatic, spec.AllocFirstAddressKubernetes, spec.AllocDNSAddressConflict,
+		spec.AllocUpdateToClusterIP, spec.APIClusterIPInUse),
+		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return unlessIt(isInUse(err), err) })},
+	{rulebook.Fault("dry-run-duplicate-accepted", "A dry run accepts an already allocated cluster IP.",
+		spec.AllocDryRunDuplicateRefused),
+		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return unlessIt(t.dryRun && isInUse(err), err) })},
+	{rulebook.Fault("static-out-of-range", "A request for a cluster IP outside the Service CIDR is accepted.",
+		spec.AllocStaticOutOfRange, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132),
+		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return unlessIt(!isInUse(err), err) })},
+	{rulebook.Fault("dry-run-out-of-range-accepted", "A dry run accepts a cluster IP outside the Service CIDR.",
+		spec.AllocDryRunOutOfRangeRefused),
+		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return unlessIt(t.dryRun && !isInUse(err), err) })},
 
-	{fault.DryRunOneRange, func(b *book) {
-		b.chosenAddressTaken.Wrap(func(right addressTaking) addressTaking {
+	{rulebook.Fault("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
+		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 			return func(t *Transaction, ip netip.Addr) error {
 				if ranges := t.rules.ips.ranges; t.dryRun && len(ranges) > 0 && !ranges[len(ranges)-1].Prefix().Contains(ip) {
 					return t.rules.ips.inNoRange()
@@ -94,15 +112,15 @@ var allocationFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DryRunLeavingRange, func(b *book) {
+	{rulebook.Fault("dry-run-leaving-range", "A dry run is rejected while a ServiceCIDR is terminating.", spec.AllocServiceCIDRDryRun), func(b *book) {
 		leaving := false
-		b.removedRangeGivesNothing.Wrap(func(right rangeRemoving) rangeRemoving {
+		removedRangeGivesNothing.In(b).Wrap(func(right rangeRemoving) rangeRemoving {
 			return func(a *addresses, name string) {
 				leaving = true
 				right(a, name)
 			}
 		})
-		b.freeAddressTaken.Wrap(func(right freeAddressTaking) freeAddressTaking {
+		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.dryRun && leaving {
 					return netip.Addr{}, allocator.ErrFull
@@ -113,13 +131,17 @@ var allocationFaults = []wrong{
 	}},
 
 	// A chosen node port that is not to be had.
-	{fault.PortRangeDuplicate, onPortError(func(_ *Transaction, err error) bool { return isInUse(err) })},
-	{fault.DryRunNodePortTaken, onPortError(func(t *Transaction, err error) bool { return t.dryRun && isInUse(err) })},
-	{fault.DryRunNodePortOutOfRange, onPortError(func(t *Transaction, err error) bool { return t.dryRun && !isInUse(err) })},
+	{rulebook.Fault("node-port-duplicate-accepted", "A request for an already allocated node port is accepted.",
+		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), onPortError(func(_ *Transaction, err error) bool { return isInUse(err) })},
+	{rulebook.Fault("dry-run-node-port-in-use-accepted", "A dry run accepts an already allocated node port.",
+		spec.AllocDryRunNodePortInUseRefused), onPortError(func(t *Transaction, err error) bool { return t.dryRun && isInUse(err) })},
+	{rulebook.Fault("dry-run-node-port-out-of-range-accepted", "A dry run accepts a node port outside the range.",
+		spec.AllocDryRunNodePortOutOfRangeRefused), onPortError(func(t *Transaction, err error) bool { return t.dryRun && !isInUse(err) })},
 
 	// Dynamic allocation that does not happen.
-	{fault.FullRangeBlocksAll, func(b *book) {
-		b.freeAddressTaken.Wrap(func(right freeAddressTaking) freeAddressTaking {
+	{rulebook.Fault("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.",
+		spec.AllocDualStackEachFamily), func(b *book) {
+		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.rules.ips.anyFull(otherFamily(family)) {
 					return netip.Addr{}, allocator.ErrFull
@@ -128,17 +150,21 @@ var allocationFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DynamicMissing, func(b *book) {
-		b.freeAddressTaken.Replace(func(*Transaction, corev1.IPFamily) (netip.Addr, error) { return netip.Addr{}, errors.New("name one") })
+	{rulebook.Fault("dynamic-missing", "Every Service must request a specific cluster IP.",
+		spec.AllocDynamicAssigned, spec.AllocClusterIPAssigned), func(b *book) {
+		freeAddressTaken.In(b).Replace(func(*Transaction, corev1.IPFamily) (netip.Addr, error) { return netip.Addr{}, errors.New("name one") })
 	}},
 
 	// An address that was just taken and is not held, or not yet.
-	{fault.UpdateAddressNotHeld, afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
-		if isUpdate {
-			t.rules.ips.release(ip)
-		}
-	})},
-	{fault.AddressHeldLate, afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
+	{rulebook.Fault("update-address-not-held", "A cluster IP assigned by an update is not reserved.",
+		spec.AllocUpgradeSecondaryUnique, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP),
+		afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
+			if isUpdate {
+				t.rules.ips.release(ip)
+			}
+		})},
+	{rulebook.Fault("address-held-late", "A cluster IP is reserved shortly after its Service becomes visible.",
+		spec.AllocAddressBeforeService, spec.AllocDuplicateRefused), afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
 		if isUpdate {
 			return
 		}
@@ -151,15 +177,18 @@ var allocationFaults = []wrong{
 	})},
 
 	// What is not given back, or too early.
-	{fault.UpdateKeepsAddress, func(b *book) { b.droppedAddressFreed.Off() }},
-	{fault.FreedTakenAgain, func(b *book) {
-		b.freedAddressReleased.Replace(func(t *Transaction, ip netip.Addr) {
+	{rulebook.Fault("update-keeps-address", "Cluster IPs that an update removes from a Service stay allocated.",
+		spec.AllocExternalNameReleases, spec.AllocDowngradeReleasesSecondary, spec.APITypeChange), func(b *book) { droppedAddressFreed.In(b).Off() }},
+	{rulebook.Fault("freed-address-taken-again", "A cluster IP released by an update is reserved again for its previous Service.",
+		spec.AllocFreedStaysFree), func(b *book) {
+		freedAddressReleased.In(b).Replace(func(t *Transaction, ip netip.Addr) {
 			t.rules.onRelease(ip)
 			t.rules.onAllocate(ip, t.owner)
 		})
 	}},
-	{fault.NodePortRefusalFrees, func(b *book) {
-		b.droppedNodePortFreed.Wrap(func(right nodePortNoting) nodePortNoting {
+	{rulebook.Fault("node-port-refusal-frees", "Node ports that an update removes are released even if the update is rejected.",
+		spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole), func(b *book) {
+		droppedNodePortFreed.In(b).Wrap(func(right nodePortNoting) nodePortNoting {
 			return func(t *Transaction, port int) {
 				right(t, port)
 				if !t.dryRun {
@@ -168,28 +197,43 @@ var allocationFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DeleteKeepsAddress, func(b *book) { at(b.releases, deletedAddressesFreed).Off() }},
+	{rulebook.Fault("delete-keeps-address", "Deleting a Service does not release its cluster IPs.",
+		spec.AllocDeleteReleases, spec.AllocDeleteCollectionReleases, spec.AllocIPAddressPerClusterIP),
+		func(b *book) { releasedOnDelete.Find(b, deletedAddressesFreed).Off() }},
 
 	// What becomes of a refused request.
-	{fault.RefusalKeepsNew, func(b *book) {
-		b.failedAllocationUndone.Off()
-		b.refusalUndone.Off()
+	{rulebook.Fault("refusal-keeps-new", "A rejected request leaks its allocations.",
+		spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.AllocRefusedCreateLeaksNothing, spec.APIUpdateRefusedWhole,
+		spec.APIDualStackUpgradeRefused), func(b *book) {
+		failedAllocationUndone.In(b).Off()
+		refusalUndone.In(b).Off()
 	}},
-	{fault.RefusalFreesHeld, func(b *book) { b.refusalUndone.Replace((*Transaction).Commit) }},
-	{fault.RefusedCreateKeepsAddress, func(b *book) { keepTaken(b, func(t *Transaction) bool { return t.owner.ResourceVersion == "" }) }},
-	{fault.RefusedUpdateKeepsAddress, func(b *book) { keepTaken(b, func(t *Transaction) bool { return t.owner.ResourceVersion != "" }) }},
-	{fault.RefusedUpdateKeepsNodePort, func(b *book) {
-		b.takenNodePortsReturned.Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion != "" }))
+	{rulebook.Fault("refusal-frees-held", "A rejected request releases allocations as if it had been accepted.",
+		spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.AllocRefusedCreateLeaksNothing, spec.APIUpdateRefusedWhole,
+		spec.APIDualStackUpgradeRefused, spec.APINodePortRefusedWhole), func(b *book) { refusalUndone.In(b).Replace((*Transaction).Commit) }},
+	{rulebook.Fault("refused-create-keeps-address", "A create that is rejected after allocation leaks its cluster IPs.",
+		spec.AllocRefusedCreateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.AllocNodePortRefusedCreateLeaksNothing,
+		spec.APIDualStackUpgradeRefused), func(b *book) { keepTaken(b, func(t *Transaction) bool { return t.owner.ResourceVersion == "" }) }},
+	{rulebook.Fault("refused-update-keeps-address", "An update that is rejected after allocation leaks its new cluster IP.",
+		spec.AllocRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole, spec.APIDualStackUpgradeRefused),
+		func(b *book) { keepTaken(b, func(t *Transaction) bool { return t.owner.ResourceVersion != "" }) }},
+	{rulebook.Fault("refused-update-keeps-node-port", "An update that is rejected after allocation leaks its new node ports.",
+		spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole, spec.APINodePortRefusedWhole), func(b *book) {
+		takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion != "" }))
 	}},
-	{fault.PortRangeRefusedKeeps, func(b *book) {
-		b.takenNodePortsReturned.Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion == "" }))
+	{rulebook.Fault("refused-create-keeps-node-ports", "A rejected create leaks its node ports.",
+		spec.AllocNodePortRefusedCreateLeaksNothing, spec.APINodePortRefusedWhole), func(b *book) {
+		takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion == "" }))
 	}},
-	{fault.NodePortRefusalLeaks, keepTakenPorts},
+	{rulebook.Fault("node-port-refusal-leaks", "A rejected request does not release the node ports allocated for it.",
+		spec.APINodePortRefusedWhole, spec.APIHealthCheckNodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.AllocNodePortRefusedCreateLeaksNothing,
+		spec.AllocNodePortRefusedUpdateLeaksNothing), keepTakenPorts},
 
 	// What becomes of a dry run.
-	{fault.DryRunNotValidated, func(b *book) { b.dryRunValidated.Off() }},
-	{fault.DryRunFrees, func(b *book) {
-		b.takenAddressesReturned.Wrap(func(right returning) returning {
+	{rulebook.Fault("dry-run-not-validated", "Dry-run requests are not validated.", spec.APIDryRunValidation), func(b *book) { dryRunValidated.In(b).Off() }},
+	{rulebook.Fault("dry-run-frees", "A dry-run update releases the allocations that a real update would release.",
+		spec.AllocDryRunUpdateKeepsNothing), func(b *book) {
+		takenAddressesReturned.In(b).Wrap(func(right returning) returning {
 			return func(t *Transaction) {
 				if t.dryRun {
 					t.takenIPs = append(t.takenIPs, t.freedIPs...)
@@ -197,7 +241,7 @@ var allocationFaults = []wrong{
 				right(t)
 			}
 		})
-		b.takenNodePortsReturned.Wrap(func(right returning) returning {
+		takenNodePortsReturned.In(b).Wrap(func(right returning) returning {
 			return func(t *Transaction) {
 				if t.dryRun {
 					t.takenPorts = append(t.takenPorts, t.freedPorts...)
@@ -206,16 +250,17 @@ var allocationFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DryRunReserves, func(b *book) {
-		b.takenAddressesReturned.Wrap(notWhere(func(t *Transaction) bool { return t.dryRun }))
-		b.takenNodePortsReturned.Wrap(notWhere(func(t *Transaction) bool { return t.dryRun }))
+	{rulebook.Fault("dry-run-reserves", "A dry run persists its allocations.",
+		spec.AllocDryRunCreateKeepsNothing, spec.AllocDryRunUpdateKeepsNothing), func(b *book) {
+		takenAddressesReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return t.dryRun }))
+		takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return t.dryRun }))
 	}},
 }
 
 // takeMore is a fault: a new Service takes more than it needs.
 func takeMore(take func(*Transaction, *corev1.Service) error) func(*book) {
 	return func(b *book) {
-		b.portsTaken = before(b.portsTaken, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
+		portsTaken.InsertBefore(b, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
 			if old != nil {
 				return nil
 			}
@@ -227,7 +272,7 @@ func takeMore(take func(*Transaction, *corev1.Service) error) func(*book) {
 // refuseUpdate is a fault: an update of a Service that has cluster IPs, and keeps them, is refused.
 func refuseUpdate(refuse func(*Rules, *corev1.Service) error) func(*book) {
 	return func(b *book) {
-		b.update.Wrap(func(right updating) updating {
+		clearBeforeValidation.In(b).Wrap(func(right updating) updating {
 			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
 				if hasClusterIP(old) && hasClusterIP(svc) {
 					if err := refuse(r, svc); err != nil {
@@ -242,7 +287,7 @@ func refuseUpdate(refuse func(*Rules, *corev1.Service) error) func(*book) {
 
 // chosenBoth is a fault: a new Service that names an address of each family is told that they are taken.
 func chosenBoth(b *book) {
-	b.chosenAddressTaken.Wrap(func(right addressTaking) addressTaking {
+	chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 		return func(t *Transaction, ip netip.Addr) error {
 			if t.owner.ResourceVersion == "" && len(t.owner.Spec.ClusterIPs) == 2 && t.owner.Spec.ClusterIPs[1] != "" {
 				return allocator.ErrAllocated
@@ -255,7 +300,7 @@ func chosenBoth(b *book) {
 // onAddressError is a fault: something else happens where a chosen address is not to be had.
 func onAddressError(then func(*Transaction, netip.Addr, error) error) func(*book) {
 	return func(b *book) {
-		b.chosenAddressTaken.Wrap(func(right addressTaking) addressTaking {
+		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 			return func(t *Transaction, ip netip.Addr) error {
 				if err := right(t, ip); err != nil {
 					return then(t, ip, err)
@@ -277,7 +322,7 @@ func unlessIt(overlooked bool, err error) error {
 // onPortError is a fault: a chosen node port is used although it is not to be had.
 func onPortError(overlooked func(*Transaction, error) bool) func(*book) {
 	return func(b *book) {
-		b.chosenNodePortTaken.Wrap(func(right nodePortTaking) nodePortTaking {
+		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
 				return unlessIt(err != nil && overlooked(t, err), err)
@@ -289,7 +334,7 @@ func onPortError(overlooked func(*Transaction, error) bool) func(*book) {
 // afterTaking is a fault: something else happens to an address that was just taken, unless in a dry run.
 func afterTaking(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*book) {
 	return func(b *book) {
-		b.takenAddressHeld.Wrap(func(right addressNoting) addressNoting {
+		takenAddressHeld.In(b).Wrap(func(right addressNoting) addressNoting {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
 				if !t.dryRun {
@@ -302,12 +347,12 @@ func afterTaking(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*
 
 // keepTaken makes a refused request keep its addresses, where the condition holds. A dry run gives them back.
 func keepTaken(b *book, where func(*Transaction) bool) {
-	b.takenAddressesReturned.Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && where(t) }))
+	takenAddressesReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && where(t) }))
 }
 
 // keepTakenPorts makes a refused request keep its node ports. A dry run gives them back.
 func keepTakenPorts(b *book) {
-	b.takenNodePortsReturned.Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun }))
+	takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun }))
 }
 
 // notWhere wraps a rule: it gives nothing back where the condition holds.
@@ -328,9 +373,11 @@ func (a *addresses) anyFull(family corev1.IPFamily) bool {
 
 // What can be wrong with the ranges.
 var addressFaults = []wrong{
-	{fault.ChosenBothRefused, chosenBoth},
-	{fault.ServiceCIDRIPv6Poison, func(b *book) {
-		b.rangeDivided.Wrap(func(right dividing) dividing {
+	{rulebook.Fault("chosen-both-refused", "Creating a dual-stack Service that requests both cluster IPs fails as if they were already allocated.",
+		spec.APIClusterIPsChosen, spec.AllocStaticExact), chosenBoth},
+	{rulebook.Fault("service-cidr-ipv6-poison", "One oversized IPv6 Service CIDR breaks allocation from all IPv6 Service CIDRs.",
+		spec.AllocRangeIPv6Shorter), func(b *book) {
+		rangeDivided.In(b).Wrap(func(right dividing) dividing {
 			return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
 				alloc, err := right(a, name, prefix)
 				if err != nil {
@@ -340,8 +387,8 @@ var addressFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ServiceCIDROnePool, func(b *book) {
-		b.rangeDivided.Wrap(func(right dividing) dividing {
+	{rulebook.Fault("service-cidr-one-pool", "Only the default ServiceCIDR is divided into bands.", spec.AllocServiceCIDROwnBands), func(b *book) {
+		rangeDivided.In(b).Wrap(func(right dividing) dividing {
 			return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
 				alloc, err := right(a, name, prefix)
 				if err != nil || name == DefaultRange {
@@ -351,8 +398,9 @@ var addressFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ServiceCIDROverlap, func(b *book) {
-		b.chosenAddressTakenInEveryRange.Replace(func(a *addresses, ip netip.Addr) error {
+	{rulebook.Fault("service-cidr-overlap", "Overlapping ServiceCIDRs do not see each other's allocations.",
+		spec.AllocServiceCIDROverlapUnique), func(b *book) {
+		chosenAddressTakenInEveryRange.In(b).Replace(func(a *addresses, ip netip.Addr) error {
 			for _, r := range a.ranges {
 				switch err := r.Allocate(ip); {
 				case err == nil:
@@ -364,10 +412,11 @@ var addressFaults = []wrong{
 			}
 			return a.inNoRange()
 		})
-		b.otherRangesTakeIt.Off()
+		otherRangesTakeIt.In(b).Off()
 	}},
-	{fault.ServiceCIDRGoneFrees, func(b *book) {
-		b.removedRangeGivesNothing.Wrap(func(right rangeRemoving) rangeRemoving {
+	{rulebook.Fault("service-cidr-gone-frees", "Removing a ServiceCIDR releases cluster IPs that Services still use.",
+		spec.AllocOutOfRangeKept), func(b *book) {
+		removedRangeGivesNothing.In(b).Wrap(func(right rangeRemoving) rangeRemoving {
 			return func(a *addresses, name string) {
 				for _, r := range a.ranges {
 					if r.name == name {
@@ -378,15 +427,16 @@ var addressFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NoRangeKeepsAddress, func(b *book) {
+	{rulebook.Fault("no-range-keeps-address", "A create that is rejected because the only ServiceCIDR is terminating leaks a cluster IP.",
+		spec.AllocRefusedCreateLeaksNothing), func(b *book) {
 		var removed []serviceRange
-		b.removedRangeGivesNothing.Wrap(func(right rangeRemoving) rangeRemoving {
+		removedRangeGivesNothing.In(b).Wrap(func(right rangeRemoving) rangeRemoving {
 			return func(a *addresses, name string) {
 				removed = slices.Clone(a.ranges)
 				right(a, name)
 			}
 		})
-		b.freeAddressOfFirstRange.Wrap(func(right rangeGiving) rangeGiving {
+		freeAddressOfFirstRange.In(b).Wrap(func(right rangeGiving) rangeGiving {
 			return func(a *addresses, family corev1.IPFamily) (netip.Addr, error) {
 				ip, err := right(a, family)
 				if !errors.Is(err, allocator.ErrFull) {

@@ -8,16 +8,19 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with cluster IPs.
 var clusterIPFaults = []wrong{
 	// These make the addresses of a new Service fit that validation is to refuse.
-	{fault.FamilyIgnored, mendNew(func(r *Rules, svc *corev1.Service) {
+	{rulebook.Fault("family-without-range-ignored", "An IP family that has no Service CIDR is ignored.",
+		spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured), mendNew(func(r *Rules, svc *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(slices.Clone(svc.Spec.IPFamilies), func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
 	})},
-	{fault.ClusterIPLenient, mendNew(func(_ *Rules, svc *corev1.Service) {
+	{rulebook.Fault("cluster-ip-lenient", "A clusterIP that is not an IP address is ignored.",
+		spec.APIClusterIPSyntax, spec.APIClusterIPsValues), mendNew(func(_ *Rules, svc *corev1.Service) {
 		spec := &svc.Spec
 		spec.ClusterIPs = slices.DeleteFunc(slices.Clone(spec.ClusterIPs), func(s string) bool { _, ok := parseIP(s); return !ok && s != corev1.ClusterIPNone })
 		if i := slices.Index(spec.ClusterIPs, corev1.ClusterIPNone); i >= 0 && len(spec.ClusterIPs) > 1 {
@@ -27,17 +30,20 @@ var clusterIPFaults = []wrong{
 			spec.ClusterIP = ""
 		}
 	})},
-	{fault.ClusterIPsContradiction, mendNew(func(_ *Rules, svc *corev1.Service) {
+	{rulebook.Fault("cluster-ips-contradiction", "If clusterIP and clusterIPs disagree, clusterIPs[0] is used.",
+		spec.APIClusterIPsFirst), mendNew(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) > 0 {
 			svc.Spec.ClusterIP = svc.Spec.ClusterIPs[0]
 		}
 	})},
-	{fault.ClusterIPsTruncated, mendNew(func(_ *Rules, svc *corev1.Service) {
+	{rulebook.Fault("cluster-ips-truncated", "Entries of clusterIPs after the second one are dropped.",
+		spec.APIClusterIPsAtMostTwo), mendNew(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) > 2 {
 			svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:2]
 		}
 	})},
-	{fault.ClusterIPsOfOneFamily, mendNew(func(_ *Rules, svc *corev1.Service) {
+	{rulebook.Fault("cluster-ips-of-one-family", "A second address of the same family is dropped.",
+		spec.APIClusterIPsOnePerFamily), mendNew(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) != 2 {
 			return
 		}
@@ -46,8 +52,8 @@ var clusterIPFaults = []wrong{
 			svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:1]
 		}
 	})},
-	{fault.ClusterIPsEmptyEntry, func(b *book) {
-		b.create.Wrap(func(right creating) creating {
+	{rulebook.Fault("cluster-ips-empty-entry", "An empty entry of clusterIPs is stored.", spec.APIClusterIPsEmptyEntry), func(b *book) {
+		addressBeforeCreate.In(b).Wrap(func(right creating) creating {
 			return func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error) {
 				if blank := []string{""}; slices.Equal(svc.Spec.ClusterIPs, blank) {
 					svc.Spec.ClusterIPs = nil
@@ -58,11 +64,16 @@ var clusterIPFaults = []wrong{
 		})
 	}},
 
-	{fault.ClusterIPNotKept, func(b *book) { at(b.keeps, clusterIPsKept).Off() }},
-	{fault.ClusterIPsNotShown, func(b *book) { b.views = append(b.views, bug(func(svc *corev1.Service) { svc.Spec.ClusterIPs = nil })) }},
+	{rulebook.Fault("cluster-ip-not-kept", "Cluster IPs that an update omits are not preserved.",
+		spec.APIClusterIPKept, spec.AllocWellKnownStays, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, clusterIPsKept).Off() }},
+	{rulebook.Fault("cluster-ips-not-shown", "clusterIPs is left empty.",
+		spec.APIClusterIPsAssigned, spec.APIClusterIPsFromClusterIP),
+		func(b *book) { appliedOnRead.Append(b, func(svc *corev1.Service) { svc.Spec.ClusterIPs = nil }) }},
 
-	{fault.ClusterIPNotAssigned, func(b *book) {
-		b.addressPerFamily.Wrap(func(right allocating) allocating {
+	{rulebook.Fault("cluster-ip-not-assigned", "A Service gets a cluster IP only if the client requests a specific one.",
+		spec.APIClusterIPAssigned, spec.APITypeClusterIP, spec.APITypeNodePort, spec.APITypeLoadBalancer, spec.APIClusterIPFromExternalName,
+		spec.AllocDynamicAssigned), func(b *book) {
+		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if len(svc.Spec.ClusterIPs) == 0 {
 					return nil
@@ -71,8 +82,9 @@ var clusterIPFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HeadlessAssigned, func(b *book) {
-		b.addressPerFamily.Wrap(func(right allocating) allocating {
+	{rulebook.Fault("headless-assigned", "A headless Service is assigned a cluster IP like any other.",
+		spec.APIClusterIPNone, spec.APIClusterIPsAssigned, spec.APIClusterIPFromExternalName, spec.APITypeChangeHeadless), func(b *book) {
+		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if isHeadless(svc) {
 					svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
@@ -81,8 +93,10 @@ var clusterIPFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ClusterIPReplaced, func(b *book) {
-		b.clusterIPTaken.Wrap(func(right clusterIPTaking) clusterIPTaking {
+	{rulebook.Fault("cluster-ip-replaced", "An unavailable cluster IP is replaced with a different one.",
+		spec.APIClusterIPOutOfRange, spec.APIClusterIPInUse, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIDualStackUpgradeRefused,
+		spec.AllocDuplicateRefused, spec.AllocStaticExact, spec.AllocStaticOutOfRange), func(b *book) {
+		clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
 			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
 				ip, err := right(t, svc, family, chosen)
 				if err != nil && chosen != "" {
@@ -92,20 +106,23 @@ var clusterIPFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ClusterIPIgnored, func(b *book) {
-		b.clusterIPTaken.Wrap(func(right clusterIPTaking) clusterIPTaking {
-			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, _ string) (string, error) {
-				return right(t, svc, family, "")
-			}
-		})
-	}},
-	{fault.FailureUnexplained, func(b *book) {
-		b.addressPerFamily.Wrap(unexplained)
-		at(b.addressChanges, secondaryClusterIPGained).Wrap(unexplained)
+	{rulebook.Fault("cluster-ip-ignored", "A requested cluster IP is ignored and a different one is allocated.",
+		spec.APIClusterIPChosen, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIClusterIPsFromClusterIP, spec.APIDualStackUpgrade),
+		func(b *book) {
+			clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
+				return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, _ string) (string, error) {
+					return right(t, svc, family, "")
+				}
+			})
+		}},
+	{rulebook.Fault("failure-unexplained", "The error for a failed cluster IP allocation does not give the cause.", spec.AllocFailureNamed), func(b *book) {
+		addressPerFamily.In(b).Wrap(unexplained)
+		addressChanges.Find(b, secondaryClusterIPGained).Wrap(unexplained)
 	}},
 
-	{fault.TypeChangeNotHeld, func(b *book) {
-		at(b.addressChanges, fromAliasGetsClusterIPs).Wrap(func(right allocating) allocating {
+	{rulebook.Fault("type-change-not-held", "The cluster IP assigned by a change from ExternalName is not reserved.",
+		spec.APITypeChangeHoldsClusterIP, spec.AllocUpdateToClusterIP), func(b *book) {
+		addressChanges.Find(b, fromAliasGetsClusterIPs).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				err := right(t, svc, old)
 				if !hasClusterIP(old) {
@@ -115,20 +132,24 @@ var clusterIPFaults = []wrong{
 			}
 		})
 	}},
-	{fault.TypeChangeLeaksClusterIPs, func(b *book) { at(b.addressChanges, toAliasFreesClusterIPs).Off() }},
-	{fault.DualStackUpgradeNoAddress, func(b *book) { at(b.addressChanges, secondaryClusterIPGained).Off() }},
-	{fault.DualStackDowngradeLeaks, func(b *book) { at(b.addressChanges, secondaryClusterIPFreed).Off() }},
-	{fault.TypeChangeFreesClusterIPs, func(b *book) {
-		b.addressChanges = after(b.addressChanges, secondaryClusterIPFreed, func(t *Transaction, svc, old *corev1.Service) error {
+	{rulebook.Fault("type-change-leaks-cluster-ips", "A change to ExternalName clears the cluster IPs but does not release them.",
+		spec.APITypeChange, spec.APIClusterIPCleared, spec.AllocExternalNameReleases), func(b *book) { addressChanges.Find(b, toAliasFreesClusterIPs).Off() }},
+	{rulebook.Fault("dual-stack-upgrade-no-address", "Converting a Service to dual-stack adds the IP family but no cluster IP.",
+		spec.APIDualStackUpgrade), func(b *book) { addressChanges.Find(b, secondaryClusterIPGained).Off() }},
+	{rulebook.Fault("dual-stack-downgrade-leaks", "Converting a Service to single-stack does not release its secondary cluster IP.",
+		spec.APIDualStackDowngrade), func(b *book) { addressChanges.Find(b, secondaryClusterIPFreed).Off() }},
+	{rulebook.Fault("type-change-frees-cluster-ips", "Every update releases the cluster IPs that the Service still uses.", spec.APITypeChange), func(b *book) {
+		addressChanges.InsertAfter(b, secondaryClusterIPFreed, func(t *Transaction, svc, old *corev1.Service) error {
 			if mayChangeSecondary(svc, old) && !gainsSecondary(svc, old) && !losesSecondary(svc, old) {
 				freeClusterIPs(t, old)
 			}
 			return nil
 		})
 	}},
-	{fault.TypeChangeReassigns, func(b *book) {
-		for i := range b.addressChanges {
-			b.addressChanges[i].Wrap(func(right allocating) allocating {
+	{rulebook.Fault("type-change-reassigns", "A type change allocates a new cluster IP.",
+		spec.APITypeChange, spec.APITypeChangeKeepsClusterIP, spec.AllocWellKnownStays), func(b *book) {
+		for i := range addressChanges.In(b) {
+			addressChanges.In(b)[i].Wrap(func(right allocating) allocating {
 				return func(t *Transaction, svc, old *corev1.Service) error {
 					if svc.Spec.Type != old.Spec.Type && mayChangeSecondary(svc, old) {
 						return nil
@@ -137,35 +158,39 @@ var clusterIPFaults = []wrong{
 				}
 			})
 		}
-		b.addressChanges = append(b.addressChanges, bug(func(t *Transaction, svc, old *corev1.Service) error {
+		addressChanges.Append(b, func(t *Transaction, svc, old *corev1.Service) error {
 			if svc.Spec.Type == old.Spec.Type || !mayChangeSecondary(svc, old) {
 				return nil
 			}
 			freeClusterIPs(t, old)
 			svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
-			return t.rules.addressPerFamily.Do(t, svc, old)
-		}))
+			return addressPerFamily.In(t.rules.book).Do(t, svc, old)
+		})
 		changesType := unless(func(svc, old *corev1.Service) bool { return svc.Spec.Type != old.Spec.Type })
-		at(b.updateChecks, clusterIPsImmutable).Wrap(changesType)
-		at(b.updateChecks, secondaryClusterIPGoesWithPolicy).Wrap(changesType)
+		updateChecks.Find(b, clusterIPsImmutable).Wrap(changesType)
+		updateChecks.Find(b, secondaryClusterIPGoesWithPolicy).Wrap(changesType)
 	}},
-	{fault.TypeChangeKeepsClusterIPs, func(b *book) {
-		at(b.clears, clusterIPsCleared).Off()
-		at(b.clears, familiesCleared).Off()
+	{rulebook.Fault("type-change-keeps-cluster-ips", "A change to ExternalName is rejected because clusterIPs, ipFamilies and ipFamilyPolicy are not cleared.",
+		spec.APITypeChange, spec.APIClusterIPCleared, spec.APIIPFamiliesCleared, spec.APITypeChangeHeadless), func(b *book) {
+		clearedOnUpdate.Find(b, clusterIPsCleared).Off()
+		clearedOnUpdate.Find(b, familiesCleared).Off()
 	}},
 
-	{fault.ClusterIPNotStrict, func(b *book) { b.clusterIPsStrict.Off() }},
-	{fault.ClusterIPsOtherFamilies, func(b *book) { at(b.clusterIPFamilyChecks, clusterIPsMatchFamilies).Off() }},
-	{fault.ClusterIPMutable, func(b *book) {
-		at(b.updateChecks, clusterIPsImmutable).Off()
-		at(b.updateChecks, secondaryClusterIPGoesWithPolicy).Off()
+	{rulebook.Fault("cluster-ip-not-strict", "Cluster IPs with leading zeros or in IPv4-mapped form are accepted.",
+		spec.APIClusterIPStrict), func(b *book) { clusterIPsStrict.In(b).Off() }},
+	{rulebook.Fault("cluster-ips-other-families", "clusterIPs does not have to match ipFamilies.",
+		spec.APIClusterIPsMatchFamilies), func(b *book) { clusterIPFamilyChecks.Find(b, clusterIPsMatchFamilies).Off() }},
+	{rulebook.Fault("cluster-ip-mutable", "An update can change cluster IPs, without allocating or releasing them.",
+		spec.APIClusterIPImmutable, spec.APIClusterIPsSecondaryImmutable), func(b *book) {
+		updateChecks.Find(b, clusterIPsImmutable).Off()
+		updateChecks.Find(b, secondaryClusterIPGoesWithPolicy).Off()
 	}},
 }
 
 // mendNew is a fault: a new Service is changed before anybody looks at its addresses.
 func mendNew(mend func(*Rules, *corev1.Service)) func(*book) {
 	return func(b *book) {
-		b.prepares = before(b.prepares, clusterIPsFromClusterIP, func(r *Rules, svc, _ *corev1.Service) { mend(r, svc) })
+		createPreparations.InsertBefore(b, clusterIPsFromClusterIP, func(r *Rules, svc, _ *corev1.Service) { mend(r, svc) })
 	}
 }
 
@@ -185,15 +210,18 @@ func unexplained(right allocating) allocating {
 // What can be wrong with IP families and their policy.
 var familyFaults = []wrong{
 	// These make families fit that validation is to refuse.
-	{fault.IPFamiliesIgnored, mendFamilies(func(_ *Rules, svc, old *corev1.Service) {
+	{rulebook.Fault("ip-families-ignored", "The requested IP family is ignored.",
+		spec.APIIPFamiliesChosen, spec.APISingleStack), mendFamilies(func(_ *Rules, svc, old *corev1.Service) {
 		if old == nil {
 			svc.Spec.IPFamilies = nil
 		}
 	})},
-	{fault.IPFamiliesUnknown, mendFamilies(func(r *Rules, svc, _ *corev1.Service) {
+	{rulebook.Fault("ip-families-unknown", "An IP family that is not configured in the cluster is silently dropped.",
+		spec.APIIPFamiliesNotConfigured, spec.APIIPFamiliesValues), mendFamilies(func(r *Rules, svc, _ *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(svc.Spec.IPFamilies, func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
 	})},
-	{fault.IPFamiliesMerged, mendFamilies(func(_ *Rules, svc, _ *corev1.Service) {
+	{rulebook.Fault("ip-families-merged", "Duplicate entries in ipFamilies are merged.",
+		spec.APIIPFamiliesAtMostTwo), mendFamilies(func(_ *Rules, svc, _ *corev1.Service) {
 		var once []corev1.IPFamily
 		for _, family := range svc.Spec.IPFamilies {
 			if !slices.Contains(once, family) {
@@ -202,20 +230,28 @@ var familyFaults = []wrong{
 		}
 		svc.Spec.IPFamilies = once
 	})},
-	{fault.IPFamiliesRestored, mendFamilies(func(_ *Rules, svc, old *corev1.Service) {
+	{rulebook.Fault("ip-families-restored", "Updates to ipFamilies are ignored.",
+		spec.APIIPFamiliesPrimaryImmutable, spec.APIHeadlessPrimaryFamilyImmutable, spec.APIIPFamiliesSecondaryNeedsPolicy,
+		spec.APIIPFamiliesRemovalNeedsSingleStack), mendFamilies(func(_ *Rules, svc, old *corev1.Service) {
 		if old != nil && hasClusterIP(old) {
 			svc.Spec.IPFamilies = slices.Clone(old.Spec.IPFamilies)
 		}
 	})},
-	{fault.IPFamiliesNotShown, func(b *book) { b.views = append(b.views, bug(func(svc *corev1.Service) { svc.Spec.IPFamilies = nil })) }},
+	{rulebook.Fault("ip-families-not-shown", "ipFamilies is left empty.",
+		spec.APIIPFamiliesDefault, spec.APISingleStack, spec.APIHeadlessFamilies, spec.APIHeadlessSelectorlessFamilies),
+		func(b *book) { appliedOnRead.Append(b, func(svc *corev1.Service) { svc.Spec.IPFamilies = nil }) }},
 
-	{fault.IPFamilyPolicyReset, func(b *book) { at(b.policyDefaults, policyKept).Off() }},
-	{fault.DualStackByDefault, func(b *book) {
-		at(b.policyDefaults, policyDefault).Replace(defaultPolicyOf(corev1.IPFamilyPolicyPreferDualStack))
+	{rulebook.Fault("ip-family-policy-reset", "An update that omits ipFamilyPolicy makes the Service single-stack.",
+		spec.APIIPFamilyPolicyKept), func(b *book) { policyDefaults.Find(b, policyKept).Off() }},
+	{rulebook.Fault("dual-stack-by-default", "ipFamilyPolicy defaults to PreferDualStack.",
+		spec.APIIPFamilyPolicyDefault, spec.APIIPFamiliesDefault), func(b *book) {
+		policyDefaults.Find(b, policyDefault).Replace(defaultPolicyOf(corev1.IPFamilyPolicyPreferDualStack))
 	}},
-	{fault.IPFamilyPolicyNotValidated, func(b *book) { at(b.clusterIPChecks, policyKnown).Off() }},
-	{fault.PreferDualStackUnknown, func(b *book) {
-		at(b.clusterIPChecks, policyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("ip-family-policy-not-validated", "ipFamilyPolicy accepts any string.",
+		spec.APIIPFamilyPolicyValues), func(b *book) { clusterIPChecks.Find(b, policyKnown).Off() }},
+	{rulebook.Fault("prefer-dual-stack-unknown", "ipFamilyPolicy PreferDualStack is not recognized.",
+		spec.APIIPFamilyPolicyValues, spec.APIPreferDualStack, spec.APIPreferDualStackOnSingleStack), func(b *book) {
+		clusterIPChecks.Find(b, policyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack {
 				return unknownPolicy(svc)
 			}
@@ -223,8 +259,9 @@ var familyFaults = []wrong{
 		}))
 	}},
 
-	{fault.DualStackRemovalIgnored, func(b *book) {
-		at(b.familyChecks, dualStackKeepsSecondary).Wrap(func(right checking) checking {
+	{rulebook.Fault("dual-stack-removal-ignored", "An update that removes the secondary IP family or cluster IP of a dual-stack Service is ignored.",
+		spec.APIIPFamiliesRemovalNeedsSingleStack), func(b *book) {
+		familyChecks.Find(b, dualStackKeepsSecondary).Wrap(func(right checking) checking {
 			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
 				if old != nil && policyOf(svc) != corev1.IPFamilyPolicySingleStack && len(old.Spec.IPFamilies) == 2 {
 					svc.Spec.ClusterIPs, svc.Spec.IPFamilies = slices.Clone(old.Spec.ClusterIPs), slices.Clone(old.Spec.IPFamilies)
@@ -233,9 +270,12 @@ var familyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.IPFamilyPolicyIgnored, func(b *book) { at(b.familyChecks, singleStackHasOneFamily).Off() }},
-	{fault.ClusterIPOtherFamily, func(b *book) {
-		b.familiesInferred.Wrap(func(right inferring) inferring {
+	{rulebook.Fault("ip-family-policy-ignored", "A second IP family or cluster IP is accepted with SingleStack.",
+		spec.APIClusterIPsPolicy, spec.APIIPFamiliesPolicy, spec.APIIPFamiliesSecondaryNeedsPolicy),
+		func(b *book) { familyChecks.Find(b, singleStackHasOneFamily).Off() }},
+	{rulebook.Fault("cluster-ip-other-family", "A cluster IP from an IP family that is not configured in the cluster is ignored.",
+		spec.APIClusterIPOutOfRange), func(b *book) {
+		familiesFollowAddresses.In(b).Wrap(func(right inferring) inferring {
 			return func(r *Rules, svc *corev1.Service) field.ErrorList {
 				known := len(svc.Spec.IPFamilies)
 				for known < len(svc.Spec.ClusterIPs) && r.hasFamilyOf(svc.Spec.ClusterIPs[known]) {
@@ -251,9 +291,11 @@ var familyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ClusterIPsFamilyNotInferred, func(b *book) { b.familiesInferred.Off() }},
-	{fault.IPFamiliesReordered, func(b *book) {
-		b.familiesInferred.Wrap(func(right inferring) inferring {
+	{rulebook.Fault("cluster-ips-family-not-inferred", "ipFamilies is not inferred from the requested cluster IPs.",
+		spec.APIClusterIPsMatchFamilies, spec.APIIPFamilyPolicyKept), func(b *book) { familiesFollowAddresses.In(b).Off() }},
+	{rulebook.Fault("ip-families-reordered", "The requested IP families are reordered to match the cluster's order.",
+		spec.APIIPFamiliesChosen, spec.APIClusterIPsOnePerFamily), func(b *book) {
+		familiesFollowAddresses.In(b).Wrap(func(right inferring) inferring {
 			return func(r *Rules, svc *corev1.Service) field.ErrorList {
 				errs := right(r, svc)
 				if len(svc.Spec.IPFamilies) == 2 && svc.Spec.IPFamilies[0] != r.families[0] {
@@ -263,40 +305,48 @@ var familyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.RequireDualStackAsPrefer, func(b *book) { at(b.configuredChecks, dualStackConfigured).Off() }},
-	{fault.PreferDualStackRefused, func(b *book) {
-		at(b.configuredChecks, dualStackConfigured).Wrap(refusing(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("require-dual-stack-as-prefer", "RequireDualStack is treated as PreferDualStack on a single-stack cluster.",
+		spec.APIRequireDualStackOnSingleStack), func(b *book) { configuredChecks.Find(b, dualStackConfigured).Off() }},
+	{rulebook.Fault("prefer-dual-stack-refused", "PreferDualStack is rejected on a single-stack cluster.",
+		spec.APIPreferDualStackOnSingleStack), func(b *book) {
+		configuredChecks.Find(b, dualStackConfigured).Wrap(refusing(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack && len(r.families) < 2 {
 				return noDualStack(svc)
 			}
 			return nil
 		}))
 	}},
-	{fault.IPFamiliesDefaultLast, func(b *book) {
-		b.familyDefault.Replace(func(r *Rules) corev1.IPFamily { return r.families[len(r.families)-1] })
+	{rulebook.Fault("ip-families-default-last", "The last configured Service CIDR determines the default IP family.",
+		spec.APIIPFamiliesDefault, spec.APIHeadlessFamilies, spec.APIHeadlessSelectorlessFamilies, spec.APISingleStack), func(b *book) {
+		familyDefault.In(b).Replace(func(r *Rules) corev1.IPFamily { return r.families[len(r.families)-1] })
 	}},
-	{fault.DualStackNotCompleted, func(b *book) { b.policyGetsBoth.Replace(never) }},
-	{fault.SingleStackGetsBoth, func(b *book) { b.policyGetsBoth.Replace(always) }},
+	{rulebook.Fault("dual-stack-not-completed", "A dual-stack Service gets only the IP families that it specifies.",
+		spec.APIPreferDualStack, spec.APIRequireDualStack, spec.APIDualStackCompletesFamilies, spec.APIDualStackUpgrade, spec.APIIPFamiliesDefault,
+		spec.APIHeadlessSelectorlessFamilies), func(b *book) { policyGetsBoth.In(b).Replace(never) }},
+	{rulebook.Fault("single-stack-gets-both", "A SingleStack Service gets both families of a dual-stack cluster.",
+		spec.APISingleStack, spec.APIIPFamiliesDefault), func(b *book) { policyGetsBoth.In(b).Replace(always) }},
 
-	{fault.DualStackPolicyFixed, func(b *book) {
-		at(b.updateChecks, primaryFamilyImmutable).Wrap(refusing(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+	{rulebook.Fault("dual-stack-policy-fixed", "A dual-stack Service cannot change to the other dual-stack policy.",
+		spec.APIDualStackPolicyChange), func(b *book) {
+		updateChecks.Find(b, primaryFamilyImmutable).Wrap(refusing(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
 			if keepsFamilies(svc, old) && policyOf(svc) != policyOf(old) && len(old.Spec.IPFamilies) == 2 && len(svc.Spec.IPFamilies) == 2 {
 				return field.ErrorList{field.Invalid(ipFamilyPolicyPath, policyOf(svc), "may not change once set")}
 			}
 			return nil
 		}))
 	}},
-	{fault.HeadlessFamiliesMutable, func(b *book) {
-		at(b.keeps, headlessFamiliesKept).Off()
+	{rulebook.Fault("headless-families-mutable", "ipFamilies is mutable on a headless Service, and resets to the default if an update omits it.",
+		spec.APIHeadlessPrimaryFamilyImmutable), func(b *book) {
+		keptOnUpdate.Find(b, headlessFamiliesKept).Off()
 		headless := unless(func(svc, _ *corev1.Service) bool { return isHeadless(svc) })
-		at(b.updateChecks, primaryFamilyImmutable).Wrap(headless)
-		at(b.updateChecks, secondaryFamilyGoesWithPolicy).Wrap(headless)
+		updateChecks.Find(b, primaryFamilyImmutable).Wrap(headless)
+		updateChecks.Find(b, secondaryFamilyGoesWithPolicy).Wrap(headless)
 	}},
 }
 
 // mendFamilies is a fault: the families of a Service are changed before anybody looks at them.
 func mendFamilies(mend adjusting) func(*book) {
-	return func(b *book) { b.policyDefaults = before(b.policyDefaults, policyKept, mend) }
+	return func(b *book) { policyDefaults.InsertBefore(b, policyKept, mend) }
 }
 
 // hasFamilyOf reports whether the cluster has the family of an address.

@@ -8,38 +8,44 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with external IPs.
 var externalFaults = []wrong{
-	{fault.ExternalIPsSloppy, func(b *book) { b.externalIPsStrict.Off() }},
-	{fault.ExternalIPsSpecial, func(b *book) { b.externalIPReachable.Off() }},
-	{fault.ExternalIPsIPv4Only, refuseExternalIPs(func(_ *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
+	{rulebook.Fault("external-ips-sloppy", "externalIPs accepts leading zeros.", spec.APIExternalIPsStrict), func(b *book) { externalIPsStrict.In(b).Off() }},
+	{rulebook.Fault("external-ips-special", "externalIPs accepts loopback and other non-routable addresses.",
+		spec.APIExternalIPsValues), func(b *book) { externalIPReachable.In(b).Off() }},
+	{rulebook.Fault("external-ips-ipv4-only", "externalIPs rejects IPv6 addresses.",
+		spec.APIExternalIPsValues), refuseExternalIPs(func(_ *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
 		if ip.Is6() {
 			return refuseExternalIP(svc, i, "must be an IPv4 address")
 		}
 		return nil
 	})},
-	{fault.ExternalIPsNotInUse, refuseExternalIPs(func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
+	{rulebook.Fault("external-ips-not-in-use", "An allocated cluster IP is rejected as an external IP.",
+		spec.APIExternalIPsUnmanaged), refuseExternalIPs(func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
 		if r.holds(ip) {
 			return refuseExternalIP(svc, i, "is in use")
 		}
 		return nil
 	})},
-	{fault.ExternalIPsDistinct, refuseExternalIPs(func(_ *Rules, svc *corev1.Service, i int, _ netip.Addr) field.ErrorList {
+	{rulebook.Fault("external-ips-distinct", "Duplicate entries in externalIPs are rejected.",
+		spec.APIExternalIPsUnmanaged), refuseExternalIPs(func(_ *Rules, svc *corev1.Service, i int, _ netip.Addr) field.ErrorList {
 		if s := svc.Spec.ExternalIPs[i]; slices.Contains(svc.Spec.ExternalIPs[:i], s) {
 			return field.ErrorList{field.Duplicate(externalIPPath(i), s)}
 		}
 		return nil
 	})},
-	{fault.ExternalIPsUnchecked, func(b *book) { at(b.checks, externalIPsValid).Off() }},
+	{rulebook.Fault("external-ips-unchecked", "External IPs are not validated.",
+		spec.APIExternalIPsValues, spec.APIExternalIPsStrict), func(b *book) { serviceChecks.Find(b, externalIPsValid).Off() }},
 }
 
 // refuseExternalIPs is a fault: some external IPs are refused for another reason than the right ones.
 func refuseExternalIPs(wrongly externalIPChecking) func(*book) {
 	return func(b *book) {
-		b.externalIPReachable.Wrap(func(right externalIPChecking) externalIPChecking {
+		externalIPReachable.In(b).Wrap(func(right externalIPChecking) externalIPChecking {
 			return func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
 				if errs := wrongly(r, svc, i, ip); len(errs) > 0 {
 					return errs
@@ -60,23 +66,29 @@ func (r *Rules) holds(ip netip.Addr) bool {
 
 // What can be wrong with traffic policies and traffic distribution.
 var trafficFaults = []wrong{
-	{fault.ExternalPolicyEverywhere, func(b *book) {
-		at(b.defaults, externalPolicyDefault).Replace(defaultExternalPolicyOf(always))
-		at(b.checks, externalPolicyForExternalTraffic).Off()
+	{rulebook.Fault("external-policy-everywhere", "externalTrafficPolicy defaults to Cluster even on Services that are not externally accessible.",
+		spec.APIExternalTrafficPolicyExternal), func(b *book) {
+		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(always))
+		serviceChecks.Find(b, externalPolicyForExternalTraffic).Off()
 	}},
-	{fault.ExternalPolicyByType, func(b *book) { at(b.defaults, externalPolicyDefault).Replace(defaultExternalPolicyOf(hasNodePorts)) }},
-	{fault.ExternalPolicyNotCleared, func(b *book) { at(b.clears, externalPolicyCleared).Off() }},
-	{fault.ExternalPolicyAnywhere, func(b *book) { at(b.checks, externalPolicyForExternalTraffic).Off() }},
-	{fault.ExternalPolicyClusterOnly, func(b *book) {
-		at(b.checks, externalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("external-policy-by-type", "Setting externalIPs does not cause externalTrafficPolicy to be defaulted.",
+		spec.APIExternalTrafficPolicyDefault), func(b *book) {
+		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(hasNodePorts))
+	}},
+	{rulebook.Fault("external-policy-not-cleared", "externalTrafficPolicy is not cleared when a Service stops being externally accessible.",
+		spec.APIExternalTrafficPolicyCleared), func(b *book) { clearedOnUpdate.Find(b, externalPolicyCleared).Off() }},
+	{rulebook.Fault("external-policy-anywhere", "externalTrafficPolicy is accepted on Services that are not externally accessible.",
+		spec.APIExternalTrafficPolicyExternal), func(b *book) { serviceChecks.Find(b, externalPolicyForExternalTraffic).Off() }},
+	{rulebook.Fault("external-policy-cluster-only", "externalTrafficPolicy Local is rejected.", spec.APIExternalTrafficPolicyValues), func(b *book) {
+		serviceChecks.Find(b, externalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if isExternallyAccessible(svc) && isExternallyLocal(svc) {
 				return unknownExternalPolicy(svc)
 			}
 			return nil
 		}))
 	}},
-	{fault.ExternalPolicyUnchecked, func(b *book) {
-		at(b.checks, externalPolicyKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("external-policy-unchecked", "externalTrafficPolicy accepts any string.", spec.APIExternalTrafficPolicyValues), func(b *book) {
+		serviceChecks.Find(b, externalPolicyKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if isExternallyAccessible(svc) && svc.Spec.ExternalTrafficPolicy == "" {
 				return field.ErrorList{field.Required(externalTrafficPolicyPath, "")}
 			}
@@ -84,16 +96,17 @@ var trafficFaults = []wrong{
 		})
 	}},
 
-	{fault.InternalPolicyOnAlias, func(b *book) {
-		at(b.defaults, internalPolicyDefault).Replace(func(svc *corev1.Service) {
+	{rulebook.Fault("internal-policy-on-alias", "An ExternalName Service has an internalTrafficPolicy.",
+		spec.APIInternalTrafficPolicyExternalName), func(b *book) {
+		serviceDefaults.Find(b, internalPolicyDefault).Replace(func(svc *corev1.Service) {
 			if svc.Spec.InternalTrafficPolicy == nil {
 				svc.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyCluster)
 			}
 		})
-		at(b.views, internalPolicyHidden).Off()
+		appliedOnRead.Find(b, internalPolicyHidden).Off()
 	}},
-	{fault.InternalPolicyDefaultLocal, func(b *book) {
-		at(b.defaults, internalPolicyDefault).Wrap(func(right defaulting) defaulting {
+	{rulebook.Fault("internal-policy-default-local", "internalTrafficPolicy is Local by default.", spec.APIInternalTrafficPolicyDefault), func(b *book) {
+		serviceDefaults.Find(b, internalPolicyDefault).Wrap(func(right defaulting) defaulting {
 			return func(svc *corev1.Service) {
 				named := svc.Spec.InternalTrafficPolicy
 				if right(svc); named != svc.Spec.InternalTrafficPolicy {
@@ -102,32 +115,37 @@ var trafficFaults = []wrong{
 			}
 		})
 	}},
-	{fault.PoliciesCoupled, func(b *book) {
-		b.defaults = after(b.defaults, internalPolicyDefault, func(svc *corev1.Service) {
+	{rulebook.Fault("policies-coupled", "externalTrafficPolicy sets internalTrafficPolicy as well.", spec.APITrafficPoliciesIndependent), func(b *book) {
+		serviceDefaults.InsertAfter(b, internalPolicyDefault, func(svc *corev1.Service) {
 			if policy := svc.Spec.ExternalTrafficPolicy; policy != "" {
 				svc.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicy(policy))
 			}
 		})
 	}},
-	{fault.InternalPolicyClusterOnly, func(b *book) {
-		at(b.checks, internalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("internal-policy-cluster-only", "internalTrafficPolicy Local is rejected.", spec.APIInternalTrafficPolicyValues), func(b *book) {
+		serviceChecks.Find(b, internalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policy := svc.Spec.InternalTrafficPolicy; policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal {
 				return unknownInternalPolicy(svc)
 			}
 			return nil
 		}))
 	}},
-	{fault.InternalPolicyUnchecked, func(b *book) { at(b.checks, internalPolicyKnown).Off() }},
+	{rulebook.Fault("internal-policy-unchecked", "internalTrafficPolicy accepts any string.",
+		spec.APIInternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, internalPolicyKnown).Off() }},
 
-	{fault.DistributionNotClose, dropDistributions(corev1.ServiceTrafficDistributionPreferClose)},
-	{fault.DistributionNotSame, dropDistributions(corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)},
-	{fault.DistributionUnchecked, func(b *book) { at(b.checks, distributionKnown).Off() }},
+	{rulebook.Fault("distribution-not-close", "trafficDistribution PreferClose is rejected.",
+		spec.APITrafficDistributionPreferClose), dropDistributions(corev1.ServiceTrafficDistributionPreferClose)},
+	{rulebook.Fault("distribution-not-same", "trafficDistribution PreferSameZone and PreferSameNode are rejected.",
+		spec.APITrafficDistributionPreferSame),
+		dropDistributions(corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)},
+	{rulebook.Fault("distribution-unchecked", "trafficDistribution accepts any string.",
+		spec.APITrafficDistributionUnknown), func(b *book) { serviceChecks.Find(b, distributionKnown).Off() }},
 }
 
 // dropDistributions is a fault: these preferences are not known.
 func dropDistributions(unknown ...string) func(*book) {
 	return func(b *book) {
-		b.distributions.Wrap(func(right func(*Rules) []string) func(*Rules) []string {
+		distributions.In(b).Wrap(func(right func(*Rules) []string) func(*Rules) []string {
 			return func(r *Rules) []string {
 				return slices.DeleteFunc(right(r), func(s string) bool { return slices.Contains(unknown, s) })
 			}
@@ -137,42 +155,55 @@ func dropDistributions(unknown ...string) func(*book) {
 
 // What can be wrong with the fields of type LoadBalancer.
 var balancerFaults = []wrong{
-	{fault.BalancerNodePortsOff, func(b *book) { at(b.defaults, balancerNodePortsDefault).Replace(defaultBalancerNodePortsOf(false)) }},
-	{fault.BalancerNodePortsNotCleared, func(b *book) { at(b.clears, balancerNodePortsCleared).Off() }},
-	{fault.BalancerNodePortsAnyType, func(b *book) { at(b.checks, balancerNodePortsByType).Off() }},
-
-	{fault.BalancerClassNotCleared, func(b *book) { at(b.clears, balancerClassCleared).Off() }},
-	{fault.BalancerClassAnyType, func(b *book) {
-		at(b.checks, balancerClassByType).Off()
-		at(b.checks, balancerClassSyntax).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList { return validateBalancerClass(svc) })
+	{rulebook.Fault("balancer-node-ports-off", "allocateLoadBalancerNodePorts is false by default.",
+		spec.APILoadBalancerNodePortsDefault), func(b *book) {
+		serviceDefaults.Find(b, balancerNodePortsDefault).Replace(defaultBalancerNodePortsOf(false))
 	}},
-	{fault.BalancerClassUnchecked, func(b *book) { at(b.checks, balancerClassSyntax).Off() }},
-	{fault.BalancerClassPrefixNeeded, func(b *book) {
-		at(b.checks, balancerClassByType).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("balancer-node-ports-not-cleared", "A type change does not clear allocateLoadBalancerNodePorts.",
+		spec.APILoadBalancerNodePortsCleared, spec.APITypeChange), func(b *book) { clearedOnUpdate.Find(b, balancerNodePortsCleared).Off() }},
+	{rulebook.Fault("balancer-node-ports-any-type", "allocateLoadBalancerNodePorts is accepted on every type.",
+		spec.APILoadBalancerNodePortsType), func(b *book) { serviceChecks.Find(b, balancerNodePortsByType).Off() }},
+
+	{rulebook.Fault("balancer-class-not-cleared", "A type change does not clear loadBalancerClass.",
+		spec.APILoadBalancerClassCleared), func(b *book) { clearedOnUpdate.Find(b, balancerClassCleared).Off() }},
+	{rulebook.Fault("balancer-class-any-type", "loadBalancerClass is accepted on every type.", spec.APILoadBalancerClassType), func(b *book) {
+		serviceChecks.Find(b, balancerClassByType).Off()
+		serviceChecks.Find(b, balancerClassSyntax).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList { return validateBalancerClass(svc) })
+	}},
+	{rulebook.Fault("balancer-class-unchecked", "loadBalancerClass accepts any string.",
+		spec.APILoadBalancerClassSyntax), func(b *book) { serviceChecks.Find(b, balancerClassSyntax).Off() }},
+	{rulebook.Fault("balancer-class-prefix-needed", "loadBalancerClass needs a prefix.", spec.APILoadBalancerClassSyntax), func(b *book) {
+		serviceChecks.Find(b, balancerClassByType).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if hasUnprefixedClass(svc, nil) {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, *svc.Spec.LoadBalancerClass, "must have a prefix")}
 			}
 			return nil
 		}))
-		at(b.checks, balancerClassSyntax).Wrap(unless(hasUnprefixedClass))
+		serviceChecks.Find(b, balancerClassSyntax).Wrap(unless(hasUnprefixedClass))
 	}},
-	{fault.BalancerClassCreateOnly, func(b *book) {
-		at(b.updateChecks, balancerClassImmutable).Wrap(refusing(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+	{rulebook.Fault("balancer-class-create-only", "loadBalancerClass can be set on create only.", spec.APILoadBalancerClassWhenSet), func(b *book) {
+		updateChecks.Find(b, balancerClassImmutable).Wrap(refusing(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
 			if !isLoadBalancer(old) && svc.Spec.LoadBalancerClass != nil {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, svc.Spec.LoadBalancerClass, "may be set on create only")}
 			}
 			return nil
 		}))
 	}},
-	{fault.BalancerClassLate, func(b *book) {
-		at(b.updateChecks, balancerClassImmutable).Wrap(unless(func(_, old *corev1.Service) bool { return old.Spec.LoadBalancerClass == nil }))
+	{rulebook.Fault("balancer-class-late", "loadBalancerClass can be added to an existing LoadBalancer Service.",
+		spec.APILoadBalancerClassWhenSet), func(b *book) {
+		updateChecks.Find(b, balancerClassImmutable).Wrap(unless(func(_, old *corev1.Service) bool { return old.Spec.LoadBalancerClass == nil }))
 	}},
-	{fault.BalancerClassMutable, func(b *book) { at(b.updateChecks, balancerClassImmutable).Off() }},
+	{rulebook.Fault("balancer-class-mutable", "loadBalancerClass can be changed.",
+		spec.APILoadBalancerClassImmutable), func(b *book) { updateChecks.Find(b, balancerClassImmutable).Off() }},
 
-	{fault.SourceRangesAnyType, func(b *book) { at(b.checks, sourceRangesByType).Off() }},
-	{fault.SourceRangesSloppy, func(b *book) { b.sourceRangesStrict.Off() }},
-	{fault.SourceRangesUntrimmed, func(b *book) { b.sourceRangesTrimmed.Replace(func(ranges []string) []string { return ranges }) }},
-	{fault.SourceRangesUnchecked, func(b *book) { at(b.checks, sourceRangesSyntax).Off() }},
+	{rulebook.Fault("source-ranges-any-type", "loadBalancerSourceRanges is accepted on every type.",
+		spec.APILoadBalancerSourceRangesType), func(b *book) { serviceChecks.Find(b, sourceRangesByType).Off() }},
+	{rulebook.Fault("source-ranges-sloppy", "loadBalancerSourceRanges accepts host bits and leading zeros.",
+		spec.APILoadBalancerSourceRangesStrict), func(b *book) { sourceRangesStrict.In(b).Off() }},
+	{rulebook.Fault("source-ranges-untrimmed", "loadBalancerSourceRanges rejects CIDRs surrounded by spaces.",
+		spec.APILoadBalancerSourceRanges), func(b *book) { sourceRangesTrimmed.In(b).Replace(func(ranges []string) []string { return ranges }) }},
+	{rulebook.Fault("source-ranges-unchecked", "loadBalancerSourceRanges is not validated.",
+		spec.APILoadBalancerSourceRanges, spec.APILoadBalancerSourceRangesStrict), func(b *book) { serviceChecks.Find(b, sourceRangesSyntax).Off() }},
 }
 
 func hasUnprefixedClass(svc, _ *corev1.Service) bool {

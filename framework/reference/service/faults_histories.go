@@ -8,7 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // aMoment is as long as other clients need for some requests. What is remembered for longerMoment is shorter than what a client waits for that looks again.
@@ -16,8 +17,9 @@ const aMoment, longerMoment = 3 * time.Millisecond, 60 * time.Millisecond
 
 // What can be wrong while several clients are at work. What a fault remembers, it remembers of one server.
 var historyFaults = []wrong{
-	{fault.UpdateTakesLate, func(b *book) {
-		b.chosenAddressTaken.Wrap(func(right addressTaking) addressTaking {
+	{rulebook.Fault("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.",
+		spec.AllocHistoryExplained), func(b *book) {
+		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 			return func(t *Transaction, ip netip.Addr) error {
 				err := right(t, ip)
 				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
@@ -30,9 +32,10 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.RefusalCached, func(b *book) {
+	{rulebook.Fault("refusal-cached", "After finding a cluster IP in use, an API server briefly keeps rejecting it without rechecking.",
+		spec.AllocHistoryExplained, spec.AllocRecordShared), func(b *book) {
 		found := map[netip.Addr]time.Time{} // in use
-		b.chosenAddressTaken.Wrap(func(right addressTaking) addressTaking {
+		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 			return func(t *Transaction, ip netip.Addr) error {
 				if time.Since(found[ip]) < longerMoment {
 					return allocator.ErrAllocated
@@ -45,9 +48,9 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.FullCached, func(b *book) {
+	{rulebook.Fault("full-cached", "After finding no free cluster IP, an API server briefly stops allocating.", spec.AllocHistoryExplained), func(b *book) {
 		found := map[corev1.IPFamily]time.Time{} // full
-		b.freeAddressTaken.Wrap(func(right freeAddressTaking) freeAddressTaking {
+		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if time.Since(found[family]) < longerMoment {
 					return netip.Addr{}, allocator.ErrFull
@@ -60,8 +63,9 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.AddressFreedTwice, func(b *book) {
-		b.freedAddressReleased.Wrap(func(right addressNoting) addressNoting {
+	{rulebook.Fault("address-freed-twice", "An update releases a cluster IP twice, even if another Service has claimed it in between.",
+		spec.AllocUpdateFreesOwn), func(b *book) {
+		freedAddressReleased.In(b).Wrap(func(right addressNoting) addressNoting {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
 				t.rules.letOthersIn()
@@ -69,8 +73,9 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.DroppedNodePortFreedTwice, func(b *book) {
-		b.freedNodePortReleased.Wrap(func(right nodePortNoting) nodePortNoting {
+	{rulebook.Fault("dropped-node-port-freed-twice", "An update releases a node port twice, even if another Service has claimed it in between.",
+		spec.AllocUpdateFreesOwn), func(b *book) {
+		freedNodePortReleased.In(b).Wrap(func(right nodePortNoting) nodePortNoting {
 			return func(t *Transaction, port int) {
 				right(t, port)
 				t.rules.letOthersIn()
@@ -78,8 +83,9 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NodePortTakenLate, func(b *book) {
-		b.chosenNodePortTaken.Wrap(func(right nodePortTaking) nodePortTaking {
+	{rulebook.Fault("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
+		spec.AllocNodePortHistoryExplained), func(b *book) {
+		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
 				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
@@ -92,8 +98,9 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NodePortFreedTwice, func(b *book) {
-		at(b.releases, deletedNodePortsFreed).Wrap(func(right releasing) releasing {
+	{rulebook.Fault("node-port-freed-twice", "A delete releases node ports twice, even if another Service has claimed them in between.",
+		spec.AllocNodePortHistoryExplained), func(b *book) {
+		releasedOnDelete.Find(b, deletedNodePortsFreed).Wrap(func(right releasing) releasing {
 			return func(r *Rules, svc *corev1.Service) {
 				right(r, svc)
 				for _, port := range nodePortsHeld(svc) {
@@ -102,9 +109,10 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NodePortRefusalCached, func(b *book) {
+	{rulebook.Fault("node-port-refusal-cached", "After finding a node port in use, an API server rejects it once more without rechecking.",
+		spec.AllocNodePortHistoryExplained, spec.APINodePortOwner), func(b *book) {
 		found := map[int]bool{} // in use when somebody asked last
-		b.chosenNodePortTaken.Wrap(func(right nodePortTaking) nodePortTaking {
+		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
 			return func(t *Transaction, port int) error {
 				if found[port] {
 					delete(found, port)

@@ -9,31 +9,40 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with node ports.
 var nodePortFaults = []wrong{
-	{fault.BalancerNodePortsAlways, func(b *book) { b.nodePortsWanted.Replace(hasNodePorts) }},
-	{fault.NodePortReassigned, func(b *book) { at(b.keeps, nodePortsKept).Off() }},
+	{rulebook.Fault("balancer-node-ports-always", "allocateLoadBalancerNodePorts false is ignored.",
+		spec.APILoadBalancerNodePortsDisabled, spec.APILoadBalancerNodePortsExplicit), func(b *book) { nodePortsWanted.In(b).Replace(hasNodePorts) }},
+	{rulebook.Fault("node-port-reassigned", "An update that omits node ports allocates new ones.",
+		spec.APINodePortKept, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, nodePortsKept).Off() }},
 
-	{fault.TypeChangeNewNodePorts, forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, _ int) bool {
+	{rulebook.Fault("type-change-new-node-ports", "A change between NodePort and LoadBalancer assigns new node ports.",
+		spec.APITypeChange), forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, _ int) bool {
 		return old != nil && svc.Spec.Type != old.Spec.Type
 	})},
-	{fault.NodePortIgnored, forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, i int) bool {
-		return hasNodePorts(svc) && !slices.Contains(nodePortsHeld(old), int(svc.Spec.Ports[i].NodePort))
-	})},
-	{fault.BalancerNodePortsDropped, forgetNodePorts(func(r *Rules, svc, _ *corev1.Service, _ int) bool {
-		return isLoadBalancer(svc) && !r.nodePortsWanted.Do(svc)
+	{rulebook.Fault("node-port-ignored", "A requested node port is replaced with a dynamically allocated one.",
+		spec.APINodePortChosen, spec.APINodePortChanged, spec.APILoadBalancerNodePortsExplicit, spec.AllocNodePortStaticAnyBand),
+		forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, i int) bool {
+			return hasNodePorts(svc) && !slices.Contains(nodePortsHeld(old), int(svc.Spec.Ports[i].NodePort))
+		})},
+	{rulebook.Fault("balancer-node-ports-dropped", "Setting allocateLoadBalancerNodePorts to false removes explicitly requested node ports.",
+		spec.APILoadBalancerNodePortsExplicit, spec.APILoadBalancerNodePortsDisabledLater), forgetNodePorts(func(r *Rules, svc, _ *corev1.Service, _ int) bool {
+		return isLoadBalancer(svc) && !nodePortsWanted.In(r.book).Do(svc)
 	})},
 
-	{fault.NodePortServerError, func(b *book) {
-		b.nodePortRefused.Replace(func(_ *corev1.Service, _ int, err error) error { return apierrors.NewInternalError(err) })
+	{rulebook.Fault("node-port-server-error", "A request for an unavailable node port returns a server error.", spec.APINodePortClientError), func(b *book) {
+		nodePortRefused.In(b).Replace(func(_ *corev1.Service, _ int, err error) error { return apierrors.NewInternalError(err) })
 	}},
-	{fault.NodePortAnyNumber, acceptNodePort(isOutOfPortRange)},
-	{fault.NodePortTwice, acceptNodePort(isInUse)},
-	{fault.NodePortNotShared, func(b *book) {
-		at(b.checks, nodePortsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
+	{rulebook.Fault("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptNodePort(isOutOfPortRange)},
+	{rulebook.Fault("node-port-twice", "A node port that belongs to another Service is accepted.",
+		spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic), acceptNodePort(isInUse)},
+	{rulebook.Fault("node-port-not-shared", "Ports with the same number and different protocols cannot share a node port.",
+		spec.APINodePortShared), func(b *book) {
+		serviceChecks.Find(b, nodePortsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
 			for i := range svc.Spec.Ports {
 				number := svc.Spec.Ports[i].NodePort
 				if number != 0 && slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool { return p.NodePort == number }) {
@@ -43,27 +52,30 @@ var nodePortFaults = []wrong{
 			return errs
 		})
 	}},
-	{fault.NodePortForTwo, func(b *book) {
-		b.nodePortShared.Wrap(func(right sharing) sharing {
+	{rulebook.Fault("node-port-for-two", "Two ports of a Service may have the same node port and protocol.", spec.APINodePortDistinct), func(b *book) {
+		nodePortShared.In(b).Wrap(func(right sharing) sharing {
 			return func(svc *corev1.Service, i int, _ bool) bool { return right(svc, i, false) }
 		})
-		at(b.checks, nodePortsDistinct).Off()
+		serviceChecks.Find(b, nodePortsDistinct).Off()
 	}},
-	{fault.UpdateDrawsNodePortFirst, func(b *book) {
-		at(b.portsTaken, namedNodePortsTaken).Wrap(inOrder(false, func(t *Transaction, svc, old *corev1.Service, i int, _ int32) error {
-			return t.rules.nodePortAssigned.Do(t, svc, old, i)
+	{rulebook.Fault("update-draws-node-port-first", "An update allocates dynamic node ports before reserving those requested later in the list.",
+		spec.APINodePortChosen), func(b *book) {
+		portsTaken.Find(b, namedNodePortsTaken).Wrap(inOrder(false, func(t *Transaction, svc, old *corev1.Service, i int, _ int32) error {
+			return nodePortAssigned.In(t.rules.book).Do(t, svc, old, i)
 		}))
 	}},
-	{fault.DryRunNextNodePort, func(b *book) {
-		at(b.portsTaken, namedNodePortsTaken).Wrap(inOrder(true, func(t *Transaction, svc, _ *corev1.Service, i int, highest int32) error {
+	{rulebook.Fault("dry-run-next-node-port", "A dry-run update fills an unspecified nodePort with the number that follows the ports requested earlier in the list.",
+		spec.APIDryRunUpdate), func(b *book) {
+		portsTaken.Find(b, namedNodePortsTaken).Wrap(inOrder(true, func(t *Transaction, svc, _ *corev1.Service, i int, highest int32) error {
 			if highest > 0 && t.takePort(int(highest+1)) == nil {
 				svc.Spec.Ports[i].NodePort = highest + 1
 			}
 			return nil
 		}))
 	}},
-	{fault.NodePortFirstOnly, func(b *book) {
-		b.nodePortAssigned.Wrap(func(right nodePortAssigning) nodePortAssigning {
+	{rulebook.Fault("node-port-first-only", "Only the first port is assigned a node port.",
+		spec.APINodePortAssigned, spec.APILoadBalancerNodePortsDefault, spec.APITypeNodePort), func(b *book) {
+		nodePortAssigned.In(b).Wrap(func(right nodePortAssigning) nodePortAssigning {
 			return func(t *Transaction, svc, old *corev1.Service, i int) error {
 				if i > 0 {
 					return nil
@@ -72,10 +84,12 @@ var nodePortFaults = []wrong{
 			}
 		})
 	}},
-	{fault.TypeNoNodePorts, func(b *book) { at(b.portsTaken, missingNodePortsAssigned).Off() }},
+	{rulebook.Fault("type-no-node-ports", "NodePort and LoadBalancer Services are assigned no node ports.",
+		spec.APITypeNodePort, spec.APITypeLoadBalancer), func(b *book) { portsTaken.Find(b, missingNodePortsAssigned).Off() }},
 
-	{fault.TypeChangeLeaksNodePorts, func(b *book) {
-		at(b.portsFreed, droppedNodePortsFreed).Wrap(func(right allocating) allocating {
+	{rulebook.Fault("type-change-leaks-node-ports", "A change to a type without node ports clears them but does not release them.",
+		spec.APITypeChange, spec.APINodePortCleared), func(b *book) {
+		portsFreed.Find(b, droppedNodePortsFreed).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if !hasNodePorts(svc) {
 					return nil
@@ -84,27 +98,31 @@ var nodePortFaults = []wrong{
 			}
 		})
 	}},
-	{fault.NodePortLeaks, func(b *book) { at(b.portsFreed, droppedNodePortsFreed).Off() }},
+	{rulebook.Fault("node-port-leaks", "Node ports that an update removes are not released.",
+		spec.APINodePortCleared, spec.APINodePortChanged), func(b *book) { portsFreed.Find(b, droppedNodePortsFreed).Off() }},
 
-	{fault.NodePortOnClusterIP, func(b *book) {
-		at(b.checks, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))
+	{rulebook.Fault("node-port-on-cluster-ip", "A node port is stored for type ClusterIP.", spec.APINodePortUnneeded), func(b *book) {
+		serviceChecks.Find(b, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))
 	}},
-	{fault.NodePortOnAlias, func(b *book) {
-		at(b.checks, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return !hasClusterIP(svc) }))
-		b.nodePortsOwned.Replace(nodePortsOf)
+	{rulebook.Fault("node-port-on-alias", "An ExternalName Service stores a node port, and deleting the Service releases that port.",
+		spec.APINodePortUnneeded, spec.APINodePortOwner), func(b *book) {
+		serviceChecks.Find(b, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return !hasClusterIP(svc) }))
+		nodePortsOwned.In(b).Replace(nodePortsOf)
 	}},
-	{fault.NodePortNotCleared, func(b *book) {
-		at(b.checks, nodePortsByType).Off()
-		at(b.clears, nodePortsCleared).Off()
-		b.nodePortsOwned.Replace(nodePortsOf)
+	{rulebook.Fault("node-port-not-cleared", "Node ports survive a change to a type that has none, and are released only when the Service is deleted.",
+		spec.APINodePortCleared, spec.APINodePortOwner, spec.APITypeChange), func(b *book) {
+		serviceChecks.Find(b, nodePortsByType).Off()
+		clearedOnUpdate.Find(b, nodePortsCleared).Off()
+		nodePortsOwned.In(b).Replace(nodePortsOf)
 	}},
-	{fault.PortRangeDeleteKeeps, func(b *book) { at(b.releases, deletedNodePortsFreed).Off() }},
+	{rulebook.Fault("delete-keeps-node-ports", "Deleting a Service does not release its node ports.",
+		spec.AllocNodePortDeleteReleases, spec.AllocNodePortExhaustedRefused), func(b *book) { releasedOnDelete.Find(b, deletedNodePortsFreed).Off() }},
 }
 
 // forgetNodePorts is a fault: some node ports of a request are forgotten before any is taken.
 func forgetNodePorts(forgotten func(r *Rules, svc, old *corev1.Service, i int) bool) func(*book) {
 	return func(b *book) {
-		b.portsTaken = before(b.portsTaken, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
+		portsTaken.InsertBefore(b, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
 			for i := range svc.Spec.Ports {
 				if forgotten(t.rules, svc, old, i) {
 					svc.Spec.Ports[i].NodePort = 0
@@ -118,7 +136,7 @@ func forgetNodePorts(forgotten func(r *Rules, svc, old *corev1.Service, i int) b
 // acceptNodePort is a fault: a node port that cannot be had, for this reason, is stored even so.
 func acceptNodePort(reason func(error) bool) func(*book) {
 	return func(b *book) {
-		b.nodePortRefused.Wrap(func(right nodePortRefusing) nodePortRefusing {
+		nodePortRefused.In(b).Wrap(func(right nodePortRefusing) nodePortRefusing {
 			return func(svc *corev1.Service, i int, err error) error {
 				if reason(err) {
 					return nil
@@ -137,15 +155,21 @@ func isOutOfPortRange(err error) bool {
 
 // What can be wrong with health check node ports.
 var healthCheckFaults = []wrong{
-	{fault.HealthCheckAlways, func(b *book) { b.healthCheckNeeded.Replace(isLoadBalancer) }},
-	{fault.HealthCheckNever, func(b *book) { b.healthCheckNeeded.Replace(never) }},
-	{fault.HealthCheckNotKept, func(b *book) { at(b.keeps, healthCheckPortKept).Off() }},
+	{rulebook.Fault("health-check-always", "Every LoadBalancer Service gets a health check node port.",
+		spec.APIHealthCheckNodePortApplies), func(b *book) { healthCheckNeeded.In(b).Replace(isLoadBalancer) }},
+	{rulebook.Fault("health-check-never", "No LoadBalancer Service is considered to need a health check node port.",
+		spec.APIHealthCheckNodePortApplies, spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortChosen),
+		func(b *book) { healthCheckNeeded.In(b).Replace(never) }},
+	{rulebook.Fault("health-check-not-kept", "An update that omits healthCheckNodePort clears it.",
+		spec.APIHealthCheckNodePortImmutable, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, healthCheckPortKept).Off() }},
 
-	{fault.HealthCheckServerError, func(b *book) {
-		b.healthCheckPortRefused.Replace(func(_ *corev1.Service, err error) error { return apierrors.NewInternalError(err) })
+	{rulebook.Fault("health-check-server-error", "A request for an unavailable healthCheckNodePort returns a server error.",
+		spec.APIHealthCheckNodePortClientError), func(b *book) {
+		healthCheckPortRefused.In(b).Replace(func(_ *corev1.Service, err error) error { return apierrors.NewInternalError(err) })
 	}},
-	{fault.HealthCheckAnyNumber, func(b *book) {
-		b.healthCheckPortRefused.Wrap(func(right func(*corev1.Service, error) error) func(*corev1.Service, error) error {
+	{rulebook.Fault("health-check-any-number", "A health check node port outside the range is accepted.",
+		spec.APIHealthCheckNodePortOutOfRange), func(b *book) {
+		healthCheckPortRefused.In(b).Wrap(func(right func(*corev1.Service, error) error) func(*corev1.Service, error) error {
 			return func(svc *corev1.Service, err error) error {
 				if isOutOfPortRange(err) {
 					return nil
@@ -154,9 +178,10 @@ var healthCheckFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HealthCheckNotReserved, func(b *book) {
-		at(b.portsTaken, namedHealthCheckPortTaken).Off()
-		at(b.portsTaken, missingHealthCheckPortAssigned).Wrap(func(right allocating) allocating {
+	{rulebook.Fault("health-check-not-reserved", "Health check node ports are not reserved.",
+		spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortChosen, spec.APIHealthCheckNodePortInUse), func(b *book) {
+		portsTaken.Find(b, namedHealthCheckPortTaken).Off()
+		portsTaken.Find(b, missingHealthCheckPortAssigned).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				named := svc.Spec.HealthCheckNodePort
 				err := right(t, svc, old)
@@ -167,8 +192,9 @@ var healthCheckFaults = []wrong{
 			}
 		})
 	}},
-	{fault.TypeChangeLeaksHealthPort, func(b *book) {
-		at(b.portsFreed, uselessHealthCheckPortFreed).Wrap(func(right allocating) allocating {
+	{rulebook.Fault("type-change-leaks-health-check-node-port", "A type change clears healthCheckNodePort but does not release the port.",
+		spec.APITypeChange, spec.APIHealthCheckNodePortCleared), func(b *book) {
+		portsFreed.Find(b, uselessHealthCheckPortFreed).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if svc.Spec.Type != old.Spec.Type {
 					return nil
@@ -177,12 +203,17 @@ var healthCheckFaults = []wrong{
 			}
 		})
 	}},
-	{fault.HealthCheckUpdateLeaks, func(b *book) { at(b.portsFreed, uselessHealthCheckPortFreed).Off() }},
-	{fault.HealthCheckDeletionLeaks, func(b *book) { at(b.releases, deletedHealthCheckPortFreed).Off() }},
+	{rulebook.Fault("health-check-update-leaks", "A health check node port that is no longer needed is not released.",
+		spec.APIHealthCheckNodePortCleared, spec.APITypeChange), func(b *book) { portsFreed.Find(b, uselessHealthCheckPortFreed).Off() }},
+	{rulebook.Fault("health-check-deletion-leaks", "Deleting a Service does not release its health check node port.",
+		spec.APIHealthCheckNodePortReleased), func(b *book) { releasedOnDelete.Find(b, deletedHealthCheckPortFreed).Off() }},
 
-	{fault.HealthCheckNotCleared, func(b *book) { at(b.clears, healthCheckPortCleared).Off() }},
-	{fault.HealthCheckUnneeded, func(b *book) { at(b.checks, healthCheckPortByType).Off() }},
-	{fault.HealthCheckMutable, func(b *book) { at(b.updateChecks, healthCheckPortImmutable).Off() }},
+	{rulebook.Fault("health-check-not-cleared", "A health check node port that is no longer needed is not cleared.",
+		spec.APIHealthCheckNodePortCleared), func(b *book) { clearedOnUpdate.Find(b, healthCheckPortCleared).Off() }},
+	{rulebook.Fault("health-check-unneeded", "healthCheckNodePort is accepted on a Service that does not need it.",
+		spec.APIHealthCheckNodePortUnneeded), func(b *book) { serviceChecks.Find(b, healthCheckPortByType).Off() }},
+	{rulebook.Fault("health-check-mutable", "The health check node port can be changed.",
+		spec.APIHealthCheckNodePortImmutable), func(b *book) { updateChecks.Find(b, healthCheckPortImmutable).Off() }},
 }
 
 // inOrder is a fault: an update, or a dry run of one, gets its node ports in the order of its ports. draw is for one that it leaves to the server, after the
@@ -190,7 +221,7 @@ var healthCheckFaults = []wrong{
 func inOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
 	return func(right allocating) allocating {
 		return func(t *Transaction, svc, old *corev1.Service) error {
-			if old == nil || dryRuns && !t.dryRun || !t.rules.nodePortsWanted.Do(svc) {
+			if old == nil || dryRuns && !t.dryRun || !nodePortsWanted.In(t.rules.book).Do(svc) {
 				return right(t, svc, old)
 			}
 			held, highest := nodePortsHeld(old), int32(0)
@@ -200,9 +231,9 @@ func inOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i
 					if err := draw(t, svc, old, i, highest); err != nil {
 						return err
 					}
-				} else if !slices.Contains(held, int(port.NodePort)) && !t.rules.nodePortShared.Do(svc, i, false) {
+				} else if !slices.Contains(held, int(port.NodePort)) && !nodePortShared.In(t.rules.book).Do(svc, i, false) {
 					if err := t.takePort(int(port.NodePort)); err != nil {
-						return t.rules.nodePortRefused.Do(svc, i, err)
+						return nodePortRefused.In(t.rules.book).Do(svc, i, err)
 					}
 				}
 				highest = max(highest, port.NodePort)

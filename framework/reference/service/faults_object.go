@@ -10,36 +10,40 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with the metadata, the selector and the topology annotations.
 var objectFaults = []wrong{
-	{fault.NotRatcheted, func(b *book) { b.storedStays.Off() }},
+	{rulebook.Fault("not-ratcheted", "An update is rejected if unchanged, stored addresses fail the current validation rules.",
+		spec.APIRatcheting), func(b *book) { storedStays.In(b).Off() }},
 
-	{fault.NameStartsWithLetter, func(b *book) { b.nameSyntax.Replace(nameOf(apivalidation.NameIsDNS1035Label)) }},
-	{fault.NameSubdomain, func(b *book) { b.nameSyntax.Replace(nameOf(apivalidation.NameIsDNSSubdomain)) }},
-	{fault.NameShort, func(b *book) {
-		b.createChecks = after(b.createChecks, metadataValid, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("name-starts-with-letter", "Service names must start with a letter in every Kubernetes version.",
+		spec.APINameLeadingDigit), func(b *book) { nameSyntax.In(b).Replace(nameOf(apivalidation.NameIsDNS1035Label)) }},
+	{rulebook.Fault("name-subdomain", "A DNS subdomain is accepted as a Service name.",
+		spec.APINameLabel), func(b *book) { nameSyntax.In(b).Replace(nameOf(apivalidation.NameIsDNSSubdomain)) }},
+	{rulebook.Fault("name-short", "Service names are limited to 24 characters.", spec.APINameLabel), func(b *book) {
+		createChecks.InsertAfter(b, metadataValid, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Name) > 24 {
 				return field.ErrorList{field.TooLong(metadataPath.Child("name"), svc.Name, 24)}
 			}
 			return nil
 		})
 	}},
-	{fault.LabelsUnchecked, metadataJudgedAs(func(m *metav1.ObjectMeta) { m.Labels = nil })},
-	{fault.AnnotationsUnchecked, metadataJudgedAs(func(m *metav1.ObjectMeta) {
+	{rulebook.Fault("labels-unchecked", "Labels are not validated.", spec.APILabelSyntax), metadataJudgedAs(func(m *metav1.ObjectMeta) { m.Labels = nil })},
+	{rulebook.Fault("annotations-unchecked", "Annotation keys are not validated.", spec.APIAnnotationSyntax), metadataJudgedAs(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
 		maps.DeleteFunc(m.Annotations, func(key, _ string) bool { return len(validation.IsQualifiedName(strings.ToLower(key))) > 0 })
 	})},
-	{fault.AnnotationsUnlimited, metadataJudgedAs(func(m *metav1.ObjectMeta) {
+	{rulebook.Fault("annotations-unlimited", "Annotations have no size limit.", spec.APIAnnotationsSize), metadataJudgedAs(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
 		for key := range m.Annotations {
 			m.Annotations[key] = ""
 		}
 	})},
-	{fault.AnnotationsShort, func(b *book) {
-		b.createChecks = after(b.createChecks, metadataValid, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("annotations-short", "Annotations are limited to 64 KiB.", spec.APIAnnotationsSize), func(b *book) {
+		createChecks.InsertAfter(b, metadataValid, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			for key, value := range svc.Annotations {
 				if len(value) > 64<<10 {
 					return field.ErrorList{field.TooLong(metadataPath.Child("annotations").Key(key), "", 64<<10)}
@@ -48,12 +52,15 @@ var objectFaults = []wrong{
 			return nil
 		})
 	}},
-	{fault.OwnersUnchecked, metadataJudgedAs(func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })},
-	{fault.FinalizersUnqualified, func(b *book) { at(b.createChecks, finalizersQualified).Off() }},
+	{rulebook.Fault("owners-unchecked", "A Service can have several controller owner references.",
+		spec.APIOwnerOneController), metadataJudgedAs(func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })},
+	{rulebook.Fault("finalizers-unqualified", "Finalizers without a domain prefix are accepted.",
+		spec.APIFinalizerQualified), func(b *book) { createChecks.Find(b, finalizersQualified).Off() }},
 
-	{fault.TopologyMismatchAccepted, func(b *book) { at(b.checks, topologyAnnotationsAgree).Off() }},
-	{fault.TopologyDeprecatedGone, func(b *book) {
-		at(b.checks, topologyAnnotationsAgree).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("topology-mismatch-accepted", "The topology-mode and topology-aware-hints annotations can have different values.",
+		spec.APITopologyAnnotationMismatch), func(b *book) { serviceChecks.Find(b, topologyAnnotationsAgree).Off() }},
+	{rulebook.Fault("topology-deprecated-gone", "The deprecated topology-aware-hints annotation is rejected.", spec.APITopologyAnnotation), func(b *book) {
+		serviceChecks.Find(b, topologyAnnotationsAgree).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if _, deprecated := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; deprecated {
 				return field.ErrorList{field.Forbidden(metadataPath.Child("annotations").Key(corev1.DeprecatedAnnotationTopologyAwareHints), "is gone")}
 			}
@@ -61,8 +68,8 @@ var objectFaults = []wrong{
 		}))
 	}},
 
-	{fault.SelectorEmptyValue, func(b *book) {
-		b.checks = after(b.checks, selectorSyntax, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
+	{rulebook.Fault("selector-empty-value", "Empty selector values are rejected.", spec.APISelectorSyntax), func(b *book) {
+		serviceChecks.InsertAfter(b, selectorSyntax, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
 			for key, value := range svc.Spec.Selector {
 				if value == "" {
 					errs = append(errs, field.Required(selectorPath.Key(key), ""))
@@ -71,17 +78,19 @@ var objectFaults = []wrong{
 			return errs
 		})
 	}},
-	{fault.SelectorUnchecked, func(b *book) { at(b.checks, selectorSyntax).Off() }},
-	{fault.SelectorNoAlias, func(b *book) {
-		at(b.checks, selectorSyntax).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("selector-unchecked", "Keys and values of a selector are not validated.",
+		spec.APISelectorSyntax), func(b *book) { serviceChecks.Find(b, selectorSyntax).Off() }},
+	{rulebook.Fault("selector-no-alias", "An ExternalName Service with a selector is rejected.", spec.APISelectorExternalName), func(b *book) {
+		serviceChecks.Find(b, selectorSyntax).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Selector) > 0 && !hasClusterIP(svc) {
 				return field.ErrorList{field.Forbidden(selectorPath, "may not be set for ExternalName services")}
 			}
 			return nil
 		}))
 	}},
-	{fault.SelectorNeeded, func(b *book) {
-		at(b.checks, selectorSyntax).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("selector-needed", "A selector is required, except on ExternalName Services and in the default namespace.",
+		spec.APISelectorOptional), func(b *book) {
+		serviceChecks.Find(b, selectorSyntax).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Selector) == 0 && hasClusterIP(svc) && svc.Namespace != metav1.NamespaceDefault {
 				return field.ErrorList{field.Required(selectorPath, "")}
 			}
@@ -93,7 +102,7 @@ var objectFaults = []wrong{
 // metadataJudgedAs has the metadata of a new Service judged as if it were what change makes of it.
 func metadataJudgedAs(change func(*metav1.ObjectMeta)) func(*book) {
 	return func(b *book) {
-		at(b.createChecks, metadataValid).Wrap(func(right checking) checking {
+		createChecks.Find(b, metadataValid).Wrap(func(right checking) checking {
 			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
 				changed := &corev1.Service{ObjectMeta: svc.ObjectMeta}
 				change(&changed.ObjectMeta)

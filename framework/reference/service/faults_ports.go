@@ -10,56 +10,59 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with ports.
 var portFaults = []wrong{
-	{fault.PortDefault80, func(b *book) {
-		b.portDefaults = before(b.portDefaults, protocolDefault, func(svc *corev1.Service, i int) {
+	{rulebook.Fault("port-default-80", "spec.ports[].port defaults to 80.", spec.APIPortRequired, spec.APIPortValues), func(b *book) {
+		portDefaults.InsertBefore(b, protocolDefault, func(svc *corev1.Service, i int) {
 			if svc.Spec.Ports[i].Port == 0 {
 				svc.Spec.Ports[i].Port = 80
 			}
 		})
 	}},
-	{fault.ProtocolDefaultUDP, func(b *book) {
-		at(b.portDefaults, protocolDefault).Replace(func(svc *corev1.Service, i int) {
+	{rulebook.Fault("protocol-default-udp", "spec.ports[].protocol defaults to UDP.", spec.APIPortProtocolDefault), func(b *book) {
+		portDefaults.Find(b, protocolDefault).Replace(func(svc *corev1.Service, i int) {
 			if port := &svc.Spec.Ports[i]; port.Protocol == "" {
 				port.Protocol = corev1.ProtocolUDP
 			}
 		})
 	}},
-	{fault.TargetPortOfFirst, func(b *book) {
-		at(b.portDefaults, targetPortDefault).Replace(func(svc *corev1.Service, i int) {
+	{rulebook.Fault("target-port-of-first", "targetPort defaults to the number of the Service's first port.", spec.APITargetPortDefault), func(b *book) {
+		portDefaults.Find(b, targetPortDefault).Replace(func(svc *corev1.Service, i int) {
 			if port := &svc.Spec.Ports[i]; namesNoTargetPort(port) {
 				port.TargetPort = intstr.FromInt32(svc.Spec.Ports[0].Port)
 			}
 		})
 	}},
-	{fault.TargetPortNameLost, func(b *book) {
-		b.portDefaults = after(b.portDefaults, targetPortDefault, func(svc *corev1.Service, i int) {
+	{rulebook.Fault("target-port-name-lost", "A named targetPort is replaced with the value of port.", spec.APITargetPortKinds), func(b *book) {
+		portDefaults.InsertAfter(b, targetPortDefault, func(svc *corev1.Service, i int) {
 			if port := &svc.Spec.Ports[i]; port.TargetPort.Type == intstr.String {
 				port.TargetPort = intstr.FromInt32(port.Port)
 			}
 		})
 	}},
-	{fault.PortsSorted, func(b *book) {
-		b.defaults = append(b.defaults, bug(func(svc *corev1.Service) {
+	{rulebook.Fault("ports-sorted", "Ports are stored sorted by number.", spec.APIPortsList), func(b *book) {
+		serviceDefaults.Append(b, func(svc *corev1.Service) {
 			slices.SortStableFunc(svc.Spec.Ports, func(a, b corev1.ServicePort) int { return cmp.Compare(a.Port, b.Port) })
-		}))
+		})
 	}},
 
-	{fault.PortsOptional, func(b *book) { at(b.checks, portsNeeded).Off() }},
-	{fault.PortsAlwaysNeeded, func(b *book) {
-		at(b.checks, portsNeeded).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("ports-optional", "A Service with a cluster IP and no ports is accepted.",
+		spec.APIPortsNeeded), func(b *book) { serviceChecks.Find(b, portsNeeded).Off() }},
+	{rulebook.Fault("ports-always-needed", "Headless and ExternalName Services must also have a port.", spec.APIPortsNeeded), func(b *book) {
+		serviceChecks.Find(b, portsNeeded).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Ports) == 0 {
 				return field.ErrorList{field.Required(portsPath, "")}
 			}
 			return nil
 		})
 	}},
-	{fault.BalancerSingleProtocol, func(b *book) {
-		b.checks = before(b.checks, eachPortValid, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
+	{rulebook.Fault("balancer-single-protocol", "All ports of a LoadBalancer Service must use the same protocol.",
+		spec.APILoadBalancerMixedProtocols), func(b *book) {
+		serviceChecks.InsertBefore(b, eachPortValid, func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
 			for i := range svc.Spec.Ports {
 				if isLoadBalancer(svc) && svc.Spec.Ports[i].Protocol != svc.Spec.Ports[0].Protocol {
 					errs = append(errs, field.Invalid(portsPath.Index(i).Child("protocol"), svc.Spec.Ports[i].Protocol, "all ports must have one protocol"))
@@ -68,8 +71,8 @@ var portFaults = []wrong{
 			return errs
 		})
 	}},
-	{fault.PortsDistinctByNumber, func(b *book) {
-		at(b.checks, portsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
+	{rulebook.Fault("ports-distinct-by-number", "Two ports with the same number and different protocols are rejected.", spec.APIPortsDistinct), func(b *book) {
+		serviceChecks.Find(b, portsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
 			for i := range svc.Spec.Ports {
 				number := svc.Spec.Ports[i].Port
 				if slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool { return p.Port == number }) {
@@ -79,23 +82,28 @@ var portFaults = []wrong{
 			return errs
 		})
 	}},
-	{fault.PortsRepeated, func(b *book) { at(b.checks, portsDistinct).Off() }},
+	{rulebook.Fault("ports-repeated", "Two ports with the same number and protocol are accepted.",
+		spec.APIPortsDistinct), func(b *book) { serviceChecks.Find(b, portsDistinct).Off() }},
 
-	{fault.PortNameNever, func(b *book) { at(b.portChecks, portNameNeeded).Off() }},
-	{fault.PortNameAlways, func(b *book) {
-		at(b.portChecks, portNameNeeded).Replace(func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
+	{rulebook.Fault("port-name-never", "Port names are never required.",
+		spec.APIPortNameOptional), func(b *book) { portChecks.Find(b, portNameNeeded).Off() }},
+	{rulebook.Fault("port-name-always", "A port name is required even on a single-port Service.", spec.APIPortNameOptional), func(b *book) {
+		portChecks.Find(b, portNameNeeded).Replace(func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
 			if svc.Spec.Ports[i].Name == "" {
 				return nameRequired(i)
 			}
 			return nil
 		})
 	}},
-	{fault.PortNameDots, func(b *book) { at(b.portChecks, portNameSyntax).Replace(portNameOf(validation.IsDNS1123Subdomain)) }},
-	{fault.PortNameShort, func(b *book) { at(b.portChecks, portNameSyntax).Replace(portNameOf(validation.IsValidPortName)) }},
-	{fault.PortNamesRepeated, func(b *book) { at(b.portChecks, portNamesUnique).Off() }},
+	{rulebook.Fault("port-name-dots", "Port names can contain dots.",
+		spec.APIPortNameSyntax), func(b *book) { portChecks.Find(b, portNameSyntax).Replace(portNameOf(validation.IsDNS1123Subdomain)) }},
+	{rulebook.Fault("port-name-short", "Port names are limited to 15 characters, like named target ports.",
+		spec.APIPortNameSyntax), func(b *book) { portChecks.Find(b, portNameSyntax).Replace(portNameOf(validation.IsValidPortName)) }},
+	{rulebook.Fault("port-names-repeated", "Duplicate port names are accepted.",
+		spec.APIPortNamesUnique), func(b *book) { portChecks.Find(b, portNamesUnique).Off() }},
 
-	{fault.PortNumberBelow65535, func(b *book) {
-		b.portNumber.Wrap(func(right numberChecking) numberChecking {
+	{rulebook.Fault("port-number-below-65535", "Port 65535 is rejected.", spec.APIPortValues, spec.APITargetPortNumber), func(b *book) {
+		portNumber.In(b).Wrap(func(right numberChecking) numberChecking {
 			return func(port int32, path *field.Path) (errs field.ErrorList) {
 				if port == 65535 {
 					errs = append(errs, field.Invalid(path, port, "must be less than 65535"))
@@ -104,9 +112,11 @@ var portFaults = []wrong{
 			}
 		})
 	}},
-	{fault.PortNumberUnchecked, func(b *book) { b.portNumber.Off() }},
-	{fault.SCTPRefused, func(b *book) {
-		b.protocolKnown.Wrap(func(right protocolChecking) protocolChecking {
+	{rulebook.Fault("port-number-unchecked", "Port numbers are not validated.",
+		spec.APIPortRequired, spec.APIPortValues, spec.APITargetPortNumber, spec.APIStatusIngressPortRequired), func(b *book) { portNumber.In(b).Off() }},
+	{rulebook.Fault("sctp-refused", "Protocol SCTP is rejected.",
+		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol, spec.APILoadBalancerMixedProtocols), func(b *book) {
+		protocolKnown.In(b).Wrap(func(right protocolChecking) protocolChecking {
 			return func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
 				if protocol == corev1.ProtocolSCTP {
 					return unknownProtocol(protocol, path)
@@ -115,8 +125,9 @@ var portFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ProtocolUnchecked, func(b *book) {
-		b.protocolKnown.Replace(func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
+	{rulebook.Fault("protocol-unchecked", "spec.ports[].protocol accepts any string.",
+		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol), func(b *book) {
+		protocolKnown.In(b).Replace(func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
 			if protocol == "" {
 				return field.ErrorList{field.Required(path, "")}
 			}
@@ -124,17 +135,19 @@ var portFaults = []wrong{
 		})
 	}},
 
-	{fault.TargetPortAnyLabel, func(b *book) { at(b.portChecks, targetPortName).Replace(targetPortNameOf(validation.IsDNS1123Label)) }},
-	{fault.TargetPortLetterFirst, func(b *book) {
-		b.portChecks = before(b.portChecks, targetPortName, func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
+	{rulebook.Fault("target-port-any-label", "Any DNS label is accepted as a named targetPort.",
+		spec.APITargetPortName), func(b *book) { portChecks.Find(b, targetPortName).Replace(targetPortNameOf(validation.IsDNS1123Label)) }},
+	{rulebook.Fault("target-port-letter-first", "A named targetPort must start with a letter.", spec.APITargetPortName), func(b *book) {
+		portChecks.InsertBefore(b, targetPortName, func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
 			if target := &svc.Spec.Ports[i].TargetPort; target.Type == intstr.String && target.StrVal != "" && target.StrVal[0] <= '9' {
 				return field.ErrorList{field.Invalid(targetPortPath(i), target.StrVal, "must begin with a letter")}
 			}
 			return nil
 		})
 	}},
-	{fault.TargetPortSameNoVIP, func(b *book) {
-		b.portChecks = after(b.portChecks, targetPortName, func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
+	{rulebook.Fault("target-port-same-headless", "A headless Service is rejected if targetPort differs from port.",
+		spec.APITargetPortHeadless), func(b *book) {
+		portChecks.InsertAfter(b, targetPortName, func(_ *Rules, svc *corev1.Service, i int) field.ErrorList {
 			if port := &svc.Spec.Ports[i]; isHeadless(svc) && port.TargetPort != intstr.FromInt32(port.Port) {
 				return field.ErrorList{field.Invalid(targetPortPath(i), port.TargetPort.String(), "must be the port")}
 			}
@@ -142,14 +155,20 @@ var portFaults = []wrong{
 		})
 	}},
 
-	{fault.AppProtocolLowerCase, refuseAppProtocol(func(protocol, _ string, _ bool) bool { return protocol != strings.ToLower(protocol) })},
-	{fault.AppProtocolPrefixNeeded, refuseAppProtocol(func(_, _ string, prefixed bool) bool { return !prefixed })},
-	{fault.AppProtocolNoForeign, refuseAppProtocol(func(_, prefix string, prefixed bool) bool { return prefixed && prefix != "kubernetes.io" })},
-	{fault.AppProtocolNoKubernetes, refuseAppProtocol(func(_, prefix string, prefixed bool) bool { return prefixed && prefix == "kubernetes.io" })},
-	{fault.AppProtocolUnchecked, func(b *book) { at(b.portChecks, appProtocolSyntax).Off() }},
+	{rulebook.Fault("app-protocol-lower-case", "appProtocol rejects uppercase letters.",
+		spec.APIAppProtocolSyntax), refuseAppProtocol(func(protocol, _ string, _ bool) bool { return protocol != strings.ToLower(protocol) })},
+	{rulebook.Fault("app-protocol-prefix-needed", "appProtocol requires a prefix.",
+		spec.APIAppProtocolStandardNames, spec.APIAppProtocolSyntax), refuseAppProtocol(func(_, _ string, prefixed bool) bool { return !prefixed })},
+	{rulebook.Fault("app-protocol-no-foreign", "appProtocol rejects every prefix except kubernetes.io.",
+		spec.APIAppProtocolPrefixedNames, spec.APIAppProtocolSyntax),
+		refuseAppProtocol(func(_, prefix string, prefixed bool) bool { return prefixed && prefix != "kubernetes.io" })},
+	{rulebook.Fault("app-protocol-no-kubernetes", "appProtocol rejects the kubernetes.io prefix.",
+		spec.APIAppProtocolKubernetesNames), refuseAppProtocol(func(_, prefix string, prefixed bool) bool { return prefixed && prefix == "kubernetes.io" })},
+	{rulebook.Fault("app-protocol-unchecked", "appProtocol accepts any string.",
+		spec.APIAppProtocolSyntax), func(b *book) { portChecks.Find(b, appProtocolSyntax).Off() }},
 
-	{fault.LowPortsOnly, func(b *book) {
-		b.familiesDecided.Wrap(func(right allocating) allocating {
+	{rulebook.Fault("low-ports-only", "Ports above 32767 are rejected.", spec.AllocAnyPort), func(b *book) {
+		familiesDecided.In(b).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if err := right(t, svc, old); err != nil || old != nil {
 					return err
@@ -157,7 +176,7 @@ var portFaults = []wrong{
 				return refuseHighPorts(svc)
 			}
 		})
-		b.update.Wrap(func(right updating) updating {
+		clearBeforeValidation.In(b).Wrap(func(right updating) updating {
 			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
 				if err := refuseHighPorts(svc); err != nil {
 					return nil, err
@@ -171,7 +190,7 @@ var portFaults = []wrong{
 // refuseAppProtocol is a fault: some application protocols are refused, by their text and the prefix that it may have.
 func refuseAppProtocol(unknown func(protocol, prefix string, prefixed bool) bool) func(*book) {
 	return func(b *book) {
-		at(b.portChecks, appProtocolSyntax).Wrap(func(right portChecking) portChecking {
+		portChecks.Find(b, appProtocolSyntax).Wrap(func(right portChecking) portChecking {
 			return func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
 				if protocol := svc.Spec.Ports[i].AppProtocol; protocol != nil {
 					prefix, _, prefixed := strings.Cut(*protocol, "/")

@@ -6,37 +6,49 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with the status.
 var statusFaults = []wrong{
-	{fault.StatusOnCreate, func(b *book) { at(b.prepares, newHasNoStatus).Off() }},
-	{fault.StatusClearedBySpec, func(b *book) {
-		at(b.keeps, updateKeepsStatus).Replace(func(_ *Rules, svc, _ *corev1.Service) { svc.Status = corev1.ServiceStatus{} })
+	{rulebook.Fault("status-on-create", "A create stores the status that is sent with it.",
+		spec.APIStatusIgnored), func(b *book) { createPreparations.Find(b, newHasNoStatus).Off() }},
+	{rulebook.Fault("status-cleared-by-spec", "An update of the main resource clears the status.", spec.APISpecKeepsStatus), func(b *book) {
+		keptOnUpdate.Find(b, updateKeepsStatus).Replace(func(_ *Rules, svc, _ *corev1.Service) { svc.Status = corev1.ServiceStatus{} })
 	}},
-	{fault.StatusOnUpdate, func(b *book) { at(b.keeps, updateKeepsStatus).Off() }},
+	{rulebook.Fault("status-on-update", "An update stores the status that is sent with it.",
+		spec.APIStatusIgnored, spec.APISpecKeepsStatus), func(b *book) { keptOnUpdate.Find(b, updateKeepsStatus).Off() }},
 
-	{fault.StatusTakesSpec, func(b *book) { at(b.statusKeeps, statusUpdateKeepsSpec).Off() }},
-	{fault.StatusNotStored, mendStatus(func(svc, old *corev1.Service) { svc.Status = *old.Status.DeepCopy() })},
-	{fault.StatusKeepsMetadata, mendStatus(func(svc, old *corev1.Service) { svc.Labels, svc.Annotations = old.Labels, old.Annotations })},
-	{fault.ConditionsDropped, mendStatus(func(svc, old *corev1.Service) { svc.Status.Conditions = old.Status.Conditions })},
-	{fault.IngressFirstOnly, mendStatus(func(svc, _ *corev1.Service) {
+	{rulebook.Fault("status-takes-spec", "The status subresource stores the spec that is sent with it.",
+		spec.APIStatusKeepsSpec), func(b *book) { statusKeeps.Find(b, statusUpdateKeepsSpec).Off() }},
+	{rulebook.Fault("status-not-stored", "The status subresource stores no status.",
+		spec.APIStatusStored), mendStatus(func(svc, old *corev1.Service) { svc.Status = *old.Status.DeepCopy() })},
+	{rulebook.Fault("status-keeps-metadata", "The status subresource ignores changes to labels and annotations.",
+		spec.APIStatusMetadata), mendStatus(func(svc, old *corev1.Service) { svc.Labels, svc.Annotations = old.Labels, old.Annotations })},
+	{rulebook.Fault("conditions-dropped", "Conditions are not stored.",
+		spec.APIStatusConditions), mendStatus(func(svc, old *corev1.Service) { svc.Status.Conditions = old.Status.Conditions })},
+	{rulebook.Fault("ingress-first-only", "Only the first entry in status.loadBalancer.ingress is stored.",
+		spec.APIStatusIngress), mendStatus(func(svc, _ *corev1.Service) {
 		if ingress := svc.Status.LoadBalancer.Ingress; len(ingress) > 1 {
 			svc.Status.LoadBalancer.Ingress = ingress[:1]
 		}
 	})},
-	{fault.PortStatusDropped, mendStatus(func(svc, _ *corev1.Service) {
+	{rulebook.Fault("port-status-dropped", "status.loadBalancer.ingress[].ports is not stored.",
+		spec.APIStatusIngressPorts, spec.APIStatusIngressPortError), mendStatus(func(svc, _ *corev1.Service) {
 		for i := range svc.Status.LoadBalancer.Ingress {
 			svc.Status.LoadBalancer.Ingress[i].Ports = nil
 		}
 	})},
 
-	{fault.IngressNotCleared, func(b *book) { at(b.clears, balancerStatusCleared).Off() }},
-	{fault.IngressAnyType, func(b *book) { b.ingressByType.Off() }},
-	{fault.IngressHostnameAlone, func(b *book) {
-		b.ingressChecks = before(b.ingressChecks, ingressIPSyntax,
+	{rulebook.Fault("ingress-not-cleared", "A type change does not clear status.loadBalancer.ingress.",
+		spec.APIStatusLoadBalancerCleared), func(b *book) { clearedOnUpdate.Find(b, balancerStatusCleared).Off() }},
+	{rulebook.Fault("ingress-any-type", "status.loadBalancer.ingress is accepted on every type.",
+		spec.APIStatusLoadBalancerType), func(b *book) { ingressByType.In(b).Off() }},
+	{rulebook.Fault("ingress-hostname-alone", "A load balancer ingress entry with a hostname and no ip is rejected.",
+		spec.APIStatusIngressHostname, spec.APIStatusIngress), func(b *book) {
+		ingressChecks.InsertBefore(b, ingressIPSyntax,
 			func(_ *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, _ []string) field.ErrorList {
 				if ingress.IP == "" {
 					return field.ErrorList{field.Required(path.Child("ip"), "")}
@@ -44,8 +56,8 @@ var statusFaults = []wrong{
 				return nil
 			})
 	}},
-	{fault.IngressIPv4Only, func(b *book) {
-		at(b.ingressChecks, ingressIPSyntax).Wrap(func(right ingressChecking) ingressChecking {
+	{rulebook.Fault("ingress-ipv4-only", "status.loadBalancer.ingress[].ip rejects IPv6 addresses.", spec.APIStatusIngressIP), func(b *book) {
+		ingressChecks.Find(b, ingressIPSyntax).Wrap(func(right ingressChecking) ingressChecking {
 			return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
 				if addr, ok := parseIP(ingress.IP); ok && addr.Is6() {
 					return field.ErrorList{field.Invalid(path.Child("ip"), ingress.IP, "must be an IPv4 address")}
@@ -54,12 +66,18 @@ var statusFaults = []wrong{
 			}
 		})
 	}},
-	{fault.IngressIPSloppy, func(b *book) { b.ingressIPStrict.Off() }},
-	{fault.IngressIPUnchecked, func(b *book) { at(b.ingressChecks, ingressIPSyntax).Off() }},
-	{fault.IPModeDefaultProxy, func(b *book) { at(b.defaults, ipModeDefault).Replace(defaultIPModeOf(corev1.LoadBalancerIPModeProxy)) }},
-	{fault.IPModeWithoutIP, func(b *book) { at(b.ingressChecks, ipModeNeedsIP).Off() }},
-	{fault.IPModeVIPOnly, func(b *book) {
-		at(b.ingressChecks, ipModeKnown).Wrap(func(right ingressChecking) ingressChecking {
+	{rulebook.Fault("ingress-ip-sloppy", "status.loadBalancer.ingress[].ip accepts leading zeros.",
+		spec.APIStatusIngressIPStrict), func(b *book) { ingressIPStrict.In(b).Off() }},
+	{rulebook.Fault("ingress-ip-unchecked", "status.loadBalancer.ingress[].ip accepts any string.",
+		spec.APIStatusIngressIP, spec.APIStatusIngressIPStrict), func(b *book) { ingressChecks.Find(b, ingressIPSyntax).Off() }},
+	{rulebook.Fault("ip-mode-default-proxy", "ipMode is Proxy by default.",
+		spec.APIStatusIngressIPModeDefault), func(b *book) {
+		serviceDefaults.Find(b, ipModeDefault).Replace(defaultIPModeOf(corev1.LoadBalancerIPModeProxy))
+	}},
+	{rulebook.Fault("ip-mode-without-ip", "ipMode is accepted without an IP.",
+		spec.APIStatusIngressIPMode), func(b *book) { ingressChecks.Find(b, ipModeNeedsIP).Off() }},
+	{rulebook.Fault("ip-mode-vip-only", "ipMode Proxy is rejected.", spec.APIStatusIngressIPModeValues), func(b *book) {
+		ingressChecks.Find(b, ipModeKnown).Wrap(func(right ingressChecking) ingressChecking {
 			return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
 				if ingress.IP != "" && ingress.IPMode != nil && *ingress.IPMode == corev1.LoadBalancerIPModeProxy {
 					return unknownIPMode(ingress, path)
@@ -68,14 +86,17 @@ var statusFaults = []wrong{
 			}
 		})
 	}},
-	{fault.IPModeUnchecked, func(b *book) {
-		at(b.ingressChecks, ipModeNeedsIP).Off()
-		at(b.ingressChecks, ipModeKnown).Off()
+	{rulebook.Fault("ip-mode-unchecked", "ipMode accepts any string.", spec.APIStatusIngressIPModeValues), func(b *book) {
+		ingressChecks.Find(b, ipModeNeedsIP).Off()
+		ingressChecks.Find(b, ipModeKnown).Off()
 	}},
-	{fault.IngressHostnameUnchecked, func(b *book) { at(b.ingressChecks, ingressHostnameSyntax).Off() }},
-	{fault.PortStatusUnchecked, func(b *book) { at(b.ingressChecks, portStatusValid).Off() }},
-	{fault.PortErrorBuiltInOnly, func(b *book) {
-		b.portErrorSyntax.Wrap(func(right portErrorChecking) portErrorChecking {
+	{rulebook.Fault("ingress-hostname-unchecked", "status.loadBalancer.ingress[].hostname accepts any string.",
+		spec.APIStatusIngressHostname), func(b *book) { ingressChecks.Find(b, ingressHostnameSyntax).Off() }},
+	{rulebook.Fault("port-status-unchecked", "status.loadBalancer.ingress[].ports is not validated.",
+		spec.APIStatusIngressPortRequired, spec.APIStatusIngressPortProtocol, spec.APIStatusIngressPortErrorSyntax),
+		func(b *book) { ingressChecks.Find(b, portStatusValid).Off() }},
+	{rulebook.Fault("port-error-built-in-only", "Port status errors with a provider prefix are rejected.", spec.APIStatusIngressPortError), func(b *book) {
+		portErrorSyntax.In(b).Wrap(func(right portErrorChecking) portErrorChecking {
 			return func(text string, path *field.Path) field.ErrorList {
 				if errs := right(text, path); len(errs) > 0 || !strings.Contains(text, "/") {
 					return errs
@@ -84,33 +105,41 @@ var statusFaults = []wrong{
 			}
 		})
 	}},
-	{fault.ConditionsUnchecked, func(b *book) { at(b.statusChecks, conditionsValid).Off() }},
+	{rulebook.Fault("conditions-unchecked", "Conditions are not validated.",
+		spec.APIStatusConditionFields, spec.APIStatusConditionTypes), func(b *book) { statusChecks.Find(b, conditionsValid).Off() }},
 }
 
 // mendStatus is a fault: a status that is written is changed before anybody looks at it.
 func mendStatus(mend func(svc, old *corev1.Service)) func(*book) {
 	return func(b *book) {
-		b.statusKeeps = append(b.statusKeeps, bug(func(_ *Rules, svc, old *corev1.Service) { mend(svc, old) }))
+		statusKeeps.Append(b, func(_ *Rules, svc, old *corev1.Service) { mend(svc, old) })
 	}
 }
 
 // What clients can be not warned of.
 var warningFaults = []wrong{
-	{fault.NoWarningTopologyHints, silence(topologyHintsWarned)},
-	{fault.NoWarningHeadless, silence(headlessIgnoresWarned)},
-	{fault.NoWarningIgnoredIPs, silence(aliasIgnoresExternalIPsWarned)},
-	{fault.ExternalNameSilent, silence(externalNameIgnoredWarned)},
-	{fault.NoWarningClusterIP, silence(clusterIPFormWarned)},
-	{fault.NoWarningNotCanonical, silence(clusterIPFormWarned, externalIPFormWarned, balancerIPFormWarned, sourceRangeFormWarned)},
-	{fault.NoWarningExternalIPs, silence(externalIPsWarned)},
-	{fault.NoWarningPreferClose, silence(preferCloseWarned)},
+	{rulebook.Fault("no-warning-topology-hints", "No deprecation warning is returned for the topology-aware-hints annotation.",
+		spec.APIWarningTopologyHints), silence(topologyHintsWarned)},
+	{rulebook.Fault("no-warning-headless", "No warning is returned for fields that a headless Service ignores.",
+		spec.APIWarningHeadlessIgnored), silence(headlessIgnoresWarned)},
+	{rulebook.Fault("no-warning-ignored-external-ips", "No warning is returned for externalIPs on an ExternalName Service.",
+		spec.APIWarningExternalIPsIgnored), silence(aliasIgnoresExternalIPsWarned)},
+	{rulebook.Fault("externalname-silent", "externalName is stored without a warning on types other than ExternalName.",
+		spec.APIExternalNameType, spec.APIWarningExternalNameIgnored), silence(externalNameIgnoredWarned)},
+	{rulebook.Fault("no-warning-cluster-ip-not-canonical", "No warning is returned for non-canonical cluster IPs.",
+		spec.APIWarningClusterIPNotCanonical), silence(clusterIPFormWarned)},
+	{rulebook.Fault("no-warning-not-canonical", "No warning is returned for non-canonical IP addresses.",
+		spec.APIWarningNotCanonical, spec.APIWarningClusterIPNotCanonical),
+		silence(clusterIPFormWarned, externalIPFormWarned, balancerIPFormWarned, sourceRangeFormWarned)},
+	{rulebook.Fault("no-warning-external-ips", "No deprecation warning is returned for externalIPs.", spec.APIWarningExternalIPs), silence(externalIPsWarned)},
+	{rulebook.Fault("no-warning-prefer-close", "No deprecation warning is returned for PreferClose.", spec.APIWarningPreferClose), silence(preferCloseWarned)},
 }
 
 // silence is a fault: nobody is warned.
 func silence(warnings ...rule.Rule[warning]) func(*book) {
 	return func(b *book) {
 		for _, w := range warnings {
-			at(b.warnings, w).Off()
+			warningRules.Find(b, w).Off()
 		}
 	}
 }

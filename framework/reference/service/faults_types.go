@@ -6,90 +6,104 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // What can be wrong with types and their changes.
 var typeFaults = []wrong{
-	{fault.TypeDefaultNodePort, func(b *book) { at(b.defaults, typeDefault).Replace(defaultTypeOf(corev1.ServiceTypeNodePort)) }},
-	{fault.TypeIncomplete, func(b *book) {
-		at(b.checks, typeKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("type-default-nodeport", "spec.type defaults to NodePort.",
+		spec.APITypeDefault), func(b *book) { serviceDefaults.Find(b, typeDefault).Replace(defaultTypeOf(corev1.ServiceTypeNodePort)) }},
+	{rulebook.Fault("type-incomplete", "Type ExternalName is not recognized.", spec.APITypeValues), func(b *book) {
+		serviceChecks.Find(b, typeKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if svc.Spec.Type == corev1.ServiceTypeExternalName {
 				return unknownType(svc)
 			}
 			return nil
 		}))
 	}},
-	{fault.TypeNotValidated, func(b *book) {
-		at(b.checks, typeKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("type-not-validated", "spec.type accepts any string.", spec.APITypeValues), func(b *book) {
+		serviceChecks.Find(b, typeKnown).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if svc.Spec.Type == "" {
 				return field.ErrorList{field.Required(typePath, "")}
 			}
 			return nil
 		})
 	}},
-	{fault.HeadlessAnyType, func(b *book) { at(b.checks, headlessType).Off() }},
+	{rulebook.Fault("headless-any-type", "A NodePort or LoadBalancer Service can be headless.",
+		spec.APIHeadlessType), func(b *book) { serviceChecks.Find(b, headlessType).Off() }},
 
-	{fault.ExternalNameAddressed, func(b *book) { b.typeHasClusterIPs.Replace(always) }},
-	{fault.ExternalNameOptional, func(b *book) { at(b.checks, externalNameNeeded).Off() }},
-	{fault.ExternalNameNeedsDot, func(b *book) {
-		b.checks = before(b.checks, externalNameSyntax, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("externalname-addressed", "An ExternalName Service gets IP families and cluster IPs like any other Service.",
+		spec.APITypeExternalName, spec.APIClusterIPExternalNameRefused, spec.APIIPFamiliesExternalName, spec.APITypeChange),
+		func(b *book) { typeHasClusterIPs.In(b).Replace(always) }},
+	{rulebook.Fault("externalname-optional", "An ExternalName Service without externalName is accepted.",
+		spec.APIExternalNameRequired), func(b *book) { serviceChecks.Find(b, externalNameNeeded).Off() }},
+	{rulebook.Fault("externalname-needs-dot", "A single-label externalName is rejected.", spec.APIExternalNameSyntax), func(b *book) {
+		serviceChecks.InsertBefore(b, externalNameSyntax, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if name, ok := aliasOf(svc); ok && name != "" && !strings.Contains(name, ".") {
 				return field.ErrorList{field.Invalid(externalNamePath, name, "should be a domain with at least two segments separated by dots")}
 			}
 			return nil
 		})
 	}},
-	{fault.ExternalNameDotRefused, func(b *book) {
-		b.checks = before(b.checks, externalNameSyntax, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	{rulebook.Fault("externalname-dot-refused", "An externalName with a trailing dot is rejected.", spec.APIExternalNameTrailingDot), func(b *book) {
+		serviceChecks.InsertBefore(b, externalNameSyntax, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if svc.Spec.Type == corev1.ServiceTypeExternalName && strings.HasSuffix(svc.Spec.ExternalName, ".") {
 				return field.ErrorList{field.Invalid(externalNamePath, svc.Spec.ExternalName, "must not end in a dot")}
 			}
 			return nil
 		})
 	}},
-	{fault.ExternalNameNotValidated, func(b *book) { at(b.checks, externalNameSyntax).Off() }},
+	{rulebook.Fault("externalname-not-validated", "externalName accepts any string.",
+		spec.APIExternalNameSyntax), func(b *book) { serviceChecks.Find(b, externalNameSyntax).Off() }},
 
-	{fault.UpdateDropsChanges, func(b *book) {
-		b.clears = before(b.clears, clusterIPsCleared, func(_ *Rules, svc, old *corev1.Service) {
+	{rulebook.Fault("update-drops-changes", "A type change clears fields even if the same request modifies them.",
+		spec.APIUpdateClearsUnchanged, spec.APIClusterIPToExternalName), func(b *book) {
+		clearedOnUpdate.InsertBefore(b, clusterIPsCleared, func(_ *Rules, svc, old *corev1.Service) {
 			if svc.Spec.Type != old.Spec.Type {
 				dropChanges(svc, old)
 			}
 		})
 	}},
-	{fault.AliasTakesClusterIP, func(b *book) {
-		at(b.checks, aliasHasNoClusterIPs).Replace(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if !r.typeHasClusterIPs.Do(svc) && len(svc.Spec.ClusterIPs) > 0 {
+	{rulebook.Fault("alias-takes-cluster-ip", "An update to ExternalName can set a new clusterIP if it omits clusterIPs.",
+		spec.APIClusterIPToExternalName), func(b *book) {
+		serviceChecks.Find(b, aliasHasNoClusterIPs).Replace(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
+			if !typeHasClusterIPs.In(r.book).Do(svc) && len(svc.Spec.ClusterIPs) > 0 {
 				return field.ErrorList{field.Forbidden(clusterIPsPath, notForAlias)}
 			}
 			return nil
 		})
 	}},
-	{fault.CreateDropsFields, func(b *book) {
-		b.prepares = after(b.prepares, newHasNoStatus, func(_ *Rules, svc, _ *corev1.Service) { dropChanges(svc, &corev1.Service{}) })
+	{rulebook.Fault("create-drops-fields", "On create, fields that do not apply to the Service type are cleared instead of rejected.",
+		spec.APICreateClearsNothing, spec.APIExternalNameOtherFields, spec.APIClusterIPExternalNameRefused), func(b *book) {
+		createPreparations.InsertAfter(b, newHasNoStatus, func(_ *Rules, svc, _ *corev1.Service) { dropChanges(svc, &corev1.Service{}) })
 	}},
 }
 
 // What can be wrong with optional fields that no rule looks after: they have a default, are dropped, or are set.
 var requestFaults = []wrong{
-	{fault.PublishNotReadyAlways, mendDefaults(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
-	{fault.DistributionDefaulted, mendDefaults(func(svc *corev1.Service) {
+	{rulebook.Fault("publish-not-ready-always", "publishNotReadyAddresses is always true.",
+		spec.APIPublishNotReadyAddresses), mendDefaults(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
+	{rulebook.Fault("distribution-defaulted", "trafficDistribution is PreferClose by default.",
+		spec.APITrafficDistributionOptional), mendDefaults(func(svc *corev1.Service) {
 		if svc.Spec.TrafficDistribution == nil {
 			svc.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
 		}
 	})},
-	{fault.BalancerClassDropped, mendDefaults(func(svc *corev1.Service) { svc.Spec.LoadBalancerClass = nil })},
-	{fault.BalancerClassDefaulted, mendDefaults(func(svc *corev1.Service) {
+	{rulebook.Fault("balancer-class-dropped", "loadBalancerClass is dropped.",
+		spec.APILoadBalancerClassMeaning), mendDefaults(func(svc *corev1.Service) { svc.Spec.LoadBalancerClass = nil })},
+	{rulebook.Fault("balancer-class-defaulted", "loadBalancerClass has a default.", spec.APILoadBalancerClassMeaning), mendDefaults(func(svc *corev1.Service) {
 		if svc.Spec.LoadBalancerClass == nil && isLoadBalancer(svc) {
 			svc.Spec.LoadBalancerClass = new("example.com/default")
 		}
 	})},
-	{fault.BalancerIPDropped, mendDefaults(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
+	{rulebook.Fault("balancer-ip-dropped", "loadBalancerIP is dropped.",
+		spec.APILoadBalancerIP), mendDefaults(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
 }
 
 // mendDefaults is a fault: there is one more default, after all others.
 func mendDefaults(mend defaulting) func(*book) {
-	return func(b *book) { b.defaults = append(b.defaults, bug(mend)) }
+	return func(b *book) { serviceDefaults.Append(b, mend) }
 }
 
 // dropChanges is what the faults UpdateDropsChanges and CreateDropsFields do. Every field that does not apply to the

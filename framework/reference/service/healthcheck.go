@@ -9,30 +9,31 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var healthCheckNodePortPath = specPath.Child("healthCheckNodePort")
 
 // A load balancer has to learn which nodes have endpoints only if external traffic stays on the node that receives it.
-var healthCheckNeeded = rule.New("health-check-node-port-needed", func(svc *corev1.Service) bool {
+var healthCheckNeeded = rulebook.Rule(registry, "health-check-node-port-needed", func(svc *corev1.Service) bool {
 	return isLoadBalancer(svc) && isExternallyLocal(svc)
 }, spec.APIHealthCheckNodePortApplies)
 
 // An update that leaves the port out keeps it.
 var healthCheckPortKept = rule.New("health-check-node-port-kept", func(r *Rules, svc, old *corev1.Service) {
-	if r.healthCheckNeeded.Do(old) && r.healthCheckNeeded.Do(svc) && svc.Spec.HealthCheckNodePort == 0 {
+	if healthCheckNeeded.In(r.book).Do(old) && healthCheckNeeded.In(r.book).Do(svc) && svc.Spec.HealthCheckNodePort == 0 {
 		svc.Spec.HealthCheckNodePort = old.Spec.HealthCheckNodePort
 	}
 }, spec.APIHealthCheckNodePortImmutable)
 
 // gainsHealthCheckNodePort reports whether a Service needs the port and does not hold one yet; old is nil for a new Service.
 func (r *Rules) gainsHealthCheckNodePort(svc, old *corev1.Service) bool {
-	return r.healthCheckNeeded.Do(svc) && (old == nil || !r.healthCheckNeeded.Do(old))
+	return healthCheckNeeded.In(r.book).Do(svc) && (old == nil || !healthCheckNeeded.In(r.book).Do(old))
 }
 
 // losesHealthCheckNodePort reports whether a change makes the port useless.
 func (r *Rules) losesHealthCheckNodePort(svc, old *corev1.Service) bool {
-	return r.healthCheckNeeded.Do(old) && !r.healthCheckNeeded.Do(svc)
+	return healthCheckNeeded.In(r.book).Do(old) && !healthCheckNeeded.In(r.book).Do(svc)
 }
 
 // How a Service gets the port, and how it gives it back.
@@ -43,13 +44,13 @@ var (
 			return nil
 		}
 		if err := t.takePort(int(port)); err != nil {
-			return t.rules.healthCheckPortRefused.Do(svc, err)
+			return healthCheckPortRefused.In(t.rules.book).Do(svc, err)
 		}
 		return nil
 	}, spec.APIHealthCheckNodePortChosen)
 
 	// A port that is out of range or in use makes the request fail.
-	healthCheckPortRefused = rule.New("health-check-node-port-refused", func(svc *corev1.Service, err error) error {
+	healthCheckPortRefused = rulebook.Rule(registry, "health-check-node-port-refused", func(svc *corev1.Service, err error) error {
 		port := svc.Spec.HealthCheckNodePort
 		return refusal(svc, field.ErrorList{field.Invalid(healthCheckNodePortPath, port, fmt.Sprintf("failed to allocate health check node port %d: %v", port, err))})
 	}, spec.APIHealthCheckNodePortOutOfRange, spec.APIHealthCheckNodePortInUse, spec.APIHealthCheckNodePortClientError)
@@ -74,7 +75,7 @@ var (
 	}, spec.APIHealthCheckNodePortCleared)
 
 	deletedHealthCheckPortFreed = rule.New("deleted-service-frees-health-check-node-port", func(r *Rules, svc *corev1.Service) {
-		if r.healthCheckNeeded.Do(svc) {
+		if healthCheckNeeded.In(r.book).Do(svc) {
 			r.ports.Release(int(svc.Spec.HealthCheckNodePort))
 		}
 	}, spec.APIHealthCheckNodePortReleased)
@@ -90,14 +91,14 @@ var healthCheckPortCleared = rule.New("health-check-node-port-cleared", func(r *
 // Rules for the port.
 var (
 	healthCheckPortByType = rule.New("health-check-node-port-by-type", func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
-		if port := svc.Spec.HealthCheckNodePort; port != 0 && !r.healthCheckNeeded.Do(svc) {
+		if port := svc.Spec.HealthCheckNodePort; port != 0 && !healthCheckNeeded.In(r.book).Do(svc) {
 			return field.ErrorList{field.Invalid(healthCheckNodePortPath, port, "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'")}
 		}
 		return nil
 	}, spec.APIHealthCheckNodePortUnneeded, spec.APIHealthCheckNodePortApplies)
 
 	healthCheckPortValid = rule.New("health-check-node-port-valid", func(r *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
-		if !r.healthCheckNeeded.Do(svc) {
+		if !healthCheckNeeded.In(r.book).Do(svc) {
 			return nil
 		}
 		port := svc.Spec.HealthCheckNodePort
@@ -112,7 +113,7 @@ var (
 
 	// The port does not change while it is needed.
 	healthCheckPortImmutable = rule.New("health-check-node-port-immutable", func(r *Rules, svc, old *corev1.Service) field.ErrorList {
-		if r.healthCheckNeeded.Do(svc) && r.healthCheckNeeded.Do(old) && svc.Spec.HealthCheckNodePort != old.Spec.HealthCheckNodePort {
+		if healthCheckNeeded.In(r.book).Do(svc) && healthCheckNeeded.In(r.book).Do(old) && svc.Spec.HealthCheckNodePort != old.Spec.HealthCheckNodePort {
 			return field.ErrorList{field.Forbidden(healthCheckNodePortPath, "field is immutable")}
 		}
 		return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var (
@@ -46,24 +47,24 @@ func policyOf(svc *corev1.Service) corev1.IPFamilyPolicy {
 
 // familiesDecided decides which families the Service gets. Afterwards ipFamilyPolicy is set, and ipFamilies holds exactly the
 // families that need an address.
-var familiesDecided = rule.New("ip-families-decided", func(t *Transaction, svc, old *corev1.Service) error {
+var familiesDecided = rulebook.Rule(registry, "ip-families-decided", func(t *Transaction, svc, old *corev1.Service) error {
 	r := t.rules
-	if !r.typeHasClusterIPs.Do(svc) || keepsPreferDualStack(svc, old) {
+	if !typeHasClusterIPs.In(r.book).Do(svc) || keepsPreferDualStack(svc, old) {
 		return nil
 	}
-	r.adjust(r.policyDefaults, svc, old)
+	r.adjust(policyDefaults.In(r.book), svc, old)
 	if errs := validateClusterIPFields(r, svc, old); len(errs) > 0 {
 		return refusal(svc, errs)
 	}
-	errs := r.refusals(nil, r.familyChecks, svc, old)
-	if errs = append(errs, r.familiesInferred.Do(r, svc)...); len(errs) > 0 {
+	errs := r.refusals(nil, familyChecks.In(r.book), svc, old)
+	if errs = append(errs, familiesFollowAddresses.In(r.book).Do(r, svc)...); len(errs) > 0 {
 		return refusal(svc, errs)
 	}
 	if isSelectorlessHeadless(svc) {
 		r.completeIPFamilies(svc, true)
 		return nil
 	}
-	if errs := r.refusals(nil, r.configuredChecks, svc, old); len(errs) > 0 {
+	if errs := r.refusals(nil, configuredChecks.In(r.book), svc, old); len(errs) > 0 {
 		return refusal(svc, errs)
 	}
 	r.completeIPFamilies(svc, len(r.families) == 2)
@@ -84,6 +85,8 @@ func keepsPreferDualStack(svc, old *corev1.Service) bool {
 		policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack && policyOf(old) == corev1.IPFamilyPolicyPreferDualStack &&
 		slices.Equal(svc.Spec.ClusterIPs, old.Spec.ClusterIPs) && slices.Equal(svc.Spec.IPFamilies, old.Spec.IPFamilies)
 }
+
+var policyDefaults = rulebook.List(registry, policyKept, selectorlessPolicyDefault, policyDefault)
 
 // The policy of a Service that names none; the first rule that sets it decides.
 var (
@@ -111,6 +114,9 @@ func defaultPolicyOf(policy corev1.IPFamilyPolicy) adjusting {
 		}
 	}
 }
+
+var familyChecks = rulebook.List(registry,
+	singleStackDropsSecondary, dualStackKeepsSecondary, singleStackHasOneFamily)
 
 // Rules for the number of families, and for those that follow from addresses.
 var (
@@ -157,7 +163,7 @@ var (
 		return errs
 	}, spec.APISingleStack, spec.APIClusterIPsPolicy, spec.APIIPFamiliesPolicy, spec.APIIPFamiliesSecondaryNeedsPolicy)
 
-	familiesFollowAddresses = rule.New("ip-families-follow-addresses", func(r *Rules, svc *corev1.Service) (errs field.ErrorList) {
+	familiesFollowAddresses = rulebook.Rule(registry, "ip-families-follow-addresses", func(r *Rules, svc *corev1.Service) (errs field.ErrorList) {
 		if isHeadless(svc) {
 			return nil
 		}
@@ -173,6 +179,8 @@ var (
 		return errs
 	}, spec.APIClusterIPsMatchFamilies, spec.APIClusterIPOutOfRange)
 )
+
+var configuredChecks = rulebook.List(registry, dualStackConfigured, familiesConfigured)
 
 // What a cluster of one family cannot do.
 var (
@@ -200,20 +208,20 @@ func noDualStack(svc *corev1.Service) field.ErrorList {
 // completeIPFamilies adds the families that the Service gets without naming them.
 func (r *Rules) completeIPFamilies(svc *corev1.Service, dualStack bool) {
 	if len(svc.Spec.IPFamilies) == 0 {
-		svc.Spec.IPFamilies = []corev1.IPFamily{r.familyDefault.Do(r)}
+		svc.Spec.IPFamilies = []corev1.IPFamily{familyDefault.In(r.book).Do(r)}
 	}
-	if len(svc.Spec.IPFamilies) == 1 && dualStack && r.policyGetsBoth.Do(svc) {
+	if len(svc.Spec.IPFamilies) == 1 && dualStack && policyGetsBoth.In(r.book).Do(svc) {
 		svc.Spec.IPFamilies = append(svc.Spec.IPFamilies, otherFamily(svc.Spec.IPFamilies[0]))
 	}
 }
 
 var (
 	// The default family is that of the first range of the cluster.
-	familyDefault = rule.New("ip-family-default", func(r *Rules) corev1.IPFamily { return r.families[0] },
+	familyDefault = rulebook.Rule(registry, "ip-family-default", func(r *Rules) corev1.IPFamily { return r.families[0] },
 		spec.APIIPFamiliesDefault, spec.APISingleStack, spec.APIHeadlessFamilies)
 
 	// A policy that wants two families gets both, where there can be two.
-	policyGetsBoth = rule.New("dual-stack-policy-gets-both", func(svc *corev1.Service) bool { return policyOf(svc) != corev1.IPFamilyPolicySingleStack },
+	policyGetsBoth = rulebook.Rule(registry, "dual-stack-policy-gets-both", func(svc *corev1.Service) bool { return policyOf(svc) != corev1.IPFamilyPolicySingleStack },
 		spec.APIPreferDualStack, spec.APIRequireDualStack, spec.APIDualStackCompletesFamilies, spec.APISingleStack)
 )
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 const onlyLoadBalancer = "may only be used when `type` is 'LoadBalancer'"
@@ -109,8 +110,8 @@ var (
 		if !set {
 			return nil
 		}
-		strict, stored := r.sourceRangesStrict.Do(r), r.storedStays.Do(ranges.stored)
-		for i, s := range r.sourceRangesTrimmed.Do(ranges.values) {
+		strict, stored := sourceRangesStrict.In(r.book).Do(r), storedStays.In(r.book).Do(ranges.stored)
+		for i, s := range sourceRangesTrimmed.In(r.book).Do(ranges.values) {
 			at := ranges.path
 			if len(svc.Spec.LoadBalancerSourceRanges) > 0 {
 				at = ranges.path.Index(i)
@@ -120,10 +121,10 @@ var (
 		return errs
 	}, spec.APILoadBalancerSourceRanges)
 
-	sourceRangesStrict = rule.New("source-ranges-strict", (*Rules).strictIPs, spec.APILoadBalancerSourceRangesStrict)
+	sourceRangesStrict = rulebook.Rule(registry, "source-ranges-strict", (*Rules).strictIPs, spec.APILoadBalancerSourceRangesStrict)
 
 	// Source ranges may have blanks around them.
-	sourceRangesTrimmed = rule.New("source-ranges-trimmed", trimmed, spec.APILoadBalancerSourceRanges)
+	sourceRangesTrimmed = rulebook.Rule(registry, "source-ranges-trimmed", trimmed, spec.APILoadBalancerSourceRanges)
 )
 
 // sourceRanges are the source ranges of a Service, where they stand, and those that are stored.

@@ -10,11 +10,17 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
+
+var createChecks = rulebook.List(registry, metadataValid, finalizersQualified)
+
+// metadataChecks applies to updates, including those of the status.
+var metadataChecks = rulebook.List(registry, metadataUpdateValid, updateFinalizersQualified)
 
 var (
 	// A name is an RFC 1123 label (KEP-5311), and in older versions an RFC 1035 label.
-	nameSyntax = rule.New("name-syntax", func(r *Rules) apivalidation.ValidateNameFunc {
+	nameSyntax = rulebook.Rule(registry, "name-syntax", func(r *Rules) apivalidation.ValidateNameFunc {
 		if r.version.relaxedNames() {
 			return apivalidation.NameIsDNSLabel
 		}
@@ -22,7 +28,7 @@ var (
 	}, spec.APINameLabel, spec.APINameLeadingDigit)
 
 	metadataValid = rule.New("metadata-valid", func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
-		return apivalidation.ValidateObjectMeta(&svc.ObjectMeta, true, r.nameSyntax.Do(r), metadataPath)
+		return apivalidation.ValidateObjectMeta(&svc.ObjectMeta, true, nameSyntax.In(r.book).Do(r), metadataPath)
 	}, spec.APINameRequired, spec.APINameLabel, spec.APILabelSyntax, spec.APIAnnotationSyntax, spec.APIAnnotationsSize, spec.APIOwnerOneController)
 
 	// What identifies an object does not change, and the rest is valid metadata.

@@ -9,13 +9,14 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 func nodePortPath(i int) *field.Path { return portsPath.Index(i).Child("nodePort") }
 
 // Ports without a node port get one. A load balancer may be able to do without; node ports that the client names are honored
 // even so.
-var nodePortsWanted = rule.New("node-ports-wanted", func(svc *corev1.Service) bool {
+var nodePortsWanted = rulebook.Rule(registry, "node-ports-wanted", func(svc *corev1.Service) bool {
 	if isLoadBalancer(svc) {
 		return svc.Spec.AllocateLoadBalancerNodePorts == nil || *svc.Spec.AllocateLoadBalancerNodePorts
 	}
@@ -43,7 +44,7 @@ func nodePortsHeld(svc *corev1.Service) []int {
 // An update that leaves node ports out keeps them. A port is recognized by its name, and a node port is not kept where the
 // request uses it for another port.
 var nodePortsKept = rule.New("node-ports-kept", func(r *Rules, svc, old *corev1.Service) {
-	if !r.nodePortsWanted.Do(old) || !r.nodePortsWanted.Do(svc) {
+	if !nodePortsWanted.In(r.book).Do(old) || !nodePortsWanted.In(r.book).Do(svc) {
 		return
 	}
 	named := nodePortsOf(svc)
@@ -70,11 +71,11 @@ var (
 		held := nodePortsHeld(old)
 		for i := range svc.Spec.Ports {
 			number := svc.Spec.Ports[i].NodePort
-			if number == 0 || slices.Contains(held, int(number)) || t.rules.nodePortShared.Do(svc, i, old == nil) {
+			if number == 0 || slices.Contains(held, int(number)) || nodePortShared.In(t.rules.book).Do(svc, i, old == nil) {
 				continue
 			}
 			if err := t.takePort(int(number)); err != nil {
-				if err := t.rules.nodePortRefused.Do(svc, i, err); err != nil {
+				if err := nodePortRefused.In(t.rules.book).Do(svc, i, err); err != nil {
 					return err
 				}
 			}
@@ -84,7 +85,7 @@ var (
 
 	// Entries of different protocols may share a node port. In a new Service they must have the same port number too, as in
 	// kube-apiserver.
-	nodePortShared = rule.New("node-port-shared", func(svc *corev1.Service, i int, isNew bool) bool {
+	nodePortShared = rulebook.Rule(registry, "node-port-shared", func(svc *corev1.Service, i int, isNew bool) bool {
 		port := &svc.Spec.Ports[i]
 		return slices.ContainsFunc(svc.Spec.Ports[:i], func(p corev1.ServicePort) bool {
 			return p.NodePort == port.NodePort && (p.Port == port.Port || !isNew)
@@ -92,17 +93,17 @@ var (
 	}, spec.APINodePortShared)
 
 	// A node port that is out of range or in use makes the request fail.
-	nodePortRefused = rule.New("node-port-refused", func(svc *corev1.Service, i int, err error) error {
+	nodePortRefused = rulebook.Rule(registry, "node-port-refused", func(svc *corev1.Service, i int, err error) error {
 		number := svc.Spec.Ports[i].NodePort
 		return refusal(svc, field.ErrorList{field.Invalid(nodePortPath(i), number, fmt.Sprintf("failed to allocate node port %d: %v", number, err))})
 	}, spec.APINodePortOutOfRange, spec.APINodePortInUse, spec.APINodePortClientError)
 
 	missingNodePortsAssigned = rule.New("missing-node-ports-assigned", func(t *Transaction, svc, old *corev1.Service) error {
-		if !t.rules.nodePortsWanted.Do(svc) {
+		if !nodePortsWanted.In(t.rules.book).Do(svc) {
 			return nil
 		}
 		for i := range svc.Spec.Ports {
-			if err := t.rules.nodePortAssigned.Do(t, svc, old, i); err != nil {
+			if err := nodePortAssigned.In(t.rules.book).Do(t, svc, old, i); err != nil {
 				return err
 			}
 		}
@@ -111,7 +112,7 @@ var (
 
 	// A port without a node port gets a random one. In a new Service, entries with the same port number, which differ in their
 	// protocol, get the same one.
-	nodePortAssigned = rule.New("node-port-assigned", func(t *Transaction, svc, old *corev1.Service, i int) error {
+	nodePortAssigned = rulebook.Rule(registry, "node-port-assigned", func(t *Transaction, svc, old *corev1.Service, i int) error {
 		port := &svc.Spec.Ports[i]
 		if port.NodePort != 0 {
 			return nil
@@ -153,10 +154,10 @@ var (
 	}, spec.APINodePortChanged, spec.APINodePortCleared)
 
 	// A deleted Service gives back the node ports that it holds, and no others.
-	nodePortsOwned = rule.New("node-ports-owned", nodePortsHeld, spec.APINodePortOwner)
+	nodePortsOwned = rulebook.Rule(registry, "node-ports-owned", nodePortsHeld, spec.APINodePortOwner)
 
 	deletedNodePortsFreed = rule.New("deleted-service-frees-node-ports", func(r *Rules, svc *corev1.Service) {
-		for _, port := range r.nodePortsOwned.Do(svc) {
+		for _, port := range nodePortsOwned.In(r.book).Do(svc) {
 			r.ports.Release(port)
 		}
 	}, spec.AllocNodePortDeleteReleases)

@@ -10,12 +10,15 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var (
 	portsPath = specPath.Child("ports")
 	protocols = []corev1.Protocol{corev1.ProtocolSCTP, corev1.ProtocolTCP, corev1.ProtocolUDP}
 )
+
+var portDefaults = rulebook.List(registry, protocolDefault, targetPortDefault)
 
 // Defaults of a port.
 var (
@@ -48,8 +51,8 @@ var (
 
 	eachPortValid = rule.New("each-port-valid", func(r *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
 		for i := range svc.Spec.Ports {
-			for j := range r.portChecks {
-				errs = append(errs, r.portChecks[j].Do(r, svc, i)...)
+			for j := range portChecks.In(r.book) {
+				errs = append(errs, portChecks.In(r.book)[j].Do(r, svc, i)...)
 			}
 		}
 		return errs
@@ -77,6 +80,10 @@ func repeatedPort(svc *corev1.Service, i int) *field.Error {
 	return field.Duplicate(portsPath.Index(i), corev1.ServicePort{Protocol: port.Protocol, Port: port.Port})
 }
 
+var portChecks = rulebook.List(registry,
+	portNameNeeded, portNameSyntax, portNamesUnique, portValid, portProtocolValid, targetPortNumber, targetPortName,
+	appProtocolSyntax)
+
 // Rules for one port.
 var (
 	// The name may be missing only if there is one port.
@@ -98,17 +105,17 @@ var (
 	}, spec.APIPortNamesUnique)
 
 	portValid = rule.New("port-valid", func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
-		return r.portNumber.Do(svc.Spec.Ports[i].Port, portsPath.Index(i).Child("port"))
+		return portNumber.In(r.book).Do(svc.Spec.Ports[i].Port, portsPath.Index(i).Child("port"))
 	}, spec.APIPortValues, spec.APIPortRequired, spec.AllocAnyPort)
 
 	portProtocolValid = rule.New("port-protocol-valid", func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
-		return r.protocolKnown.Do(svc.Spec.Ports[i].Protocol, portsPath.Index(i).Child("protocol"))
+		return protocolKnown.In(r.book).Do(svc.Spec.Ports[i].Protocol, portsPath.Index(i).Child("protocol"))
 	}, spec.APIPortProtocolValues)
 
 	// With a headless Service a target port is ignored, and so may differ from the port.
 	targetPortNumber = rule.New("target-port-number", func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
 		if target := &svc.Spec.Ports[i].TargetPort; target.Type == intstr.Int {
-			return r.portNumber.Do(target.IntVal, targetPortPath(i))
+			return portNumber.In(r.book).Do(target.IntVal, targetPortPath(i))
 		}
 		return nil
 	}, spec.APITargetPortNumber, spec.APITargetPortHeadless)
@@ -127,14 +134,14 @@ var (
 // Rules for numbers and protocols, of a Service and of its status.
 var (
 	// A port is 1 to 65535.
-	portNumber = rule.New("port-number", func(port int32, path *field.Path) (errs field.ErrorList) {
+	portNumber = rulebook.Rule(registry, "port-number", func(port int32, path *field.Path) (errs field.ErrorList) {
 		for _, msg := range validation.IsValidPortNum(int(port)) {
 			errs = append(errs, field.Invalid(path, port, msg))
 		}
 		return errs
 	}, spec.APIPortValues, spec.APIPortRequired, spec.APITargetPortNumber, spec.APIStatusIngressPortRequired)
 
-	protocolKnown = rule.New("protocol-known", func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
+	protocolKnown = rulebook.Rule(registry, "protocol-known", func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
 		switch {
 		case protocol == "":
 			return field.ErrorList{field.Required(path, "")}

@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Config says which ranges the rules allocate from and which version of Kubernetes they follow.
@@ -88,7 +89,7 @@ func New(config Config) (*Rules, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := newBook()
+	b := registry.NewBook()
 	b.edit(config.Faults)
 	r := &Rules{
 		book:       b,
@@ -127,19 +128,19 @@ func New(config Config) (*Rules, error) {
 // apply, to the main resource and to its status.
 func (r *Rules) Default(svc *corev1.Service) {
 	for i := range svc.Spec.Ports {
-		for j := range r.portDefaults {
-			r.portDefaults[j].Do(svc, i)
+		for j := range portDefaults.In(r.book) {
+			portDefaults.In(r.book)[j].Do(svc, i)
 		}
 	}
-	for i := range r.defaults {
-		r.defaults[i].Do(svc)
+	for i := range serviceDefaults.In(r.book) {
+		serviceDefaults.In(r.book)[i].Do(svc)
 	}
 }
 
 // Create prepares a new, defaulted Service in place: it allocates what the Service needs, then validates it. A refusal is an
 // *apierrors.StatusError, and then, as in a dry run, nothing stays allocated.
 func (r *Rules) Create(svc *corev1.Service, dryRun bool) (*Transaction, error) {
-	return r.create.Do(r, svc, dryRun)
+	return addressBeforeCreate.In(r.book).Do(r, svc, dryRun)
 }
 
 // Update prepares a changed, defaulted Service in place, given the stored one. It keeps allocated values that the
@@ -147,39 +148,39 @@ func (r *Rules) Create(svc *corev1.Service, dryRun bool) (*Transaction, error) {
 // use for, and validates. The metadata that a server fills in (resource version, UID, creation time) is filled in
 // already. A refusal is an *apierrors.StatusError, and then, as in a dry run, nothing changes.
 func (r *Rules) Update(svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
-	return r.update.Do(r, svc, old, dryRun)
+	return clearBeforeValidation.In(r.book).Do(r, svc, old, dryRun)
 }
 
 // The order of what happens to a Service that is written.
 var (
-	addressBeforeCreate = rule.New("address-before-create", func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error) {
-		r.adjust(r.prepares, svc, nil)
+	addressBeforeCreate = rulebook.Rule(registry, "address-before-create", func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error) {
+		r.adjust(createPreparations.In(r.book), svc, nil)
 		return r.transact(dryRun, svc, func(t *Transaction) error {
-			if err := r.familiesDecided.Do(t, svc, nil); err != nil {
+			if err := familiesDecided.In(r.book).Do(t, svc, nil); err != nil {
 				return err
 			}
-			if err := r.addressPerFamily.Do(t, svc, nil); err != nil {
+			if err := addressPerFamily.In(r.book).Do(t, svc, nil); err != nil {
 				return err
 			}
-			return t.each(r.portsTaken, svc, nil)
+			return t.each(portsTaken.In(r.book), svc, nil)
 		}, func() field.ErrorList { return r.validateCreate(svc) })
 	}, spec.AllocAddressBeforeService, spec.APICreateClearsNothing)
 
-	clearBeforeValidation = rule.New("clear-before-validation", func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
-		r.adjust(r.keeps, svc, old)
+	clearBeforeValidation = rulebook.Rule(registry, "clear-before-validation", func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
+		r.adjust(keptOnUpdate.In(r.book), svc, old)
 		return r.transact(dryRun, svc, func(t *Transaction) error {
-			if err := r.familiesDecided.Do(t, svc, old); err != nil {
+			if err := familiesDecided.In(r.book).Do(t, svc, old); err != nil {
 				return err
 			}
-			if err := t.each(r.addressChanges, svc, old); err != nil {
+			if err := t.each(addressChanges.In(r.book), svc, old); err != nil {
 				return err
 			}
-			if err := t.each(r.portsTaken, svc, old); err != nil {
+			if err := t.each(portsTaken.In(r.book), svc, old); err != nil {
 				return err
 			}
-			return t.each(r.portsFreed, svc, old)
+			return t.each(portsFreed.In(r.book), svc, old)
 		}, func() field.ErrorList {
-			r.adjust(r.clears, svc, old)
+			r.adjust(clearedOnUpdate.In(r.book), svc, old)
 			return r.validateUpdate(svc, old)
 		})
 	}, spec.APITypeChange, spec.APIUpdateClearsUnchanged)
@@ -205,7 +206,7 @@ func (t *Transaction) each(rules []rule.Rule[allocating], svc, old *corev1.Servi
 // UpdateStatus prepares a change of the status subresource in place: the specification stays as it is stored. A refusal is
 // an *apierrors.StatusError.
 func (r *Rules) UpdateStatus(svc, old *corev1.Service) error {
-	r.adjust(r.statusKeeps, svc, old)
+	r.adjust(statusKeeps.In(r.book), svc, old)
 	return refusal(svc, r.validateStatusUpdate(svc, old))
 }
 
@@ -221,7 +222,7 @@ func (r *Rules) Adopt(svc *corev1.Service) error {
 		}
 	}
 	ports := nodePortsHeld(svc)
-	if r.healthCheckNeeded.Do(svc) {
+	if healthCheckNeeded.In(r.book).Do(svc) {
 		ports = append(ports, int(svc.Spec.HealthCheckNodePort))
 	}
 	for _, port := range ports {
@@ -236,8 +237,8 @@ func (r *Rules) Adopt(svc *corev1.Service) error {
 func (r *Rules) Delete(svc *corev1.Service) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range r.releases {
-		r.releases[i].Do(r, svc)
+	for i := range releasedOnDelete.In(r.book) {
+		releasedOnDelete.In(r.book)[i].Do(r, svc)
 	}
 }
 
@@ -251,8 +252,8 @@ var deletedAddressesFreed = rule.New("deleted-service-frees-addresses", func(r *
 
 // View changes a stored Service to what a reader sees.
 func (r *Rules) View(svc *corev1.Service) {
-	for i := range r.views {
-		r.views[i].Do(svc)
+	for i := range appliedOnRead.In(r.book) {
+		appliedOnRead.In(r.book)[i].Do(svc)
 	}
 }
 

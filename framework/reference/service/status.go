@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var (
@@ -36,6 +37,8 @@ func defaultIPModeOf(mode corev1.LoadBalancerIPMode) defaulting {
 	}
 }
 
+var statusKeeps = rulebook.List(registry, statusUpdateKeepsSpec)
+
 // What a write does with the part of a Service that it is not about.
 var (
 	newHasNoStatus = rule.New("new-service-has-no-status", func(_ *Rules, svc, _ *corev1.Service) {
@@ -58,12 +61,14 @@ var (
 	}, spec.APIStatusLoadBalancerCleared)
 )
 
+var statusChecks = rulebook.List(registry, ingressValid, conditionsValid)
+
 // Rules for the status.
 var (
 	// Only a load balancer has ingress points. Those that are stored may stay as they are.
 	ingressValid = rule.New("ingress-valid", func(r *Rules, svc, old *corev1.Service) (errs field.ErrorList) {
 		ingress := svc.Status.LoadBalancer.Ingress
-		if errs := r.ingressByType.Do(r, svc, old); len(errs) > 0 {
+		if errs := ingressByType.In(r.book).Do(r, svc, old); len(errs) > 0 {
 			return errs
 		}
 		var storedIPs []string
@@ -71,14 +76,14 @@ var (
 			storedIPs = append(storedIPs, old.Status.LoadBalancer.Ingress[i].IP)
 		}
 		for i := range ingress {
-			for j := range r.ingressChecks {
-				errs = append(errs, r.ingressChecks[j].Do(r, &ingress[i], ingressPath.Index(i), storedIPs)...)
+			for j := range ingressChecks.In(r.book) {
+				errs = append(errs, ingressChecks.In(r.book)[j].Do(r, &ingress[i], ingressPath.Index(i), storedIPs)...)
 			}
 		}
 		return errs
 	}, spec.APIStatusIngress)
 
-	ingressByType = rule.New("ingress-by-type", func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+	ingressByType = rulebook.Rule(registry, "ingress-by-type", func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 		if len(svc.Status.LoadBalancer.Ingress) > 0 && !isLoadBalancer(svc) {
 			return field.ErrorList{field.Forbidden(ingressPath, "may only be used when `spec.type` is 'LoadBalancer'")}
 		}
@@ -94,16 +99,19 @@ var (
 	}, spec.APIStatusConditions, spec.APIStatusConditionFields, spec.APIStatusConditionTypes)
 )
 
+var ingressChecks = rulebook.List(registry,
+	ingressIPSyntax, ipModeNeeded, ipModeNeedsIP, ipModeKnown, ingressHostnameSyntax, portStatusValid)
+
 // Rules for one ingress point.
 var (
 	ingressIPSyntax = rule.New("ingress-ip-syntax", func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
 		if ingress.IP == "" {
 			return nil
 		}
-		return validation.IsValidIPForLegacyField(path.Child("ip"), ingress.IP, r.ingressIPStrict.Do(r), r.storedStays.Do(stored))
+		return validation.IsValidIPForLegacyField(path.Child("ip"), ingress.IP, ingressIPStrict.In(r.book).Do(r), storedStays.In(r.book).Do(stored))
 	}, spec.APIStatusIngressIP)
 
-	ingressIPStrict = rule.New("ingress-ip-strict", (*Rules).strictIPs, spec.APIStatusIngressIPStrict)
+	ingressIPStrict = rulebook.Rule(registry, "ingress-ip-strict", (*Rules).strictIPs, spec.APIStatusIngressIPStrict)
 
 	// The mode says how packets to an address arrive, so there is one exactly if there is an address.
 	ipModeNeeded = rule.New("ip-mode-needed", func(_ *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, _ []string) field.ErrorList {
@@ -146,17 +154,17 @@ var (
 	portStatusValid = rule.New("port-status-valid", func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, _ []string) (errs field.ErrorList) {
 		for i := range ingress.Ports {
 			port, path := &ingress.Ports[i], path.Child("ports").Index(i)
-			errs = append(errs, r.portNumber.Do(port.Port, path.Child("port"))...)
-			errs = append(errs, r.protocolKnown.Do(port.Protocol, path.Child("protocol"))...)
+			errs = append(errs, portNumber.In(r.book).Do(port.Port, path.Child("port"))...)
+			errs = append(errs, protocolKnown.In(r.book).Do(port.Protocol, path.Child("protocol"))...)
 			if port.Error != nil {
-				errs = append(errs, r.portErrorSyntax.Do(*port.Error, path.Child("error"))...)
+				errs = append(errs, portErrorSyntax.In(r.book).Do(*port.Error, path.Child("error"))...)
 			}
 		}
 		return errs
 	}, spec.APIStatusIngressPorts, spec.APIStatusIngressPortRequired, spec.APIStatusIngressPortProtocol)
 
 	// The error of a port is a name with an optional DNS prefix, as the schema of PortStatus has it.
-	portErrorSyntax = rule.New("port-error-syntax", func(text string, path *field.Path) field.ErrorList {
+	portErrorSyntax = rulebook.Rule(registry, "port-error-syntax", func(text string, path *field.Path) field.ErrorList {
 		switch {
 		case len(text) > maxPortErrorLength:
 			return field.ErrorList{field.TooLong(path, text, maxPortErrorLength)}

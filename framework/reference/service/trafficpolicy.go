@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var (
@@ -62,6 +63,8 @@ func unknownExternalPolicy(svc *corev1.Service) field.ErrorList {
 	return field.ErrorList{field.NotSupported(externalTrafficPolicyPath, svc.Spec.ExternalTrafficPolicy, externalTrafficPolicies)}
 }
 
+var appliedOnRead = rulebook.List(registry, internalPolicyHidden)
+
 // Rules for internalTrafficPolicy.
 var (
 	// Every type that has cluster IPs has the policy.
@@ -105,7 +108,7 @@ func unknownInternalPolicy(svc *corev1.Service) field.ErrorList {
 // Rules for trafficDistribution.
 var (
 	// The preferences that may be set (KEP-4444; KEP-3015 for the second and third).
-	distributions = rule.New("traffic-distributions", func(r *Rules) []string {
+	distributions = rulebook.Rule(registry, "traffic-distributions", func(r *Rules) []string {
 		known := []string{corev1.ServiceTrafficDistributionPreferClose}
 		if r.version.preferSame() {
 			known = append(known, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
@@ -118,7 +121,7 @@ var (
 		if distribution == nil {
 			return nil
 		}
-		if known := r.distributions.Do(r); !slices.Contains(known, *distribution) {
+		if known := distributions.In(r.book).Do(r); !slices.Contains(known, *distribution) {
 			return field.ErrorList{field.NotSupported(specPath.Child("trafficDistribution"), *distribution, known)}
 		}
 		return nil

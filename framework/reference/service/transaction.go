@@ -6,8 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Transaction is what one create or update took from the ranges and is to give back to them. What it took is taken at once;
@@ -32,14 +32,14 @@ func (r *Rules) transact(dryRun bool, owner *corev1.Service, allocate func(*Tran
 	case dryRun:
 		tx.undo()
 	case err != nil:
-		r.failedAllocationUndone.Do(tx)
+		failedAllocationUndone.In(r.book).Do(tx)
 	}
 	r.mu.Unlock()
-	if err == nil && (!dryRun || r.dryRunValidated.Do()) {
+	if err == nil && (!dryRun || dryRunValidated.In(r.book).Do()) {
 		err = refusal(owner, validate())
 	}
 	if err != nil {
-		r.refusalUndone.Do(tx)
+		refusalUndone.In(r.book).Do(tx)
 		return nil, err
 	}
 	return tx, nil
@@ -47,24 +47,24 @@ func (r *Rules) transact(dryRun bool, owner *corev1.Service, allocate func(*Tran
 
 // What becomes of a transaction.
 var (
-	failedAllocationUndone = rule.New("failed-allocation-undone", (*Transaction).undo,
+	failedAllocationUndone = rulebook.Rule(registry, "failed-allocation-undone", (*Transaction).undo,
 		spec.AllocRefusedCreateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing,
 		spec.APIDualStackUpgradeRefused)
 
-	refusalUndone = rule.New("refusal-undone", (*Transaction).Rollback,
+	refusalUndone = rulebook.Rule(registry, "refusal-undone", (*Transaction).Rollback,
 		spec.AllocRefusedCreateLeaksNothing, spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole,
 		spec.APINodePortRefusedWhole)
 
-	dryRunValidated = rule.New("dry-run-validated", func() bool { return true }, spec.APIDryRunValidation)
+	dryRunValidated = rulebook.Rule(registry, "dry-run-validated", func() bool { return true }, spec.APIDryRunValidation)
 
-	freedAddressReleased = rule.New("freed-address-released", func(t *Transaction, ip netip.Addr) {
+	freedAddressReleased = rulebook.Rule(registry, "freed-address-released", func(t *Transaction, ip netip.Addr) {
 		t.rules.onRelease(ip)
 		t.rules.ips.release(ip)
 	}, spec.AllocFreedStaysFree, spec.AllocUpdateFreesOwn)
 
-	freedNodePortReleased = rule.New("freed-node-port-released", func(t *Transaction, port int) { t.rules.ports.Release(port) }, spec.AllocUpdateFreesOwn)
+	freedNodePortReleased = rulebook.Rule(registry, "freed-node-port-released", func(t *Transaction, port int) { t.rules.ports.Release(port) }, spec.AllocUpdateFreesOwn)
 
-	takenAddressesReturned = rule.New("taken-addresses-returned", func(t *Transaction) {
+	takenAddressesReturned = rulebook.Rule(registry, "taken-addresses-returned", func(t *Transaction) {
 		for _, ip := range t.takenIPs {
 			t.rules.ips.release(ip)
 			if !t.dryRun {
@@ -73,7 +73,7 @@ var (
 		}
 	}, spec.AllocRefusedCreateLeaksNothing, spec.AllocDryRunCreateKeepsNothing, spec.AllocDryRunUpdateKeepsNothing)
 
-	takenNodePortsReturned = rule.New("taken-node-ports-returned", func(t *Transaction) {
+	takenNodePortsReturned = rulebook.Rule(registry, "taken-node-ports-returned", func(t *Transaction) {
 		for _, port := range t.takenPorts {
 			t.rules.ports.Release(port)
 		}
@@ -85,10 +85,10 @@ func (t *Transaction) Commit() {
 	t.rules.mu.Lock()
 	defer t.rules.mu.Unlock()
 	for _, ip := range t.freedIPs {
-		t.rules.freedAddressReleased.Do(t, ip)
+		freedAddressReleased.In(t.rules.book).Do(t, ip)
 	}
 	for _, port := range t.freedPorts {
-		t.rules.freedNodePortReleased.Do(t, port)
+		freedNodePortReleased.In(t.rules.book).Do(t, port)
 	}
 	t.forget()
 }
@@ -101,8 +101,8 @@ func (t *Transaction) Rollback() {
 }
 
 func (t *Transaction) undo() {
-	t.rules.takenAddressesReturned.Do(t)
-	t.rules.takenNodePortsReturned.Do(t)
+	takenAddressesReturned.In(t.rules.book).Do(t)
+	takenNodePortsReturned.In(t.rules.book).Do(t)
 	t.forget()
 }
 
@@ -112,26 +112,26 @@ func (t *Transaction) forget() {
 
 // What a transaction takes, and how it notes that.
 var (
-	chosenAddressTaken = rule.New("chosen-address-taken", func(t *Transaction, ip netip.Addr) error {
+	chosenAddressTaken = rulebook.Rule(registry, "chosen-address-taken", func(t *Transaction, ip netip.Addr) error {
 		if err := t.rules.ips.allocate(ip); err != nil {
 			return err
 		}
-		t.rules.takenAddressHeld.Do(t, ip)
+		takenAddressHeld.In(t.rules.book).Do(t, ip)
 		return nil
 	}, spec.AllocDuplicateRefused, spec.AllocStaticOutOfRange, spec.AllocUnique, spec.AllocHistoryExplained, spec.AllocDryRunDuplicateRefused, spec.AllocDryRunOutOfRangeRefused,
 		spec.AllocServiceCIDRDryRun)
 
-	freeAddressTaken = rule.New("free-address-taken", func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
+	freeAddressTaken = rulebook.Rule(registry, "free-address-taken", func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 		ip, err := t.rules.ips.allocateNext(family)
 		if err != nil {
 			return netip.Addr{}, err
 		}
-		t.rules.takenAddressHeld.Do(t, ip)
+		takenAddressHeld.In(t.rules.book).Do(t, ip)
 		return ip, nil
 	}, spec.AllocDynamicAssigned, spec.AllocDynamicFree, spec.AllocExhaustedRefused, spec.AllocHistoryExplained, spec.AllocServiceCIDRDryRun)
 
 	// Others are told of the address, unless the request is a dry run.
-	takenAddressHeld = rule.New("taken-address-held", func(t *Transaction, ip netip.Addr) {
+	takenAddressHeld = rulebook.Rule(registry, "taken-address-held", func(t *Transaction, ip netip.Addr) {
 		t.takenIPs = append(t.takenIPs, ip)
 		if !t.dryRun {
 			t.rules.onAllocate(ip, t.owner)
@@ -139,11 +139,11 @@ var (
 	}, spec.AllocAddressBeforeService, spec.AllocUpdateToClusterIP, spec.AllocUpgradeSecondaryUnique)
 
 	// An address is given back when the write has succeeded.
-	droppedAddressFreed = rule.New("dropped-address-freed", func(t *Transaction, ip netip.Addr) {
+	droppedAddressFreed = rulebook.Rule(registry, "dropped-address-freed", func(t *Transaction, ip netip.Addr) {
 		t.freedIPs = append(t.freedIPs, ip)
 	}, spec.AllocExternalNameReleases, spec.AllocDowngradeReleasesSecondary)
 
-	chosenNodePortTaken = rule.New("chosen-node-port-taken", func(t *Transaction, port int) error {
+	chosenNodePortTaken = rulebook.Rule(registry, "chosen-node-port-taken", func(t *Transaction, port int) error {
 		if err := t.rules.ports.Allocate(port); err != nil {
 			return err
 		}
@@ -152,24 +152,28 @@ var (
 	}, spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic, spec.AllocDryRunNodePortInUseRefused, spec.AllocDryRunNodePortOutOfRangeRefused)
 
 	// A node port is given back when the write has succeeded.
-	droppedNodePortFreed = rule.New("dropped-node-port-freed", func(t *Transaction, port int) {
+	droppedNodePortFreed = rulebook.Rule(registry, "dropped-node-port-freed", func(t *Transaction, port int) {
 		t.freedPorts = append(t.freedPorts, port)
 	}, spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole)
 )
 
 // takeIP takes the address that the client chose.
-func (t *Transaction) takeIP(ip netip.Addr) error { return t.rules.chosenAddressTaken.Do(t, ip) }
+func (t *Transaction) takeIP(ip netip.Addr) error {
+	return chosenAddressTaken.In(t.rules.book).Do(t, ip)
+}
 
 // takeNextIP takes an address of a family.
 func (t *Transaction) takeNextIP(family corev1.IPFamily) (netip.Addr, error) {
-	return t.rules.freeAddressTaken.Do(t, family)
+	return freeAddressTaken.In(t.rules.book).Do(t, family)
 }
 
 // freeIP gives an address back when the write has succeeded.
-func (t *Transaction) freeIP(ip netip.Addr) { t.rules.droppedAddressFreed.Do(t, ip) }
+func (t *Transaction) freeIP(ip netip.Addr) { droppedAddressFreed.In(t.rules.book).Do(t, ip) }
 
 // takePort takes the node port that the client chose.
-func (t *Transaction) takePort(port int) error { return t.rules.chosenNodePortTaken.Do(t, port) }
+func (t *Transaction) takePort(port int) error {
+	return chosenNodePortTaken.In(t.rules.book).Do(t, port)
+}
 
 // takeNextPort takes any node port.
 func (t *Transaction) takeNextPort() (int, error) {
@@ -181,4 +185,4 @@ func (t *Transaction) takeNextPort() (int, error) {
 }
 
 // freePort gives a node port back when the write has succeeded.
-func (t *Transaction) freePort(port int) { t.rules.droppedNodePortFreed.Do(t, port) }
+func (t *Transaction) freePort(port int) { droppedNodePortFreed.In(t.rules.book).Do(t, port) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 var serviceTypes = []corev1.ServiceType{
@@ -30,7 +31,7 @@ var (
 	}, spec.APITypeValues)
 
 	// An alias has neither cluster IPs nor IP families; every other type has.
-	typeHasClusterIPs = rule.New("type-has-cluster-ips", hasClusterIP,
+	typeHasClusterIPs = rulebook.Rule(registry, "type-has-cluster-ips", hasClusterIP,
 		spec.APITypeClusterIP, spec.APITypeNodePort, spec.APITypeLoadBalancer, spec.APITypeExternalName)
 )
 

@@ -11,21 +11,21 @@ import (
 
 // validateCreate applies the rules for a new Service, after allocation.
 func (r *Rules) validateCreate(svc *corev1.Service) field.ErrorList {
-	errs := r.refusals(nil, r.createChecks, svc, nil)
-	return r.refusals(errs, r.checks, svc, nil)
+	errs := r.refusals(nil, createChecks.In(r.book), svc, nil)
+	return r.refusals(errs, serviceChecks.In(r.book), svc, nil)
 }
 
 // validateUpdate applies the rules for a changed Service, after allocation and clearing.
 func (r *Rules) validateUpdate(svc, old *corev1.Service) field.ErrorList {
-	errs := r.refusals(nil, r.metadataChecks, svc, old)
-	errs = r.refusals(errs, r.updateChecks, svc, old)
-	return r.refusals(errs, r.checks, svc, old)
+	errs := r.refusals(nil, metadataChecks.In(r.book), svc, old)
+	errs = r.refusals(errs, updateChecks.In(r.book), svc, old)
+	return r.refusals(errs, serviceChecks.In(r.book), svc, old)
 }
 
 // validateStatusUpdate applies the rules for a change of the status.
 func (r *Rules) validateStatusUpdate(svc, old *corev1.Service) field.ErrorList {
-	errs := r.refusals(nil, r.metadataChecks, svc, old)
-	return r.refusals(errs, r.statusChecks, svc, old)
+	errs := r.refusals(nil, metadataChecks.In(r.book), svc, old)
+	return r.refusals(errs, statusChecks.In(r.book), svc, old)
 }
 
 // refusals adds to errs what the checks refuse; old is nil for a new Service.

@@ -1,8 +1,8 @@
 package service
 
 import (
-	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // version is the minor version of Kubernetes 1 whose rules are followed.
@@ -26,7 +26,7 @@ func (v version) relaxedNames() bool { return v >= 36 }
 func (r *Rules) strictIPs() bool { return r.version >= 36 && !r.looseIPs }
 
 // storedStays: of the stored values, these may stay as they are written.
-var storedStays = rule.New("stored-stays", func(stored []string) []string { return stored }, spec.APIRatcheting)
+var storedStays = rulebook.Rule(registry, "stored-stays", func(stored []string) []string { return stored }, spec.APIRatcheting)
 
 // preferSame: trafficDistribution may be PreferSameZone or PreferSameNode (KEP-3015).
 func (v version) preferSame() bool { return v >= 34 }

@@ -9,13 +9,14 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // Warnings returns what a client is told, in Warning headers, about a request that is accepted. It tells of values that
 // are ignored, deprecated or written in an unusual way. A change of the status has StatusWarnings instead.
 func (r *Rules) Warnings(svc *corev1.Service) (warnings []string) {
-	for i := range r.warnings {
-		warnings = append(warnings, r.warnings[i].Do(r, svc)...)
+	for i := range warningRules.In(r.book) {
+		warnings = append(warnings, warningRules.In(r.book)[i].Do(r, svc)...)
 	}
 	return warnings
 }
@@ -30,6 +31,10 @@ func (r *Rules) StatusWarnings(svc *corev1.Service) (warnings []string) {
 	}
 	return warnings
 }
+
+var warningRules = rulebook.List(registry,
+	topologyHintsWarned, headlessIgnoresWarned, aliasIgnoresExternalIPsWarned, externalNameIgnoredWarned, clusterIPFormWarned,
+	externalIPFormWarned, balancerIPFormWarned, sourceRangeFormWarned, externalIPsWarned, preferCloseWarned)
 
 // Warnings of what is deprecated.
 var (

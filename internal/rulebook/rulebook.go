@@ -1,0 +1,95 @@
+// Package rulebook declares the rules and faults of the reference.
+//
+// Declaring a rule adds it to a Registry and returns a typed handle. References with different faults share a process, so each
+// has its own copy of the rules, a Book, and the handle finds the rule there:
+//
+//	var aliasFollowed = rulebook.Rule(registry, "dns-alias-followed", func() bool { return true }, spec.ProxyDNSExternalNameFollowed)
+//
+//	aliasFollowed.In(b).Do()  // apply it
+//	aliasFollowed.In(b).Off() // edit it, in a fault
+//
+// The order of declarations has no effect. Rules that run in sequence are made with rule.New and ordered by a List.
+// A rule that reaches its own handle is an initialization cycle: pass it the recursive step as an argument.
+package rulebook
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Book is one copy of the rules of a Registry. It is read-only once faults have been applied.
+// Each Registry has its own type defined from Book, so using a handle with the wrong book does not compile.
+type Book = struct{ entries rule.Declared }
+
+// Registry holds the declarations for books of type B. Add to it only in the initializers of package variables.
+type Registry[B ~Book] struct {
+	copiers []func() any
+}
+
+// NewRegistry returns a Registry without rules. pure lists the function types whose rules are pure.
+func NewRegistry[B ~Book](pure rule.Pure) *Registry[B] {
+	return &Registry[B]{[]func() any{func() any { return &pure }}}
+}
+
+// NewBook returns a copy of the declared rules. Do not call it while package variables are being initialized.
+func (r *Registry[B]) NewBook() *B {
+	entries := make(rule.Declared, len(r.copiers))
+	for i, copier := range r.copiers {
+		entries[i] = copier()
+	}
+	return &B{entries}
+}
+
+func (r *Registry[B]) add(copier func() any) (index int) {
+	r.copiers = append(r.copiers, copier)
+	return len(r.copiers) - 1
+}
+
+// Handle identifies a rule with the function type F.
+type Handle[B ~Book, F any] struct{ index int }
+
+// Rule declares a rule that implements the cited requirements.
+func Rule[B ~Book, F any](r *Registry[B], name string, do F, cites ...spec.ID) Handle[B, F] {
+	return Handle[B, F]{r.add(func() any { return new(rule.New(name, do, cites...)) })}
+}
+
+// In returns the book's copy of the rule.
+func (h Handle[B, F]) In(book *B) *rule.Rule[F] { return Book(*book).entries[h.index].(*rule.Rule[F]) }
+
+// ListHandle identifies a list of rules with the function type F.
+type ListHandle[B ~Book, F any] struct{ index int }
+
+// List declares rules that run in the given order.
+func List[B ~Book, F any](r *Registry[B], rules ...rule.Rule[F]) ListHandle[B, F] {
+	return ListHandle[B, F]{r.add(func() any { return new(slices.Clone(rules)) })}
+}
+
+// In returns the book's copy of the list.
+func (h ListHandle[B, F]) In(book *B) []rule.Rule[F] { return *h.list(book) }
+
+func (h ListHandle[B, F]) list(book *B) *[]rule.Rule[F] {
+	return Book(*book).entries[h.index].(*[]rule.Rule[F])
+}
+
+// Find returns the book's copy of a member of the list. It panics if the rule is not a member.
+func (h ListHandle[B, F]) Find(book *B, member rule.Rule[F]) *rule.Rule[F] {
+	return rule.Find(h.In(book), member.Name)
+}
+
+// InsertBefore adds a faulty step before a member of the list.
+func (h ListHandle[B, F]) InsertBefore(book *B, member rule.Rule[F], do F) {
+	*h.list(book) = rule.Before(h.In(book), member.Name, bug(do))
+}
+
+// InsertAfter adds a faulty step after a member of the list.
+func (h ListHandle[B, F]) InsertAfter(book *B, member rule.Rule[F], do F) {
+	*h.list(book) = rule.After(h.In(book), member.Name, bug(do))
+}
+
+// Append adds a faulty step at the end of the list.
+func (h ListHandle[B, F]) Append(book *B, do F) { *h.list(book) = append(h.In(book), bug(do)) }
+
+// bug is a rule that a fault adds. It implements no requirement.
+func bug[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }

@@ -1,0 +1,57 @@
+package rulebook
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/reference/rule"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestEditsStayInOneBook(t *testing.T) {
+	type book Book
+	says := func(s string) func() string { return func() string { return s } }
+	pure := rule.Pure{Answers: []reflect.Type{reflect.TypeOf(says(""))}}
+	registry := NewRegistry[book](pure)
+	a, b, c := Rule(registry, "a", says("a")), rule.New("b", says("b")), rule.New("c", says("c"))
+	list := List(registry, b, c)
+	run := func(in *book) string {
+		out := a.In(in).Do()
+		for _, r := range list.In(in) {
+			out += r.Do()
+		}
+		return out
+	}
+
+	original := registry.NewBook()
+	for _, edited := range []*book{registry.NewBook(), rule.Copy(original)} {
+		a.In(edited).Replace(says("A"))
+		list.Find(edited, b).Replace(says("B"))
+		list.InsertBefore(edited, b, says("<"))
+		list.InsertAfter(edited, b, says(">"))
+		list.Append(edited, says("."))
+		if got := run(edited) + " " + run(original) + " " + run(registry.NewBook()); got != "A<B>c. abc abc" {
+			t.Errorf("edited, original and new book: %s", got)
+		}
+	}
+	if p := rule.Places(original); len(p) != 3 || p[0].List != 0 || p[1].List != 1 || p[2].List != 1 {
+		t.Errorf("places: %v", p)
+	}
+	if got := rule.Kinds(original); !reflect.DeepEqual(got, pure) {
+		t.Errorf("pure kinds: %v", got)
+	}
+}
+
+func TestFaultIsTheGeneratedVariable(t *testing.T) {
+	t.Cleanup(func() { undeclared["ports-sorted"] = fault.PortsSorted })
+	if f := SlowFault("ports-sorted", "Changed.", spec.APIPortsNeeded); f != fault.PortsSorted || f.Description != "Changed." || !f.Slow {
+		t.Errorf("got %+v, want fault.PortsSorted as declared", f)
+	}
+	defer func() {
+		if recover() == nil {
+			t.Error("a second declaration did not panic")
+		}
+	}()
+	Fault("ports-sorted", "Again.", spec.APIPortsNeeded)
+}
