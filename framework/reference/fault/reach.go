@@ -2,6 +2,7 @@ package fault
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 )
@@ -16,12 +17,18 @@ type Reach struct {
 	running string
 	reached map[*Fault]map[string]bool
 	edits   map[*Fault][]string
-	uses    map[*Fault][]int
+	uses    map[editKey][]int
+}
+
+// editKey identifies what a fault does to one type of book. A fault can edit several.
+type editKey struct {
+	fault *Fault
+	book  reflect.Type
 }
 
 // NewReach records nothing yet.
 func NewReach() *Reach {
-	return &Reach{reached: map[*Fault]map[string]bool{}, edits: map[*Fault][]string{}, uses: map[*Fault][]int{}}
+	return &Reach{reached: map[*Fault]map[string]bool{}, edits: map[*Fault][]string{}, uses: map[editKey][]int{}}
 }
 
 // Outside stands for what no check does: a fault whose rules are used there can change every check.
@@ -76,20 +83,20 @@ func (r *Reach) edited(f *Fault, rules []string) {
 }
 
 // onlyUses notes where a fault edits its book, if none of the rules there is pure. What stands there instead need not be known then.
-func (r *Reach) onlyUses(f *Fault, changes []*change) {
+func (r *Reach) onlyUses(key editKey, changes []*change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.uses[f] = make([]int, len(changes))
+	r.uses[key] = make([]int, len(changes))
 	for i, c := range changes {
-		r.uses[f][i] = c.at
+		r.uses[key][i] = c.at
 	}
 }
 
 // usesOf are the places that onlyUses has noted.
-func (r *Reach) usesOf(f *Fault) (places []int, known bool) {
+func (r *Reach) usesOf(key editKey) (places []int, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	places, known = r.uses[f]
+	places, known = r.uses[key]
 	return places, known
 }
 

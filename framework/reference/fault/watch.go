@@ -34,8 +34,13 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 	right := rule.Places(book)
 	answers, changing := pure(book)
 	changes := make([][]*change, len(right))
+	index := make(map[string]int, len(right))
+	for i := range right {
+		index[right[i].Name] = i
+	}
 	for _, e := range edits {
-		if at, known := r.usesOf(e.Fault); known {
+		key := editKey{e.Fault, reflect.TypeFor[B]()}
+		if at, known := r.usesOf(key); known {
 			for _, i := range at {
 				changes[i] = append(changes[i], &change{fault: e.Fault, at: i, how: moved})
 			}
@@ -43,7 +48,7 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 		}
 		wrong := rule.Copy(book)
 		e.Do(wrong)
-		of, everywhere := compare(e.Fault, right, rule.Places(wrong))
+		of, everywhere := compare(e.Fault, right, rule.Places(wrong), index)
 		if everywhere {
 			r.everywhere(e.Fault)
 		}
@@ -57,7 +62,7 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 		}
 		r.edited(e.Fault, rules)
 		if !comparable {
-			r.onlyUses(e.Fault, of)
+			r.onlyUses(key, of)
 		}
 	}
 	for i, of := range changes {
@@ -102,11 +107,8 @@ func pure(book any) (answers, changing map[reflect.Type]bool) {
 }
 
 // compare returns what a fault changes. It can change everything if it adds a rule to an empty list, for there is none whose use could be seen.
-func compare(f *Fault, right, wrong []rule.Place) (changes []*change, everywhere bool) {
-	at := map[string]int{}
-	for i := range right {
-		at[right[i].Name] = i
-	}
+// at maps the name of a rule to its index in right.
+func compare(f *Fault, right, wrong []rule.Place, at map[string]int) (changes []*change, everywhere bool) {
 	known := func(p *rule.Place) bool { _, ok := at[p.Name]; return ok }
 	seen, last := make([]bool, len(right)), -1
 	for i := range wrong {

@@ -102,3 +102,19 @@ func TestReach(t *testing.T) {
 		t.Errorf("the rules of a fault that adds one before fills: %q", got)
 	}
 }
+
+func TestReachOfAFaultThatEditsTwoBooks(t *testing.T) {
+	type first struct{ edited rule.Rule[func()] }
+	type second struct{ other, edited rule.Rule[func()] }
+	f, reach := &Fault{Name: "both"}, NewReach()
+	on := Of().RecordedBy(reach)
+	Apply(&first{rule.New("a", func() {})}, []Edit[first]{{f, func(b *first) { b.edited.Off() }}}, on)
+	b := Apply(&second{rule.New("b", func() {}), rule.New("c", func() {})}, []Edit[second]{{f, func(b *second) { b.edited.Off() }}}, on)
+	reach.Begin("other")
+	b.other.Do()
+	reach.Begin("edited")
+	b.edited.Do()
+	if got := reach.Checks(f); len(got) != 1 || got[0] != "edited" {
+		t.Errorf("the fault reaches %q, want only the check that uses the edited rule", got)
+	}
+}

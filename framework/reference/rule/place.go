@@ -2,6 +2,7 @@ package rule
 
 import (
 	"reflect"
+	"slices"
 	"unsafe"
 )
 
@@ -30,8 +31,10 @@ type walk struct {
 func (w *walk) through(v reflect.Value, list int) {
 	switch {
 	case v.Type() == declaredType:
+		entries := settable(v)
+		w.places = slices.Grow(w.places, 2*v.Len()) // some entries are lists
 		for i := range v.Len() {
-			w.through(declared(v, i), 0)
+			w.through(declared(entries, i), 0)
 		}
 	case v.Kind() == reflect.Slice:
 		w.lists++
@@ -54,6 +57,9 @@ const nameField, doField = 0, 2
 
 // settable is a field that can be set although it, or the field that it stands in, is not exported.
 func settable(v reflect.Value) reflect.Value {
+	if v.CanSet() {
+		return v
+	}
 	return reflect.NewAt(v.Type(), unsafe.Pointer(v.UnsafeAddr())).Elem()
 }
 
