@@ -69,7 +69,7 @@ linters:
         suites:
           list-mode: lax
           files: ["**/suites/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/history]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/history, github.com/service-conformance/conformance/internal/scenario]
           deny:
             - {pkg: github.com/service-conformance/conformance/framework, desc: "a check sees the candidate through framework/check, and never knows a tier"}
             - {pkg: github.com/service-conformance/conformance/internal, desc: "a check sees the candidate through framework/check, and never knows a tier"}
@@ -95,8 +95,13 @@ linters:
           deny: *everything
         differential-planes:
           list-mode: lax
-          files: ["**/internal/differential/dns/**", "**/internal/differential/manifest/**", "**/internal/differential/traffic/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/differential/manifest, github.com/service-conformance/conformance/internal/differential/random]
+          files: ["**/internal/differential/dns/**", "**/internal/differential/pair/**", "**/internal/differential/traffic/**", "!$test"]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/scenario, github.com/service-conformance/conformance/internal/differential/pair, github.com/service-conformance/conformance/internal/differential/random]
+          deny: *everything
+        scenario:
+          list-mode: lax
+          files: ["**/internal/scenario/**", "!$test"]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/scenario, github.com/service-conformance/conformance/internal/wholefile]
           deny: *everything
         tiers:
           list-mode: lax

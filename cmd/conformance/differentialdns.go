@@ -2,15 +2,12 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/differential/dns"
-	"github.com/service-conformance/conformance/internal/differential/random"
 	"github.com/service-conformance/conformance/internal/lab"
 	"github.com/service-conformance/conformance/internal/lab/programs"
 )
@@ -29,7 +26,7 @@ func newDifferentialDNS() *cobra.Command {
 		Long: `Create and update random Services and EndpointSlices in the reference implementation and in a lab with CoreDNS.
 The DNS records of Services, ports and endpoints are compared, including reverse lookups.
 
-A reproducible difference is reduced to a minimal zone, saved to a file, and printed as kubectl commands.
+A reproducible difference is reduced to a minimal scenario, saved to a file, and printed as kubectl commands.
 Pass saved files as arguments to replay them. The last line of output shows how to resume a run.
 
 Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component exited, 64 usage error.`,
@@ -55,22 +52,9 @@ func (f *differentialDNS) run(ctx context.Context, out io.Writer, files []string
 	if f.patience <= 0 {
 		return usage("--patience must be positive")
 	}
-	return f.besideLab(ctx, out, lab.Options{Version: f.version, DataPlane: true}, func(sound, other candidate.Candidate) error {
-		pair := &dns.Pair{Patience: f.patience}
-		if pair.Reference, err = dns.NewSide(ctx, "reference", sound); err == nil {
-			pair.Real, err = dns.NewSide(ctx, "lab", other)
-		}
-		if err != nil {
-			return incomplete(ctx, err)
-		}
-		s := suite[dns.Zone, dns.Difference]{
-			Test: random.Test[dns.Zone, dns.Difference]{Make: dns.Random, Compare: pair.Compare, Slots: dns.Slots},
-			name: "dns", shrink: pair.Shrink, sent: func() string { return fmt.Sprintf("%d queries", pair.Questions.Load()) },
-			commands: func(z dns.Zone, d dns.Difference) (string, error) { return pair.Real.Commands(z, d.Question) },
-		}
-		for _, t := range dns.Tolerances {
-			s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
-		}
-		return s.compare(ctx, out, &f.randomFlags, other, files, inputs)
-	})
+	s := scenarioSuite{name: "dns", tests: "queries", observer: dns.Observer{}, random: dns.Random, patience: f.patience}
+	for _, t := range dns.Tolerances {
+		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
+	}
+	return s.run(ctx, out, &f.randomFlags, lab.Options{Version: f.version, DataPlane: true}, files, inputs)
 }

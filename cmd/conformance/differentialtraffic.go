@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/differential/random"
 	"github.com/service-conformance/conformance/internal/differential/traffic"
 	"github.com/service-conformance/conformance/internal/lab"
 	"github.com/service-conformance/conformance/internal/lab/dataplane"
@@ -31,7 +28,7 @@ func newDifferentialTraffic() *cobra.Command {
 		Long: `Create and update random Services and EndpointSlices in the reference implementation and in a lab. Then send traffic from pods, nodes and external clients.
 The endpoints reached, the source IPs they see, and how connections fail are compared. The share of traffic that each endpoint receives is ignored.
 
-A reproducible difference is reduced to a minimal topology, saved to a file, and printed as kubectl commands.
+A reproducible difference is reduced to a minimal scenario, saved to a file, and printed as kubectl commands.
 Pass saved files as arguments to replay them. The last line of output shows how to resume a run.
 
 Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component exited, 64 usage error.`,
@@ -63,32 +60,9 @@ func (f *differentialTraffic) run(ctx context.Context, out io.Writer, files []st
 	if err := validateProxy(&f.proxy); err != nil {
 		return err
 	}
-	return f.besideLab(ctx, out, lab.Options{Version: f.version, DataPlane: true, Proxy: f.proxy}, func(sound, other candidate.Candidate) error {
-		pair, err := sides(ctx, sound, other, f.patience)
-		if err != nil {
-			return incomplete(ctx, err)
-		}
-		s := suite[traffic.Topology, traffic.Difference]{
-			Test: random.Test[traffic.Topology, traffic.Difference]{Make: traffic.Random, Compare: pair.Compare, Slots: traffic.Slots},
-			name: "traffic", shrink: pair.Shrink, sent: func() string { return fmt.Sprintf("%d probes", pair.Probes.Load()) },
-			commands: func(t traffic.Topology, _ traffic.Difference) (string, error) { return pair.Real.Kubectl(t) },
-		}
-		for _, t := range traffic.Tolerances {
-			s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
-		}
-		return s.compare(ctx, out, &f.randomFlags, other, files, inputs)
-	})
-}
-
-// sides starts the pods on both.
-func sides(ctx context.Context, sound, other candidate.Candidate, patience time.Duration) (*traffic.Pair, error) {
-	first, err := traffic.NewSide(ctx, "reference", sound)
-	if err != nil {
-		return nil, err
+	s := scenarioSuite{name: "traffic", tests: "probes", observer: traffic.Observer{}, random: traffic.Random, patience: f.patience}
+	for _, t := range traffic.Tolerances {
+		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
 	}
-	second, err := traffic.NewSide(ctx, "lab", other)
-	if err != nil {
-		return nil, err
-	}
-	return traffic.NewPair(first, second, patience), nil
+	return s.run(ctx, out, &f.randomFlags, lab.Options{Version: f.version, DataPlane: true, Proxy: f.proxy}, files, inputs)
 }

@@ -1,141 +1,167 @@
+// Package dns compares the DNS records of the reference and of a real implementation for random scenarios.
 package dns
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
-	"sync/atomic"
+	"strings"
 	"time"
 
-	"github.com/service-conformance/conformance/internal/differential/random"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/differential/pair"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
-
-// Difference is what one question is answered on the reference, and something else on the other side.
-type Difference struct {
-	// State is the number of the state, and Question what was asked.
-	State    int
-	Question Question
-	// Kind is that of the Service; empty if there is none of that name.
-	Kind Kind
-	// Refused says that the servers answer differently to the Service itself.
-	Refused bool
-	// Reference and Real are the answers.
-	Reference, Real string
-	// Tolerated names the tolerance that covers it; empty if none does.
-	Tolerated string
-}
-
-func (d Difference) String() string {
-	what := d.Question.String()
-	if d.Refused {
-		what = fmt.Sprintf("a write of Service %d", d.Question.Service)
-	}
-	return fmt.Sprintf("state %d, %s\n  reference: %s\n  real:      %s", d.State, what, d.Reference, d.Real)
-}
-
-var numbers = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
-
-// Class says what is asked of which kind of Service, and how it is answered, without numbers.
-func (d Difference) Class() string {
-	kind := string(d.Kind)
-	if kind == "" {
-		kind = "no Service"
-	}
-	what := string(d.Question.Type)
-	if d.Refused {
-		what = "a write"
-	} else if d.Question.Below != "" {
-		what += " below the name"
-	}
-	return fmt.Sprintf("%s, %s: %s on the reference, %s on the real one", kind, what, numbers.ReplaceAllString(d.Reference, "#"), numbers.ReplaceAllString(d.Real, "#"))
-}
-
-// Tolerance implements random.Difference.
-func (d Difference) Tolerance() string { return d.Tolerated }
 
 // Patience is how long the real side may take to follow a state.
 const Patience = 5 * time.Second
 
-// Pair is both sides.
-type Pair struct {
-	Reference, Real *Side
-	// Patience is how long the real side may take to follow.
-	Patience time.Duration
-	// Questions counts those whose answers were compared.
-	Questions atomic.Int64
+// Parse reads a saved scenario.
+func Parse(data []byte) (scenario.Scenario, error) {
+	s, err := scenario.Parse(data)
+	if err == nil && slices.ContainsFunc(s.States, func(state scenario.State) bool { return len(state.Probes) > 0 }) {
+		err = errors.New("it has probes: replay it with differential traffic")
+	}
+	return s, err
 }
 
-// Slots is how many zones there can be at a time: each has addresses of its own.
-const Slots = 3000
+// Observer implements pair.Observer.
+type Observer struct{}
 
-// Compare has a zone on both sides, and returns what differs. An error is one of the environment.
-func (c *Pair) Compare(ctx context.Context, slot int, z Zone) (differences []Difference, err error) {
-	reference, other := c.Reference.place(slot), c.Real.place(slot)
-	defer func() {
-		ctx := context.WithoutCancel(ctx)
-		for _, p := range []*placed{reference, other} {
-			if removed := p.remove(ctx); removed != nil && err == nil {
-				err = removed
-			}
-		}
-	}()
-	return random.InTurn(z.States, func(s *State, number int) ([]Difference, error) {
-		return c.compareState(ctx, reference, other, s, number)
-	})
-}
+// Prepare starts nothing, because no traffic is sent to the endpoints.
+func (Observer) Prepare(context.Context, *pair.Side) error { return nil }
 
-func (c *Pair) compareState(ctx context.Context, reference, other *placed, s *State, number int) ([]Difference, error) {
-	refused, err := reference.apply(ctx, s)
-	if err != nil {
-		return nil, fmt.Errorf("reference: %w", err)
-	}
-	refusedThere, err := other.apply(ctx, s)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", other.side.Name, err)
-	}
-	for i := range s.Services {
-		if v := &s.Services[i]; refused[v.ID] != refusedThere[v.ID] {
-			answer := func(code int32) string { return fmt.Sprintf("HTTP %d", max(code, 200)) }
-			return []Difference{{State: number, Kind: v.Kind, Refused: true, Question: Question{Service: v.ID}, Reference: answer(refused[v.ID]), Real: answer(refusedThere[v.ID])}}, nil
-		}
-	}
-	c.Questions.Add(int64(len(s.Questions)))
-	want, err := reference.ask(ctx, s.Questions)
+// ForReference changes nothing.
+func (Observer) ForReference(s scenario.Scenario) scenario.Scenario { return s }
+
+// Compare asks the questions until only tolerated differences are left.
+func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state *scenario.State, patience time.Duration) ([]pair.Difference, error) {
+	want, err := ask(ctx, reference, state.Questions)
 	if err != nil {
 		return nil, err
 	}
 	for began := time.Now(); ; {
-		late := time.Since(began) >= c.Patience
-		said, err := other.ask(ctx, s.Questions)
+		late := time.Since(began) >= patience
+		got, err := ask(ctx, other, state.Questions)
 		if err != nil {
 			return nil, err
 		}
-		differences := reference.differences(s, number, want, said)
-		if late || !slices.ContainsFunc(differences, func(d Difference) bool { return d.Tolerated == "" }) {
+		var differences []pair.Difference
+		for i, q := range state.Questions {
+			if want[i] != got[i] {
+				differences = append(differences, (&mismatch{q, kindOf(reference.Stored()[q.Service]), want[i], got[i]}).difference())
+			}
+		}
+		if late || !slices.ContainsFunc(differences, func(d pair.Difference) bool { return d.Tolerated == "" }) {
 			return differences, nil
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(c.Patience / 100):
+		if err := pair.Pause(ctx, patience/100); err != nil {
+			return nil, err
 		}
 	}
 }
 
-func (p *placed) differences(s *State, number int, want, said []string) (all []Difference) {
-	for i, q := range s.Questions {
-		if want[i] == said[i] {
-			continue
-		}
-		d := Difference{State: number, Question: q, Reference: want[i], Real: said[i]}
-		if p.services[q.Service] != nil {
-			d.Kind = p.kinds[q.Service].Kind // that which is stored: a change of it may be refused
-		}
-		if t := toleranceOf(&d); t != nil {
-			d.Tolerated = t.Name
-		}
-		all = append(all, d)
+// kindOf goes by the stored Service, because an update may have been rejected. It is empty if there is none.
+func kindOf(svc *corev1.Service) scenario.Kind {
+	switch {
+	case svc == nil:
+		return ""
+	case svc.Spec.Type == corev1.ServiceTypeExternalName:
+		return scenario.ExternalName
+	case svc.Spec.ClusterIP == corev1.ClusterIPNone:
+		return scenario.Headless
 	}
-	return all
+	return scenario.Virtual
+}
+
+// mismatch is a question with different answers.
+type mismatch struct {
+	Question        scenario.Question
+	Kind            scenario.Kind
+	Reference, Real string
+}
+
+var numbers = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
+
+func (m *mismatch) difference() pair.Difference {
+	test := fmt.Sprintf("%s, %s", cmp.Or(m.Kind, "no Service"), m.Question.Type)
+	if m.Question.Below != "" {
+		test += " below the name"
+	}
+	d := pair.Difference{
+		Test: m.Question, Reference: m.Reference, Real: m.Real,
+		Kind: pair.Classify(test, numbers.ReplaceAllString(m.Reference, "#"), numbers.ReplaceAllString(m.Real, "#")),
+	}
+	if t := toleranceOf(m); t != nil {
+		d.Tolerated = t.Name
+	}
+	return d
+}
+
+// ask returns the answers in a form that is comparable between sides.
+func ask(ctx context.Context, p pair.Placed, questions []scenario.Question) ([]string, error) {
+	texts := make([]string, len(questions))
+	var asked []candidate.Question
+	var indexes []int
+	for i, q := range questions {
+		texts[i] = "no such address"
+		if question, exists := p.Question(q); exists {
+			asked, indexes = append(asked, question), append(indexes, i)
+		}
+	}
+	answers, err := p.Plane.Resolve(ctx, asked)
+	for k, a := range answers {
+		texts[indexes[k]] = describe(p, asked[k], a)
+	}
+	return texts, err
+}
+
+// describe leaves out what each side chooses freely: cluster IPs, and the names of endpoints without a hostname.
+func describe(p pair.Placed, q candidate.Question, a candidate.Resolution) string {
+	if a.Said != candidate.Found {
+		return string(a.Said)
+	}
+	var all []string
+	for _, r := range a.Records {
+		text := string(r.Type) + " "
+		if !strings.EqualFold(r.Name, q.Name) {
+			text = r.Name + " " + text
+		}
+		switch r.Type {
+		case candidate.A, candidate.AAAA:
+			text += describeAddress(p, r.Address)
+		case candidate.SRV:
+			text += fmt.Sprintf("%s:%d", describeName(r.Target), r.Port)
+		case candidate.TXT:
+			text += r.Text
+		default:
+			text += describeName(r.Target)
+		}
+		all = append(all, text)
+	}
+	slices.Sort(all)
+	return strings.Join(all, ", ")
+}
+
+func describeAddress(p pair.Placed, a netip.Addr) string {
+	for id, svc := range p.Stored() {
+		if i := slices.Index(svc.Spec.ClusterIPs, a.String()); i >= 0 {
+			return fmt.Sprintf("cluster IP %d of Service %d", i, id)
+		}
+	}
+	return a.String()
+}
+
+func describeName(name string) string {
+	first, rest, _ := strings.Cut(name, ".")
+	if strings.HasPrefix(first, "198-") || strings.HasPrefix(first, "2001-") {
+		return "(a name)." + rest
+	}
+	return name
 }

@@ -4,20 +4,23 @@ import (
 	"context"
 	"encoding/json"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/internal/differential/pair"
 	"github.com/service-conformance/conformance/internal/differential/random"
 	"github.com/service-conformance/conformance/internal/leaktest"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }
 
-// referenceSide starts a reference that ends with the test.
-func referenceSide(t *testing.T, faults ...string) *Side {
+// newReference starts a reference that ends with the test.
+func newReference(t *testing.T, faults ...string) *reference.Reference {
 	t.Helper()
 	set, err := fault.Parse(faults...)
 	if err != nil {
@@ -28,26 +31,25 @@ func referenceSide(t *testing.T, faults ...string) *Side {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = r.Close(context.Background()) })
-	side, err := NewSide(t.Context(), "reference", r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return side
+	return r
 }
 
 // try compares two references, and returns what was found and shrunk.
-func try(t *testing.T, most int, faults ...string) (found []random.Found[Zone, Difference], tally random.Tally) {
+func try(t *testing.T, most int, faults ...string) (found []random.Found[scenario.Scenario, pair.Difference], tally random.Tally) {
 	t.Helper()
-	pair := &Pair{Reference: referenceSide(t), Real: referenceSide(t, faults...)}
-	test := random.Test[Zone, Difference]{Make: Random, Compare: pair.Compare, Slots: 1}
-	tally, err := test.Run(t.Context(), random.Options[Zone, Difference]{
-		Seed: 7, Until: time.Now().Add(time.Hour), Most: most, First: func(f random.Found[Zone, Difference]) { found = append(found, f) },
+	p, err := pair.New(t.Context(), Observer{}, newReference(t), newReference(t, faults...), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	test := random.Test[scenario.Scenario, pair.Difference]{Make: Random, Compare: p.Compare, Slots: 1}
+	tally, err = test.Run(t.Context(), random.Options[scenario.Scenario, pair.Difference]{
+		Seed: 7, Until: time.Now().Add(time.Hour), Most: most, First: func(f random.Found[scenario.Scenario, pair.Difference]) { found = append(found, f) },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range found {
-		if found[i].Input, found[i].Difference, err = pair.Shrink(t.Context(), found[i].Input, found[i].Difference); err != nil {
+		if found[i].Input, found[i].Difference, err = p.Shrink(t.Context(), found[i].Input, found[i].Difference); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -84,40 +86,23 @@ func TestADifferenceIsFoundAndShrunk(t *testing.T) {
 	}
 }
 
-func TestABadZoneIsNamed(t *testing.T) {
-	good := `{"states":[{"services":[{"id":0,"kind":"headless","families":"4"}],"slices":[{"id":0,"service":0,"family":4,"endpoints":[{"address":1}]}],"questions":[{"service":0,"type":"PTR","of":"endpoint","address":1,"family":4}]}]}`
-	if _, err := Parse([]byte(good)); err != nil {
+// The file was saved by an earlier release, from the same seed.
+func TestSavedInputsStillOpenAndSeedsKeepTheirInputs(t *testing.T) {
+	data, err := os.ReadFile("testdata/dns-7-3.json")
+	if err != nil {
 		t.Fatal(err)
 	}
-	for _, bad := range []struct{ from, to, want string }{
-		{`"states"`, `"stages"`, "unknown field"},
-		{`"id":0,"kind"`, `"id":9,"kind"`, "service 9"},
-		{`"families":"4"`, `"families":"5"`, "service 0"},
-		{`"kind":"headless"`, `"kind":"other"`, `no kind "other"`},
-		{`"service":0,"family":4`, `"service":1,"family":4`, "slice 0"},
-		{`[{"address":1}]`, `[{"address":6}]`, "no address 6"},
-		{`"address":1,"family":4}`, `"address":1,"family":5}`, "no such name or address"},
-		{good, `{"states":[]}`, "at least one state"},
-	} {
-		if _, err := Parse([]byte(strings.Replace(good, bad.from, bad.to, 1))); err == nil || !strings.Contains(err.Error(), bad.want) {
-			t.Errorf("%s: %v, want %s", bad.to, err, bad.want)
-		}
+	saved, err := Parse(data)
+	if err != nil {
+		t.Fatal(err)
 	}
-}
-
-// FuzzParse has files of anybody: what is taken can be shown as commands.
-func FuzzParse(f *testing.F) {
-	f.Add([]byte(`{"states":[{"services":[{"id":0,"kind":"headless","families":"4"}],"slices":[{"id":0,"service":0,"family":4,"endpoints":[{"address":1}]}],"questions":[{"service":0,"type":"PTR","of":"endpoint","address":1,"family":4}]}]}`))
-	f.Add([]byte(`{"states":[{"services":[{"id":0,"kind":"alias","target":"service 1"}],"questions":[{"service":2,"type":"A"}]}]}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		z, err := Parse(data)
-		if err != nil {
-			return
-		}
-		for _, q := range z.States[len(z.States)-1].Questions {
-			if _, err := (&Side{}).Commands(z, q); err != nil {
-				t.Error(err)
-			}
-		}
-	})
+	if want := scenario.Clone(Random(random.Source(7, 3))); !reflect.DeepEqual(saved, want) {
+		t.Errorf("got %+v, want %+v", saved, want)
+	}
+	if data, err = os.ReadFile("../traffic/testdata/traffic-7-3.json"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Parse(data); err == nil || !strings.Contains(err.Error(), "replay it with differential traffic") {
+		t.Errorf("an input of the other suite: %v", err)
+	}
 }

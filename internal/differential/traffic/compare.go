@@ -1,29 +1,22 @@
+// Package traffic compares how the reference and a real implementation route traffic in random scenarios.
 package traffic
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
-	"sync/atomic"
+	"net/netip"
+	"slices"
+	"sync"
 	"time"
 
-	"github.com/service-conformance/conformance/internal/differential/random"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/differential/pair"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
-
-// Difference is what one probe sees on the reference, and something else on the other side.
-type Difference struct {
-	// State is the number of the state, and Probe what was sent.
-	State int
-	Probe Probe
-	// Reference and Real are what was seen.
-	Reference, Real string
-	// Tolerated names the tolerance that covers it; empty if none does.
-	Tolerated string
-}
-
-func (d Difference) String() string {
-	return fmt.Sprintf("state %d, %s\n  reference: %s\n  real:      %s", d.State, d.Probe, d.Reference, d.Real)
-}
 
 const (
 	// shotsOfReference meet every endpoint that can be met: of eight the chance to miss one is below 1e-9.
@@ -45,56 +38,64 @@ func enough(n int) int {
 // Patience is how long the real side may take to follow a state.
 const Patience = 12 * time.Second
 
-// Pair is both sides.
-type Pair struct {
-	Reference, Real *Side
-	// Patience is how long the real side may take to follow.
-	Patience time.Duration
-	// Probes counts those whose answers were compared.
-	Probes atomic.Int64
+// Parse reads a saved scenario.
+func Parse(data []byte) (scenario.Scenario, error) {
+	s, err := scenario.Parse(data)
+	if err == nil && slices.ContainsFunc(s.States, func(state scenario.State) bool { return len(state.Questions) > 0 }) {
+		err = errors.New("it has questions: replay it with differential dns")
+	}
+	return s, err
 }
 
-// NewPair makes both sides. Silence of the real one lasts a second, and that of the reference nothing.
-func NewPair(reference, other *Side, patience time.Duration) *Pair {
-	reference.withoutAffinity = true
-	return &Pair{Reference: reference, Real: other, Patience: patience}
-}
+// Observer implements pair.Observer.
+type Observer struct{}
 
-// Slots is how many topologies there can be at a time. Those of other slots have other names and ports.
-const Slots = 3000
-
-// Compare has a topology on both sides, and returns what differs. An error is one of the environment.
-func (c *Pair) Compare(ctx context.Context, slot int, t Topology) (differences []Difference, err error) {
-	reference, other := c.Reference.place(slot), c.Real.place(slot)
-	defer func() {
-		ctx := context.WithoutCancel(ctx)
-		for _, p := range []*placed{reference, other} {
-			if removed := p.remove(ctx); removed != nil && err == nil {
-				err = removed
+// Prepare starts the backends and a client pod on each node.
+func (Observer) Prepare(ctx context.Context, side *pair.Side) error {
+	pods := make([]candidate.Pod, backends+nodes)
+	errs := make([]error, len(pods))
+	var starts sync.WaitGroup
+	for i := range pods {
+		pod := candidate.Pod{PodName: candidate.PodName{Namespace: side.Namespace, Name: fmt.Sprint("client-", i%nodes)}, Node: side.Nodes[i%nodes].Name}
+		if i < backends {
+			pod.Name = fmt.Sprint(backendPrefix, i)
+			for _, number := range []int{firstBackendPort, secondBackendPort} {
+				pod.Ports = append(pod.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: number}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: number})
+			}
+		} else {
+			side.ClientPods[i%nodes].Pod = pod.PodName
+		}
+		starts.Go(func() { pods[i], errs[i] = side.Plane.StartPod(ctx, pod) })
+	}
+	starts.Wait()
+	side.Backends = pods[:backends]
+	side.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr { // known only for pods
+		for _, pod := range pods {
+			for _, a := range pod.Addresses {
+				if pod.PodName == client.Pod && a.Is4() == (family == corev1.IPv4Protocol) {
+					return a
+				}
 			}
 		}
-	}()
-	return random.InTurn(t.States, func(s *State, number int) ([]Difference, error) {
-		return c.compareState(ctx, reference, other, s, number)
-	})
+		return netip.Addr{}
+	}
+	return errors.Join(errs...)
 }
 
-func (c *Pair) compareState(ctx context.Context, reference, other *placed, s *State, number int) ([]Difference, error) {
-	refused, err := reference.apply(ctx, s)
-	if err != nil {
-		return nil, fmt.Errorf("reference: %w", err)
-	}
-	refusedThere, err := other.apply(ctx, s)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", other.side.Name, err)
-	}
-	for i := range s.Services {
-		if v := s.Services[i].ID; refused[v] != refusedThere[v] {
-			return []Difference{{State: number, Probe: Probe{Service: v, From: "client", To: toAPI}, Reference: answerOf(refused[v]), Real: answerOf(refusedThere[v])}}, nil
+// ForReference turns session affinity off, so that the reference shows every endpoint that a client may get.
+func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
+	s = scenario.Clone(s)
+	for _, state := range s.States {
+		for i := range state.Services {
+			state.Services[i].Affinity = false
 		}
 	}
-	c.Probes.Add(int64(len(s.Probes)))
-	want, err := reference.observe(ctx, s.Probes, shotsOfReference)
+	return s
+}
+
+// Compare sends the probes until the real side has the results of the reference.
+func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *scenario.State, patience time.Duration) ([]pair.Difference, error) {
+	want, err := observe(ctx, reference, s.Probes, shotsOfReference)
 	if err != nil {
 		return nil, err
 	}
@@ -104,28 +105,27 @@ func (c *Pair) compareState(ctx context.Context, reference, other *placed, s *St
 	}
 	last := make([]Seen, len(s.Probes))
 	for began := time.Now(); len(left) > 0; {
-		late := time.Since(began) >= c.Patience
+		late := time.Since(began) >= patience
 		allTolerated := len(last[left[0]]) > 0
-		if left, err = c.tryAgain(ctx, other, s, want, last, left); err != nil {
+		if left, err = tryAgain(ctx, other, s, want, last, left); err != nil {
 			return nil, err
 		}
 		for _, i := range left {
 			allTolerated = allTolerated && toleranceOf(s, &s.Probes[i], want[i], last[i]) != nil
 		}
-		if late || allTolerated && time.Since(began) > c.Patience/4 {
+		if late || allTolerated && time.Since(began) > patience/4 {
 			break
 		}
 		if len(left) > 0 {
-			select {
-			case <-ctx.Done():
-				return nil, ctx.Err()
-			case <-time.After(c.Patience / 60):
+			if err := pair.Pause(ctx, patience/60); err != nil {
+				return nil, err
 			}
 		}
 	}
-	var differences []Difference
+	var differences []pair.Difference
 	for _, i := range left {
-		d := Difference{State: number, Probe: s.Probes[i], Reference: want[i].String(), Real: last[i].String()}
+		d := pair.Difference{Test: s.Probes[i], Reference: want[i].String(), Real: last[i].String()}
+		d.Kind = pair.Classify(fmt.Sprintf("%s to %s", s.Probes[i].From, s.Probes[i].To), kindOf(d.Reference), kindOf(d.Real))
 		if t := toleranceOf(s, &s.Probes[i], want[i], last[i]); t != nil {
 			d.Tolerated = t.Name
 		}
@@ -134,18 +134,8 @@ func (c *Pair) compareState(ctx context.Context, reference, other *placed, s *St
 	return differences, nil
 }
 
-// toAPI is in the place of an address where the servers answer to a Service differently.
-const toAPI To = "API"
-
-func answerOf(code int32) string {
-	if code == 0 {
-		return "accepted"
-	}
-	return fmt.Sprintf("refused with %d", code)
-}
-
 // tryAgain sends the probes that are left, and returns those that still see something else. last is what each saw at last.
-func (c *Pair) tryAgain(ctx context.Context, other *placed, s *State, want, last []Seen, left []int) (still []int, err error) {
+func tryAgain(ctx context.Context, other pair.Placed, s *scenario.State, want, last []Seen, left []int) (still []int, err error) {
 	byShots := map[int][]int{}
 	for _, i := range left {
 		shots := shotsOfReal
@@ -154,10 +144,13 @@ func (c *Pair) tryAgain(ctx context.Context, other *placed, s *State, want, last
 		}
 		byShots[shots] = append(byShots[shots], i)
 	}
-	affine := func(i int) bool { return s.service(s.Probes[i].Service).Affinity }
+	affine := func(i int) bool {
+		v := s.Service(s.Probes[i].Service)
+		return v != nil && v.Affinity
+	}
 	var sparse []int // may have missed something by chance
 	for shots, of := range byShots {
-		seen, err := other.observe(ctx, choose(s.Probes, of), shots)
+		seen, err := observe(ctx, other, choose(s.Probes, of), shots)
 		if err != nil {
 			return nil, err
 		}
@@ -172,7 +165,7 @@ func (c *Pair) tryAgain(ctx context.Context, other *placed, s *State, want, last
 		}
 	}
 	for _, i := range sparse {
-		seen, err := other.observe(ctx, choose(s.Probes, []int{i}), enough(len(want[i])))
+		seen, err := observe(ctx, other, choose(s.Probes, []int{i}), enough(len(want[i])))
 		if err != nil {
 			return nil, err
 		}
@@ -183,7 +176,7 @@ func (c *Pair) tryAgain(ctx context.Context, other *placed, s *State, want, last
 	return still, nil
 }
 
-func choose(probes []Probe, of []int) (chosen []Probe) {
+func choose(probes []scenario.Probe, of []int) (chosen []scenario.Probe) {
 	for _, i := range of {
 		chosen = append(chosen, probes[i])
 	}
@@ -199,11 +192,3 @@ func within(seen, want Seen) bool {
 	}
 	return true
 }
-
-// Class says from where to where, and what was seen, without saying by which backends.
-func (d Difference) Class() string {
-	return string(d.Probe.From) + " to " + string(d.Probe.To) + ": " + kindOf(d.Reference) + " on the reference, " + kindOf(d.Real) + " on the real one"
-}
-
-// Tolerance implements random.Difference.
-func (d Difference) Tolerance() string { return d.Tolerated }

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/differential/pair"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 // Seen is what shots met, as both sides can say it: "backend-2, which sees the client", "refused", "dropped".
@@ -41,106 +41,44 @@ func (s Seen) answered() (n int) {
 
 const backendPrefix = "backend-"
 
-// destination is where a probe goes on a side; invalid if the Service has no such address there.
-func (p *placed) destination(probe *Probe) (netip.AddrPort, corev1.Protocol) {
-	svc := p.services[probe.Service]
-	if svc == nil || probe.Port >= len(svc.Spec.Ports) {
-		return netip.AddrPort{}, ""
-	}
-	port := svc.Spec.Ports[probe.Port]
-	number := uint16(port.Port)
-	var to netip.Addr
-	switch probe.To {
-	case ToClusterIP:
-		for _, ip := range svc.Spec.ClusterIPs {
-			if a, err := netip.ParseAddr(ip); err == nil && familyOf(a) == probe.Family {
-				to = a
-			}
-		}
-	case ToNodePort:
-		to, number = ofFamily(p.side.nodes[probe.At].Addresses, probe.Family), uint16(port.NodePort)
-	case ToHealth:
-		to, number, port.Protocol = ofFamily(p.side.nodes[probe.At].Addresses, probe.Family), uint16(svc.Spec.HealthCheckNodePort), corev1.ProtocolTCP
-	case ToExternal, ToIngress:
-		all := svc.Spec.ExternalIPs
-		if probe.To == ToIngress {
-			all = nil
-			for _, in := range svc.Status.LoadBalancer.Ingress {
-				all = append(all, in.IP)
-			}
-		}
-		at := 0
-		for _, ip := range all {
-			if a, err := netip.ParseAddr(ip); err == nil && familyOf(a) == probe.Family {
-				if at == probe.At {
-					to = a
-				}
-				at++
-			}
-		}
-	}
-	if !to.IsValid() || number == 0 {
-		return netip.AddrPort{}, ""
-	}
-	return netip.AddrPortFrom(to, number), port.Protocol
-}
-
-// from is the client of a probe, with its addresses.
-func (p *placed) from(probe *Probe) (candidate.Client, []netip.Addr) {
-	s := p.side
-	switch probe.From {
-	case FromPod:
-		return candidate.Client{Pod: s.senders[probe.Node].PodName}, s.senders[probe.Node].Addresses
-	case FromBackend:
-		return candidate.Client{Pod: s.backends[probe.Node].PodName}, s.backends[probe.Node].Addresses
-	case FromHost:
-		return candidate.Client{Node: s.nodes[probe.Node].Name}, nil
-	}
-	return candidate.Client{Gateway: s.nodes[probe.Node].Name}, nil
-}
-
 // noAddress is what a probe sees whose address does not exist.
 const noAddress = "no such address"
 
 // observe sends the probes, so many shots of each, and returns what they met.
-func (p *placed) observe(ctx context.Context, probes []Probe, shots int) ([]Seen, error) {
+func observe(ctx context.Context, p pair.Placed, probes []scenario.Probe, shots int) ([]Seen, error) {
 	seen := make([]Seen, len(probes))
 	var sent []candidate.Probe
 	var of []int
 	for i := range probes {
 		seen[i] = Seen{}
-		to, protocol := p.destination(&probes[i])
-		if !to.IsValid() {
+		one, exists := p.Probe(probes[i])
+		if !exists {
 			seen[i][noAddress] = true
 			continue
 		}
-		client, _ := p.from(&probes[i])
-		one := candidate.Probe{From: client, To: to, Protocol: protocol, Count: shots}
-		if probes[i].To == ToHealth {
-			one.Path, one.Count = candidate.HealthCheckPath, 1
+		if one.Count = shots; one.Path != "" {
+			one.Count = 1
 		}
-		sent = append(sent, one)
-		of = append(of, i)
+		sent, of = append(sent, one), append(of, i)
 	}
-	outcomes, err := p.side.plane.Send(ctx, sent)
+	outcomes, err := p.Plane.Send(ctx, sent)
 	if err != nil {
 		return nil, err
 	}
 	for k, all := range outcomes {
-		probe := &probes[of[k]]
-		_, own := p.from(probe)
+		own := p.AddressOf(sent[k].From, p.Family(probes[of[k]].Family))
 		for _, o := range all {
 			if o.Result == candidate.Broken {
-				return nil, fmt.Errorf("%s: %s: the prober failed: %s", p.side.Name, probe, o.Error)
+				return nil, fmt.Errorf("%s: %s: the prober failed: %s", p.Name, probes[of[k]], o.Error)
 			}
-			seen[of[k]][p.said(&o, own)] = true
+			seen[of[k]][said(p.Backends, &o, own)] = true
 		}
 	}
 	return seen, nil
 }
 
 // said is an outcome in the words of both sides.
-func (p *placed) said(o *candidate.Outcome, own []netip.Addr) string {
+func said(backends []candidate.Pod, o *candidate.Outcome, own netip.Addr) string {
 	switch {
 	case o.HTTP != nil:
 		var health struct {
@@ -155,15 +93,15 @@ func (p *placed) said(o *candidate.Outcome, own []netip.Addr) string {
 	case o.Result != candidate.Answered:
 		return string(o.Result)
 	}
-	number, known := p.side.numbers[o.Pod]
-	if !known {
+	number := slices.IndexFunc(backends, func(p candidate.Pod) bool { return p.PodName == o.Pod })
+	if number < 0 {
 		return "another pod"
 	}
 	said := fmt.Sprintf("%s%d", backendPrefix, number)
 	if o.PodPort != firstBackendPort {
 		said += fmt.Sprintf(":%d", o.PodPort)
 	}
-	if len(own) > 0 && !slices.Contains(own, o.Source.Addr().Unmap()) {
+	if own.IsValid() && own != o.Source.Addr().Unmap() {
 		said += " (another client address)"
 	}
 	return said

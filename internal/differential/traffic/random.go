@@ -8,28 +8,29 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/internal/differential/random"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 // The sizes of what is random. Every node has as many backends, and the tiers have at least as many nodes and external addresses.
 const (
-	nodes, backends, externals = 3, 6, 4
-	maxServices, maxPorts      = 3, 2
+	nodes, backends, externals = scenario.Nodes, scenario.Backends, scenario.Externals
+	maxServices                = scenario.MaxServices
 	maxStates                  = 3
 	maxSlices, maxEndpoints    = 3, 4
 	probesPerState             = 12
 )
 
 // The ports that backends answer on, and one where nobody listens.
-const firstBackendPort, secondBackendPort, nobodysPort = 8080, 9090, 8081
+const firstBackendPort, secondBackendPort, nobodysPort = scenario.BackendPort, scenario.SecondBackendPort, 8081
 
-// Random makes a topology.
-func Random(r *rand.Rand) Topology {
-	var t Topology
+// Random makes a scenario with probes.
+func Random(r *rand.Rand) scenario.Scenario {
+	var t scenario.Scenario
 	state := randomState(r)
 	free := len(state.Slices) // the ID of the next slice: none is used again
 	t.States = append(t.States, state)
 	for n := r.IntN(maxStates); n > 0; n-- {
-		next := random.Clone(state)
+		next := scenario.Clone(state)
 		changeState(r, &next, &free)
 		t.States = append(t.States, next)
 		state = next
@@ -37,57 +38,57 @@ func Random(r *rand.Rand) Topology {
 	return t
 }
 
-func randomState(r *rand.Rand) State {
-	var s State
+func randomState(r *rand.Rand) scenario.State {
+	var s scenario.State
 	for id := range 1 + r.IntN(maxServices) {
 		s.Services = append(s.Services, randomService(r, id))
 	}
 	for id := range 1 + r.IntN(maxSlices*len(s.Services)) {
 		s.Slices = append(s.Slices, randomSlice(r, &s, id))
 	}
-	s.decided()
+	decided(&s)
 	s.Probes = randomProbes(r, &s)
 	return s
 }
 
 // runs and ends report whether an endpoint does not terminate, and whether it terminates and is not published all the same.
-func (e *Endpoint) runs() bool { return e.Terminating == nil || !*e.Terminating }
-func (e *Endpoint) ends() bool { return !e.runs() && e.Ready != nil && !*e.Ready }
+func runs(e *scenario.Endpoint) bool { return e.Terminating == nil || !*e.Terminating }
+func ends(e *scenario.Endpoint) bool { return !runs(e) && e.Ready != nil && !*e.Ready }
 
 // decided leaves out what no document decides: which of two endpoints with one address counts, unless one runs and the other one ends.
-func (s *State) decided() {
+func decided(s *scenario.State) {
 	type address struct{ service, family, pod int }
-	first, pairs := map[address]Endpoint{}, map[address]bool{}
+	first, pairs := map[address]scenario.Endpoint{}, map[address]bool{}
 	for i := range s.Slices {
 		l := &s.Slices[i]
-		l.Endpoints = slices.DeleteFunc(l.Endpoints, func(e Endpoint) bool {
+		l.Endpoints = slices.DeleteFunc(l.Endpoints, func(e scenario.Endpoint) bool {
 			at := address{l.Service, l.Family, e.Pod}
 			before, known := first[at]
 			if !known {
 				first[at] = e
 				return false
 			}
-			pair := !pairs[at] && (before.runs() && e.ends() || before.ends() && e.runs())
+			pair := !pairs[at] && (runs(&before) && ends(&e) || ends(&before) && runs(&e))
 			pairs[at] = pairs[at] || pair
 			return !pair
 		})
 	}
 }
 
-func randomService(r *rand.Rand, id int) Service {
-	v := Service{
+func randomService(r *rand.Rand, id int) scenario.Service {
+	v := scenario.Service{
 		ID: id, Type: random.Pick(r, corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer), Families: random.Pick(r, "4", "4", "4", "6", "46", "64"),
 		InternalLocal: random.One(r, 4), Affinity: random.One(r, 6), PublishNotReady: random.One(r, 8),
 	}
 	switch r.IntN(4) {
 	case 0:
-		v.Ports = []Port{{Name: "a", Protocol: corev1.ProtocolTCP}, {Name: "b", Protocol: random.Pick(r, corev1.ProtocolTCP, corev1.ProtocolUDP)}}
+		v.Ports = []scenario.Port{{Name: "a", Protocol: corev1.ProtocolTCP}, {Name: "b", Protocol: random.Pick(r, corev1.ProtocolTCP, corev1.ProtocolUDP)}}
 	case 1:
-		v.Ports = []Port{{Protocol: corev1.ProtocolUDP}}
+		v.Ports = []scenario.Port{{Protocol: corev1.ProtocolUDP}}
 	case 2:
-		v.Ports = []Port{{Name: "a", Protocol: corev1.ProtocolTCP}}
+		v.Ports = []scenario.Port{{Name: "a", Protocol: corev1.ProtocolTCP}}
 	default:
-		v.Ports = []Port{{Protocol: corev1.ProtocolTCP}}
+		v.Ports = []scenario.Port{{Protocol: corev1.ProtocolTCP}}
 	}
 	if random.One(r, 5) {
 		v.Distribution = random.Pick(r, corev1.ServiceTrafficDistributionPreferClose, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
@@ -100,19 +101,19 @@ func randomService(r *rand.Rand, id int) Service {
 	}
 	if v.Type == corev1.ServiceTypeLoadBalancer {
 		for n := r.IntN(3); n > 0; n-- { // none is one that nobody has made yet
-			v.Ingress = append(v.Ingress, Ingress{Address: externals/2 + n - 1, Mode: random.Pick(r, "", "", corev1.LoadBalancerIPModeVIP, corev1.LoadBalancerIPModeProxy)})
+			v.Ingress = append(v.Ingress, scenario.Ingress{Address: externals/2 + n - 1, Mode: random.Pick(r, "", "", corev1.LoadBalancerIPModeVIP, corev1.LoadBalancerIPModeProxy)})
 		}
 		if random.One(r, 3) {
-			v.Sources = random.Pick(r, []Source{Everybody}, []Source{NobodyElse}, []Source{FirstPod}, []Source{FirstNode}, []Source{FirstNode, FirstPod})
+			v.Sources = random.Pick(r, []scenario.Source{scenario.Everybody}, []scenario.Source{scenario.Nobody}, []scenario.Source{scenario.FirstPod}, []scenario.Source{scenario.FirstNode}, []scenario.Source{scenario.FirstNode, scenario.FirstPod})
 		}
 		v.NoBalancerPorts = random.One(r, 4)
 	}
 	return v
 }
 
-func randomSlice(r *rand.Rand, s *State, id int) Slice {
+func randomSlice(r *rand.Rand, s *scenario.State, id int) scenario.Slice {
 	v := random.Pick(r, s.Services...)
-	l := Slice{ID: id, Service: v.ID, Family: random.Pick(r, families(&v)...)}
+	l := scenario.Slice{ID: id, Service: v.ID, Family: random.Pick(r, v.IPFamilies()...)}
 	if random.One(r, 12) {
 		l.Family = 10 - l.Family // the Service may not have it
 	}
@@ -120,7 +121,7 @@ func randomSlice(r *rand.Rand, s *State, id int) Slice {
 		if random.One(r, 8) {
 			continue // one port of the Service is in another slice, or nowhere
 		}
-		port := SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: random.Pick[int32](r, firstBackendPort, firstBackendPort, firstBackendPort, secondBackendPort)}
+		port := scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: random.Pick[int32](r, firstBackendPort, firstBackendPort, firstBackendPort, secondBackendPort)}
 		switch r.IntN(12) {
 		case 0:
 			port.Name = new(fmt.Sprintf("other-%d", i))
@@ -139,15 +140,8 @@ func randomSlice(r *rand.Rand, s *State, id int) Slice {
 	return l
 }
 
-func families(v *Service) (out []int) {
-	for _, f := range v.Families {
-		out = append(out, int(f-'0'))
-	}
-	return out
-}
-
-func randomEndpoint(r *rand.Rand) Endpoint {
-	e := Endpoint{Pod: r.IntN(backends), Node: random.Pick(r, OwnNode, OwnNode, OwnNode, OwnNode, OwnNode, NoNode, OtherNode, UnknownNode)}
+func randomEndpoint(r *rand.Rand) scenario.Endpoint {
+	e := scenario.Endpoint{Pod: r.IntN(backends), Node: random.Pick(r, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.NoNode, scenario.OtherNode, scenario.UnknownNode)}
 	condition := func() *bool { return random.Pick(r, nil, new(true), new(true), new(false)) }
 	switch r.IntN(4) {
 	case 0: // any mix
@@ -170,43 +164,43 @@ func randomEndpoint(r *rand.Rand) Endpoint {
 }
 
 // randomProbes chooses from where to where traffic is sent.
-func randomProbes(r *rand.Rand, s *State) (probes []Probe) {
+func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 	for range probesPerState {
 		v := random.Pick(r, s.Services...)
-		p := Probe{From: random.Pick(r, FromPod, FromPod, FromBackend, FromHost, FromOutside, FromOutside), Node: r.IntN(nodes), Service: v.ID, Port: r.IntN(len(v.Ports)), Family: random.Pick(r, families(&v)...)}
-		to := []To{ToClusterIP}
+		p := scenario.Probe{From: random.Pick(r, scenario.FromPod, scenario.FromPod, scenario.FromBackend, scenario.FromHost, scenario.FromOutside, scenario.FromOutside), Node: r.IntN(nodes), Service: v.ID, Port: r.IntN(len(v.Ports)), Family: random.Pick(r, v.IPFamilies()...)}
+		to := []scenario.To{scenario.ToClusterIP}
 		if v.Type != corev1.ServiceTypeClusterIP {
-			to = append(to, ToNodePort)
+			to = append(to, scenario.ToNodePort)
 		}
 		if len(v.External) > 0 {
-			to = append(to, ToExternal)
+			to = append(to, scenario.ToExternal)
 		}
 		if len(v.Ingress) > 0 {
-			to = append(to, ToIngress, ToIngress)
+			to = append(to, scenario.ToIngress, scenario.ToIngress)
 		}
 		if v.Type == corev1.ServiceTypeLoadBalancer && v.ExternalLocal {
-			to = append(to, ToHealth)
+			to = append(to, scenario.ToHealth)
 		}
 		p.To = random.Pick(r, to...)
 		switch p.To {
-		case ToClusterIP:
-			if p.From == FromOutside { // nobody promises anything
-				p.From = FromPod
+		case scenario.ToClusterIP:
+			if p.From == scenario.FromOutside { // nobody promises anything
+				p.From = scenario.FromPod
 			}
-		case ToNodePort, ToHealth:
-			if v.ExternalLocal && p.To == ToNodePort { // a client inside may meet either policy (API reference of Service)
-				p.From = FromOutside
+		case scenario.ToNodePort, scenario.ToHealth:
+			if v.ExternalLocal && p.To == scenario.ToNodePort { // a client inside may meet either policy (API reference of Service)
+				p.From = scenario.FromOutside
 			}
 			p.At = r.IntN(nodes)
-			if p.From == FromOutside {
+			if p.From == scenario.FromOutside {
 				p.At = p.Node
 			}
-		case ToExternal:
+		case scenario.ToExternal:
 			p.At = r.IntN(len(v.External))
-		case ToIngress:
+		case scenario.ToIngress:
 			p.At = r.IntN(len(v.Ingress))
-			if p.From == FromHost && slices.Contains(v.Sources, FirstNode) { // which of its addresses a node takes is its own matter
-				p.From = FromPod
+			if p.From == scenario.FromHost && slices.Contains(v.Sources, scenario.FirstNode) { // which of its addresses a node takes is its own matter
+				p.From = scenario.FromPod
 			}
 		}
 		probes = append(probes, p)
@@ -215,7 +209,7 @@ func randomProbes(r *rand.Rand, s *State) (probes []Probe) {
 }
 
 // changeState changes one to three things of a state.
-func changeState(r *rand.Rand, s *State, free *int) {
+func changeState(r *rand.Rand, s *scenario.State, free *int) {
 	for range 1 + r.IntN(3) {
 		switch r.IntN(8) {
 		case 0:
@@ -256,6 +250,6 @@ func changeState(r *rand.Rand, s *State, free *int) {
 			}
 		}
 	}
-	s.decided()
+	decided(s)
 	s.Probes = randomProbes(r, s)
 }

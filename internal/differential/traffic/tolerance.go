@@ -3,6 +3,8 @@ package traffic
 import (
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 // Tolerance is a difference that no document decides, and that stays.
@@ -12,7 +14,7 @@ type Tolerance struct {
 	// Why says what both sides do, and Source where the real one does it.
 	Why, Source string
 	// covers reports whether what a probe saw in a state is covered.
-	covers func(s *State, p *Probe, want, seen Seen) bool
+	covers func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool
 }
 
 // Tolerances are all of them.
@@ -21,28 +23,28 @@ var Tolerances = []Tolerance{
 		Name:   "node-to-outside-address",
 		Why:    "The reference rejects a node's own traffic to an external address of a Service without endpoints. kube-proxy in iptables mode lets it leave the node.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 365-366",
-		covers: func(s *State, p *Probe, want, seen Seen) bool {
-			return p.From == FromHost && (p.To == ToExternal || p.To == ToIngress) && (want.only("refused") || want.only("dropped") && len(s.service(p.Service).Sources) > 0) && (seen.only("unreachable") || seen.only("dropped"))
+		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+			return p.From == scenario.FromHost && (p.To == scenario.ToExternal || p.To == scenario.ToIngress) && (want.only("refused") || want.only("dropped") && len(s.Service(p.Service).Sources) > 0) && (seen.only("unreachable") || seen.only("dropped"))
 		},
 	},
 	{
 		Name:   "source-range-of-nothing",
 		Why:    "For a Service without endpoints, the reference still drops traffic from outside loadBalancerSourceRanges. kube-proxy rejects traffic from all clients.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 893-896 and 1035-1048",
-		covers: func(s *State, p *Probe, want, seen Seen) bool {
-			return p.To == ToIngress && len(s.service(p.Service).Sources) > 0 && want.only("dropped") && seen.only("refused")
+		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+			return p.To == scenario.ToIngress && len(s.Service(p.Service).Sources) > 0 && want.only("dropped") && seen.only("refused")
 		},
 	},
 	{
 		Name:   "hairpin-without-node",
 		Why:    "The reference forwards hairpin traffic. kube-proxy in nftables mode does so only if the endpoint has a nodeName (a known deviation from proxy-hairpin).",
 		Source: "pkg/proxy/nftables/proxier.go (v1.37.1) lines 1347-1358",
-		covers: func(s *State, p *Probe, want, seen Seen) bool {
-			if p.From != FromBackend || !seen["dropped"] {
+		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+			if p.From != scenario.FromBackend || !seen["dropped"] {
 				return false
 			}
-			return slices.ContainsFunc(s.Slices, func(l Slice) bool {
-				return l.Service == p.Service && slices.ContainsFunc(l.Endpoints, func(e Endpoint) bool { return e.Pod == p.Node && e.Node != OwnNode })
+			return slices.ContainsFunc(s.Slices, func(l scenario.Slice) bool {
+				return l.Service == p.Service && slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return e.Pod == p.Node && e.Node != scenario.OwnNode })
 			})
 		},
 	},
@@ -50,14 +52,14 @@ var Tolerances = []Tolerance{
 		Name:   "health-of-other-ports",
 		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
 		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
-		covers: func(s *State, p *Probe, _, seen Seen) bool {
-			if p.To != ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // it counts more, never less
+		covers: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
+			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // it counts more, never less
 				return false
 			}
-			v := s.service(p.Service)
-			return slices.ContainsFunc(s.Slices, func(l Slice) bool {
-				return l.Service == v.ID && slices.ContainsFunc(l.Ports, func(port SlicePort) bool {
-					return !slices.ContainsFunc(v.Ports, func(of Port) bool {
+			v := s.Service(p.Service)
+			return slices.ContainsFunc(s.Slices, func(l scenario.Slice) bool {
+				return l.Service == v.ID && slices.ContainsFunc(l.Ports, func(port scenario.SlicePort) bool {
+					return !slices.ContainsFunc(v.Ports, func(of scenario.Port) bool {
 						return port.Name != nil && of.Name == *port.Name || port.Name == nil && of.Name == ""
 					})
 				})
@@ -70,7 +72,7 @@ var Tolerances = []Tolerance{
 func (s Seen) only(what string) bool { return len(s) == 1 && s[what] }
 
 // toleranceOf is what covers a difference; nil if nothing does.
-func toleranceOf(s *State, p *Probe, want, seen Seen) *Tolerance {
+func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].covers(s, p, want, seen) {
 			return &Tolerances[i]

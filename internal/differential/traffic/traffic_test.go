@@ -4,20 +4,23 @@ import (
 	"context"
 	"encoding/json"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/internal/differential/pair"
 	"github.com/service-conformance/conformance/internal/differential/random"
 	"github.com/service-conformance/conformance/internal/leaktest"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }
 
-// referenceSide starts a reference that ends with the test.
-func referenceSide(t *testing.T, faults ...string) *Side {
+// newReference starts a reference that ends with the test.
+func newReference(t *testing.T, faults ...string) *reference.Reference {
 	t.Helper()
 	set, err := fault.Parse(faults...)
 	if err != nil {
@@ -28,26 +31,25 @@ func referenceSide(t *testing.T, faults ...string) *Side {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = r.Close(context.Background()) })
-	side, err := NewSide(t.Context(), "reference", r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return side
+	return r
 }
 
 // try compares two references, and returns what was found and shrunk.
-func try(t *testing.T, most int, faults ...string) (found []random.Found[Topology, Difference], tally random.Tally) {
+func try(t *testing.T, most int, faults ...string) (found []random.Found[scenario.Scenario, pair.Difference], tally random.Tally) {
 	t.Helper()
-	pair := NewPair(referenceSide(t), referenceSide(t, faults...), 0)
-	test := random.Test[Topology, Difference]{Make: Random, Compare: pair.Compare, Slots: 1}
-	tally, err := test.Run(t.Context(), random.Options[Topology, Difference]{
-		Seed: 7, Until: time.Now().Add(time.Hour), Most: most, First: func(f random.Found[Topology, Difference]) { found = append(found, f) },
+	p, err := pair.New(t.Context(), Observer{}, newReference(t), newReference(t, faults...), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	test := random.Test[scenario.Scenario, pair.Difference]{Make: Random, Compare: p.Compare, Slots: 1}
+	tally, err = test.Run(t.Context(), random.Options[scenario.Scenario, pair.Difference]{
+		Seed: 7, Until: time.Now().Add(time.Hour), Most: most, First: func(f random.Found[scenario.Scenario, pair.Difference]) { found = append(found, f) },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range found {
-		if found[i].Input, found[i].Difference, err = pair.Shrink(t.Context(), found[i].Input, found[i].Difference); err != nil {
+		if found[i].Input, found[i].Difference, err = p.Shrink(t.Context(), found[i].Input, found[i].Difference); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -84,23 +86,23 @@ func TestADifferenceIsFoundAndShrunk(t *testing.T) {
 	}
 }
 
-func TestABadTopologyIsNamed(t *testing.T) {
-	good := `{"states":[{"services":[{"id":0,"families":"4","ports":[{"protocol":"TCP"}],"external":[0]}],"slices":[{"id":0,"service":0,"family":4,"endpoints":[{"pod":1}]}],"probes":[{"from":"pod","node":0,"service":0,"port":0,"to":"externalIP","family":4}]}]}`
-	if _, err := Parse([]byte(good)); err != nil {
+// The file was saved by an earlier release, from the same seed.
+func TestSavedInputsStillOpenAndSeedsKeepTheirInputs(t *testing.T) {
+	data, err := os.ReadFile("testdata/traffic-7-3.json")
+	if err != nil {
 		t.Fatal(err)
 	}
-	for _, bad := range []struct{ from, to, want string }{
-		{`"states"`, `"stages"`, "unknown field"},
-		{`"id":0,"families"`, `"id":9,"families"`, "service 9"},
-		{`"families":"4"`, `"families":"5"`, "service 0"},
-		{`"external":[0]`, `"external":[7]`, "no external address 7"},
-		{`"service":0,"family":4`, `"service":1,"family":4`, "slice 0"},
-		{`"pod":1`, `"pod":6`, "no pod 6"},
-		{`"node":0`, `"node":3`, "no such client or address"},
-		{good, `{"states":[]}`, "at least one state"},
-	} {
-		if _, err := Parse([]byte(strings.Replace(good, bad.from, bad.to, 1))); err == nil || !strings.Contains(err.Error(), bad.want) {
-			t.Errorf("%s: %v, want %s", bad.to, err, bad.want)
-		}
+	saved, err := Parse(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := scenario.Clone(Random(random.Source(7, 3))); !reflect.DeepEqual(saved, want) {
+		t.Errorf("got %+v, want %+v", saved, want)
+	}
+	if data, err = os.ReadFile("../dns/testdata/dns-7-3.json"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Parse(data); err == nil || !strings.Contains(err.Error(), "replay it with differential dns") {
+		t.Errorf("an input of the other suite: %v", err)
 	}
 }

@@ -1,0 +1,241 @@
+package scenario
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// Slots is the number of scenarios that one Environment can hold at a time.
+const Slots = 3000
+
+// Placement is a scenario in an Environment. It is not safe for concurrent use, but different placements are.
+type Placement struct {
+	env      *Environment
+	scenario Scenario
+	slot     int
+	state    State // the last one applied
+	// services and slices are the objects as last written, by ID. Updates are patches against them, so that a request
+	// contains only the fields that the scenario changes.
+	services map[int]*corev1.Service
+	slices   map[int]*discoveryv1.EndpointSlice
+	// stored are the Services as the server returned them, and former is stored before the last Apply.
+	stored, former map[int]*corev1.Service
+	nodePorts      map[int]int32
+}
+
+// Place prepares a scenario without creating anything. Scenarios that exist at the same time need different slots,
+// from which names, default ports and external addresses are derived.
+func (e *Environment) Place(slot int, s Scenario) *Placement {
+	return &Placement{
+		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{},
+		services: map[int]*corev1.Service{}, slices: map[int]*discoveryv1.EndpointSlice{}, stored: map[int]*corev1.Service{},
+	}
+}
+
+// Stored returns the Services that exist, by ID. The caller must not modify them.
+func (p *Placement) Stored() map[int]*corev1.Service { return p.stored }
+
+// Apply moves the cluster to the state with an index. It returns the error for each Service that the server rejects,
+// by ID. Any other error ends it.
+func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
+	p.former = maps.Clone(p.stored)
+	return p.move(p.scenario.States[index], func(r request) error { return p.send(ctx, r) })
+}
+
+// Remove deletes all objects.
+func (p *Placement) Remove(ctx context.Context) error {
+	_, err := p.move(State{}, func(r request) error { return p.send(ctx, r) })
+	return err
+}
+
+// Commands returns shell commands that take the scenario through its states, and sends no request.
+func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
+	p := e.Place(slot, s)
+	for i, state := range s.States {
+		if i > 0 {
+			commands = append(commands, "# wait until that has taken effect")
+		}
+		_, _ = p.move(state, func(r request) error { // only this function can fail
+			commands = append(commands, r.command())
+			return nil
+		})
+	}
+	return commands
+}
+
+// request creates an object, unless it has a patch or remove is set.
+type request struct {
+	id     int
+	object metav1.Object
+	patch  []byte
+	status bool // the patch is for the status subresource
+	remove bool
+}
+
+func (p *Placement) move(state State, do func(request) error) (map[int]*apierrors.StatusError, error) {
+	p.state = state
+	services, endpointSlices := map[int]*corev1.Service{}, map[int]*discoveryv1.EndpointSlice{}
+	for i := range state.Services {
+		services[state.Services[i].ID] = p.service(&state.Services[i])
+	}
+	for i := range state.Slices {
+		endpointSlices[state.Slices[i].ID] = p.slice(&state.Slices[i])
+	}
+	if err := removeStale(p.slices, func(id int) bool { return endpointSlices[id] == nil }, do); err != nil {
+		return nil, err
+	}
+	if err := removeStale(p.services, func(id int) bool { return !updatable(p.services[id], services[id]) }, do); err != nil {
+		return nil, err
+	}
+	rejected := map[int]*apierrors.StatusError{}
+	for _, v := range state.Services {
+		err := p.putService(v.ID, services[v.ID], do)
+		if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Code < http.StatusInternalServerError {
+			rejected[v.ID] = status
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	for _, l := range state.Slices {
+		if err := put(p.slices, l.ID, endpointSlices[l.ID], false, do); err != nil {
+			return nil, err
+		}
+	}
+	return rejected, nil
+}
+
+func removeStale[T metav1.Object](written map[int]T, stale func(id int) bool, do func(request) error) error {
+	for _, id := range slices.Sorted(maps.Keys(written)) {
+		if stale(id) {
+			if err := do(request{id: id, object: written[id], remove: true}); err != nil {
+				return err
+			}
+			delete(written, id)
+		}
+	}
+	return nil
+}
+
+// updatable reports whether an update can turn one Service into another, which may be nil.
+func updatable(old, next *corev1.Service) bool {
+	if next == nil || old.Name != next.Name || old.Spec.ClusterIP != next.Spec.ClusterIP {
+		return false
+	}
+	return len(old.Spec.IPFamilies) == 0 || len(next.Spec.IPFamilies) == 0 || old.Spec.IPFamilies[0] == next.Spec.IPFamilies[0]
+}
+
+// putService writes the spec, then the status. The server clears the status of a Service that stops being a LoadBalancer.
+func (p *Placement) putService(id int, svc *corev1.Service, do func(request) error) error {
+	first := svc.DeepCopy()
+	first.Status = corev1.ServiceStatus{}
+	if old := p.services[id]; old != nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		first.Status = old.Status
+	} else if old != nil {
+		old.Status = first.Status
+	}
+	if err := put(p.services, id, first, false, do); err != nil {
+		return err
+	}
+	return put(p.services, id, svc, true, do)
+}
+
+// put creates or patches an object, unless it is unchanged.
+func put[T metav1.Object](written map[int]T, id int, object T, status bool, do func(request) error) error {
+	r := request{id: id, object: object, status: status}
+	if old, exists := written[id]; exists {
+		before, _ := json.Marshal(old) // API objects always encode
+		after, _ := json.Marshal(object)
+		if r.patch, _ = jsonpatch.CreateMergePatch(before, after); string(r.patch) == "{}" {
+			return nil
+		}
+	}
+	if err := do(r); err != nil {
+		return err
+	}
+	written[id] = object
+	return nil
+}
+
+func (p *Placement) send(ctx context.Context, r request) error {
+	if slice, ok := r.object.(*discoveryv1.EndpointSlice); ok {
+		var err error
+		if c := p.env.API.DiscoveryV1().EndpointSlices(p.env.Namespace); r.patch != nil {
+			_, err = candidate.Update(ctx, c, slice.DeepCopy()) // the published RBAC role has no patch verb for them
+		} else {
+			_, err = send(ctx, c, slice, r)
+		}
+		return err
+	}
+	svc, err := send(ctx, p.env.API.CoreV1().Services(p.env.Namespace), r.object.(*corev1.Service), r)
+	switch {
+	case err != nil:
+		return err
+	case r.remove:
+		delete(p.stored, r.id)
+		return nil
+	}
+	if v := p.state.Service(r.id); v.IsLoadBalancer() && v.Provisioned && p.env.AwaitIngress != nil {
+		svc = p.env.AwaitIngress(svc)
+	}
+	p.stored[r.id] = svc
+	return nil
+}
+
+type client[T any] interface {
+	Create(context.Context, T, metav1.CreateOptions) (T, error)
+	Get(context.Context, string, metav1.GetOptions) (T, error)
+	Patch(context.Context, string, types.PatchType, []byte, metav1.PatchOptions, ...string) (T, error)
+	Delete(context.Context, string, metav1.DeleteOptions) error
+}
+
+func send[T metav1.Object](ctx context.Context, c client[T], object T, r request) (stored T, err error) {
+	switch {
+	case r.remove:
+		return stored, candidate.Delete(ctx, c, object.GetName(), metav1.DeleteOptions{})
+	case r.patch == nil:
+		return candidate.Create(ctx, c, object)
+	}
+	var subresources []string
+	if r.status {
+		subresources = []string{"status"}
+	}
+	err = candidate.Insist(ctx, func(bool) error {
+		stored, err = c.Patch(ctx, object.GetName(), types.MergePatchType, r.patch, metav1.PatchOptions{}, subresources...)
+		return err
+	})
+	return stored, err
+}
+
+func (r request) command() string {
+	target := "service"
+	if _, ok := r.object.(*discoveryv1.EndpointSlice); ok {
+		target = "endpointslice"
+	}
+	target += fmt.Sprintf(" -n %s %s", r.object.GetNamespace(), r.object.GetName())
+	switch {
+	case r.remove:
+		return "kubectl delete " + target
+	case r.status:
+		target += " --subresource=status"
+	case r.patch == nil:
+		manifest, _ := json.Marshal(r.object)
+		return "kubectl create -f - <<<" + shellescape.Quote(strings.Replace(string(manifest), `,"status":{"loadBalancer":{}}`, "", 1))
+	}
+	return fmt.Sprintf("kubectl patch %s --type=merge -p %s", target, shellescape.Quote(string(r.patch)))
+}

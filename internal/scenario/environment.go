@@ -1,0 +1,81 @@
+package scenario
+
+import (
+	"net/netip"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+// Environment is the part of a cluster that scenarios refer to. A field may be unset if no scenario needs it.
+type Environment struct {
+	API       apiclient.Interface
+	Namespace string
+	// IPv6First swaps the families 4 and 6, so that a scenario written for IPv4 uses the cluster's primary family.
+	IPv6First bool
+	Nodes     [Nodes]candidate.Node
+	// ClientPods has a pod on each node that is not an endpoint.
+	ClientPods [Nodes]candidate.Client
+	// Backends are shared by all scenarios. If there are none, endpoints get unique addresses that nothing listens on.
+	Backends []candidate.Pod
+	// Externals are addresses that external clients route to the nodes. See Capacity.
+	Externals []netip.Addr
+	// AddressOf returns the source address of a client.
+	AddressOf func(candidate.Client, corev1.IPFamily) netip.Addr
+	// FreeNodePort returns an unallocated node port.
+	FreeNodePort func() int32
+
+	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.
+	LoadBalancerClass       *string
+	LoadBalancerAnnotations map[string]string
+	// AwaitIngress waits until a Provisioned Service has an address, and returns the Service.
+	AwaitIngress func(*corev1.Service) *corev1.Service
+}
+
+// Family returns the IP family that the number 4 or 6 stands for.
+func (e *Environment) Family(number int) corev1.IPFamily {
+	if (number == 4) != e.IPv6First {
+		return corev1.IPv4Protocol
+	}
+	return corev1.IPv6Protocol
+}
+
+// Capacity is the number of consecutive slots that share no external address.
+func (e *Environment) Capacity() int {
+	slots := 1
+	for nth(e.Externals, e.Family(4), (slots+1)*Externals-1).IsValid() {
+		slots++
+	}
+	return slots
+}
+
+// Client returns a client on a node, or one whose traffic arrives there.
+func (e *Environment) Client(from From, node int) candidate.Client {
+	switch from {
+	case FromPod:
+		return e.ClientPods[node]
+	case FromBackend:
+		return candidate.Client{Pod: e.Backends[node].PodName}
+	case FromHost:
+		return candidate.Client{Node: e.Nodes[node].Name}
+	case FromBalancer:
+		return candidate.Client{Balanced: true}
+	case FromOutsideOther:
+		return candidate.Client{Gateway: e.Nodes[node].Name, Address: 1}
+	}
+	return candidate.Client{Gateway: e.Nodes[node].Name}
+}
+
+// Backend returns the pod behind an endpoint of a Service.
+func (p *Placement) Backend(service, number int) candidate.Pod {
+	if p.env.Backends != nil {
+		return p.env.Backends[number]
+	}
+	n := (p.slot*MaxServices+service)*Backends + number // in the ranges of RFC 2544 and RFC 3849
+	return candidate.Pod{Addresses: []netip.Addr{
+		netip.AddrFrom4([4]byte{198, 18 + byte(n>>16), byte(n >> 8), byte(n)}),
+		netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 13: byte(n >> 16), 14: byte(n >> 8), 15: byte(n)}),
+	}}
+}

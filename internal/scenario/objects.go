@@ -1,0 +1,218 @@
+package scenario
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
+)
+
+// unimplemented is a load balancer class and a proxy name that nothing implements.
+const unimplemented = "service-conformance/none"
+
+// firstPort is the lowest default port number.
+const firstPort = 1000
+
+// name returns the name of a Service in the current state, or else in the first state that has it.
+func (p *Placement) name(id int) string {
+	v := &Service{}
+	for _, state := range slices.Concat([]State{p.state}, p.scenario.States) {
+		if found := state.Service(id); found != nil {
+			v = found
+			break
+		}
+	}
+	name := fmt.Sprintf("%d-service-", p.slot)
+	if !v.Digit {
+		name = "s" + name
+	}
+	if v.LongName {
+		name += strings.Repeat("x", validation.DNS1035LabelMaxLength-len(name)-1)
+	}
+	return fmt.Sprint(name, id)
+}
+
+func (p *Placement) service(v *Service) *corev1.Service {
+	svc := &corev1.Service{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
+		ObjectMeta: metav1.ObjectMeta{Name: p.name(v.ID), Namespace: p.env.Namespace},
+	}
+	spec := &svc.Spec
+	for i, port := range v.Ports {
+		spec.Ports = append(spec.Ports, p.port(v, i, port))
+	}
+	switch v.Kind {
+	case ExternalName:
+		spec.Type, spec.ExternalName = corev1.ServiceTypeExternalName, v.Target
+		var id int
+		if n, _ := fmt.Sscanf(v.Target, "service %d", &id); n == 1 {
+			spec.ExternalName = p.DNSName(id) + ".cluster.local"
+		}
+		return svc
+	case Headless:
+		spec.Type, spec.ClusterIP = corev1.ServiceTypeClusterIP, corev1.ClusterIPNone
+	default:
+		spec.Type = cmp.Or(v.Type, corev1.ServiceTypeClusterIP)
+	}
+	spec.IPFamilyPolicy, spec.PublishNotReadyAddresses = new(corev1.IPFamilyPolicySingleStack), v.PublishNotReady
+	if len(v.Families) > 1 {
+		spec.IPFamilyPolicy = new(corev1.IPFamilyPolicyRequireDualStack)
+	}
+	for _, f := range v.IPFamilies() {
+		spec.IPFamilies = append(spec.IPFamilies, p.env.Family(f))
+	}
+	if v.OtherProxy {
+		svc.Labels = map[string]string{"service.kubernetes.io/service-proxy-name": "conformance-none"}
+	}
+	if v.Selector == AllBackends {
+		spec.Selector = map[string]string{"app": string(AllBackends)}
+	} else if v.Selector != "" {
+		spec.Selector = map[string]string{"half": string(v.Selector)}
+	}
+	if v.InternalLocal {
+		spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
+	}
+	if v.ExternalLocal {
+		spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
+	}
+	if v.Affinity {
+		spec.SessionAffinity = corev1.ServiceAffinityClientIP
+	}
+	spec.TrafficDistribution = optional(v.Distribution)
+	for _, number := range v.External {
+		spec.ExternalIPs = append(spec.ExternalIPs, p.external(number, spec.IPFamilies)...)
+	}
+	if v.IsLoadBalancer() {
+		p.addLoadBalancer(svc, v)
+	}
+	return svc
+}
+
+// optional returns nil for the zero value.
+func optional[T comparable](value T) *T {
+	var zero T
+	if value == zero {
+		return nil
+	}
+	return &value
+}
+
+func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
+	out := corev1.ServicePort{
+		Name: port.Name, Protocol: port.Protocol, AppProtocol: optional(port.AppProtocol),
+		Port:       cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*MaxPorts+index)),
+		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
+	}
+	if port.NodePort != 0 && p.env.FreeNodePort != nil {
+		if p.nodePorts[port.NodePort] == 0 {
+			p.nodePorts[port.NodePort] = p.env.FreeNodePort()
+		}
+		out.NodePort = p.nodePorts[port.NodePort]
+	}
+	return out
+}
+
+func (p *Placement) external(number int, families []corev1.IPFamily) (ips []string) {
+	for _, family := range families {
+		ips = append(ips, nth(p.env.Externals, family, (p.slot*Externals+number)%(Externals*p.env.Capacity())).String())
+	}
+	return ips
+}
+
+func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
+	spec := &svc.Spec
+	if v.NoBalancerPorts {
+		spec.AllocateLoadBalancerNodePorts = new(false)
+	}
+	for _, source := range v.Sources {
+		for _, family := range spec.IPFamilies {
+			for _, r := range p.sourceRanges(source, family) {
+				if !slices.Contains(spec.LoadBalancerSourceRanges, r.String()) {
+					spec.LoadBalancerSourceRanges = append(spec.LoadBalancerSourceRanges, r.String())
+				}
+			}
+		}
+	}
+	if v.Provisioned {
+		spec.LoadBalancerClass, svc.Annotations = p.env.LoadBalancerClass, p.env.LoadBalancerAnnotations
+		return
+	}
+	spec.LoadBalancerClass = new(unimplemented)
+	for _, in := range v.Ingress {
+		for _, ip := range p.external(in.Address, spec.IPFamilies) {
+			svc.Status.LoadBalancer.Ingress = append(svc.Status.LoadBalancer.Ingress, corev1.LoadBalancerIngress{IP: ip, IPMode: optional(in.Mode)})
+		}
+	}
+}
+
+func (p *Placement) sourceRanges(source Source, family corev1.IPFamily) (ranges []netip.Prefix) {
+	add := func(a netip.Addr) { ranges = append(ranges, netip.PrefixFrom(a, a.BitLen())) }
+	unused := netip.MustParsePrefix("203.0.113.0/24")
+	if family == corev1.IPv6Protocol {
+		unused = netip.MustParsePrefix("2001:db8:1::/64")
+	}
+	switch source {
+	case Everybody:
+		return []netip.Prefix{netip.PrefixFrom(unused.Addr(), 0).Masked()}
+	case FirstPod:
+		add(p.env.AddressOf(p.env.Client(FromPod, 0), family))
+	case FirstNode:
+		add(nth(p.env.Nodes[0].Addresses, family, 0))
+	case FirstExternal:
+		for node := range Nodes {
+			add(p.env.AddressOf(p.env.Client(FromOutside, node), family))
+		}
+	default:
+		return []netip.Prefix{unused}
+	}
+	return ranges
+}
+
+func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
+	family := p.env.Family(l.Family)
+	slice := &discoveryv1.EndpointSlice{
+		TypeMeta: metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"},
+		ObjectMeta: metav1.ObjectMeta{
+			Name: fmt.Sprintf("s%d-slice-%d", p.slot, l.ID), Namespace: p.env.Namespace,
+			Labels: map[string]string{discoveryv1.LabelServiceName: p.name(l.Service), discoveryv1.LabelManagedBy: "service-conformance"},
+		},
+		AddressType: discoveryv1.AddressType(family),
+		Endpoints:   []discoveryv1.Endpoint{},
+	}
+	for _, port := range l.Ports {
+		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: port.Name, Protocol: optional(port.Protocol), Port: optional(port.Number)})
+	}
+	for _, e := range l.Endpoints {
+		node := p.env.Nodes[e.Pod%Nodes]
+		nodeNames := map[NodeName]string{OwnNode: node.Name, OtherNode: p.env.Nodes[(e.Pod+1)%Nodes].Name, UnknownNode: "no-such-node"}
+		slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{
+			Addresses:  []string{nth(p.Backend(l.Service, e.Pod).Addresses, family, 0).String()},
+			Conditions: discoveryv1.EndpointConditions{Ready: e.Ready, Serving: e.Serving, Terminating: e.Terminating},
+			Hostname:   optional(e.Hostname), NodeName: optional(nodeNames[e.Node]), Zone: optional(node.Zone), Hints: p.hints(&e),
+		})
+	}
+	return slice
+}
+
+func (p *Placement) hints(e *Endpoint) *discoveryv1.EndpointHints {
+	if len(e.Zones)+len(e.Nodes) == 0 {
+		return nil
+	}
+	hints := &discoveryv1.EndpointHints{}
+	for _, n := range e.Zones {
+		if zone := (discoveryv1.ForZone{Name: p.env.Nodes[n].Zone}); !slices.Contains(hints.ForZones, zone) {
+			hints.ForZones = append(hints.ForZones, zone)
+		}
+	}
+	for _, n := range e.Nodes {
+		hints.ForNodes = append(hints.ForNodes, discoveryv1.ForNode{Name: p.env.Nodes[n].Name})
+	}
+	return hints
+}

@@ -1,0 +1,118 @@
+package scenario
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Parse reads and validates a scenario in JSON. An unknown field is an error.
+func Parse(data []byte) (Scenario, error) {
+	var s Scenario
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&s); err != nil {
+		return s, err
+	}
+	if len(s.States) == 0 {
+		return s, errors.New("a scenario needs at least one state")
+	}
+	previous := &State{}
+	for i := range s.States {
+		state := &s.States[i]
+		for _, slice := range state.Slices {
+			for k := range slice.Endpoints {
+				e := &slice.Endpoints[k]
+				e.Pod, e.Address = cmp.Or(e.Pod, e.Address), 0
+			}
+		}
+		if err := cmp.Or(state.validateServices(), state.validateSlices(), state.validateTests(previous)); err != nil {
+			return s, fmt.Errorf("state %d: %w", i, err)
+		}
+		previous = state
+	}
+	return s, nil
+}
+
+// below reports whether all numbers are in [0, limit).
+func below(limit int, numbers ...int) bool {
+	return !slices.ContainsFunc(numbers, func(n int) bool { return n < 0 || n >= limit })
+}
+
+func isFamily(n int) bool { return n == 4 || n == 6 }
+
+func (s *State) validateServices() error {
+	for i := range s.Services {
+		v := &s.Services[i]
+		addresses := slices.Clone(v.External)
+		for _, in := range v.Ingress {
+			addresses = append(addresses, in.Address)
+		}
+		switch {
+		case !below(MaxServices, v.ID) || s.Service(v.ID) != v:
+			return fmt.Errorf("service %d: the id must be unique and below %d", v.ID, MaxServices)
+		case !slices.Contains([]Kind{"", Virtual, Headless, ExternalName}, v.Kind):
+			return fmt.Errorf("service %d: unknown kind %q", v.ID, v.Kind)
+		case slices.Contains([]string{"4", "6", "46", "64"}, v.Families) == (v.Kind == ExternalName):
+			return fmt.Errorf("service %d: families must be 4, 6, 46 or 64, or absent for kind %s", v.ID, ExternalName)
+		case len(v.Ports) > MaxPorts:
+			return fmt.Errorf("service %d: it has more than %d ports", v.ID, MaxPorts)
+		case !below(Externals, addresses...):
+			return fmt.Errorf("service %d: external addresses must be below %d", v.ID, Externals)
+		}
+	}
+	return nil
+}
+
+func (s *State) validateSlices() error {
+	for i, slice := range s.Slices {
+		if !below(MaxServices, slice.Service) || !isFamily(slice.Family) || slices.ContainsFunc(s.Slices[:i], func(o Slice) bool { return o.ID == slice.ID }) {
+			return fmt.Errorf("slice %d: it needs a unique id, a service below %d and the family 4 or 6", slice.ID, MaxServices)
+		}
+		for _, e := range slice.Endpoints {
+			if !below(Backends, e.Pod) || !below(Nodes, slices.Concat(e.Zones, e.Nodes)...) {
+				return fmt.Errorf("slice %d: pods must be below %d, and hints below %d", slice.ID, Backends, Nodes)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *State) validateTests(previous *State) error {
+	for _, p := range s.Probes {
+		if p.Former && !previous.Has(p) || !p.Former && !s.Has(p) {
+			return fmt.Errorf("probe %s: no such client or address", p)
+		}
+	}
+	for _, q := range s.Questions {
+		if !below(MaxServices, q.Service) || !below(Backends, q.Address) || q.Type == "" || q.Of != OfName && !isFamily(q.Family) {
+			return fmt.Errorf("question %s: no such name or address", q)
+		}
+	}
+	return nil
+}
+
+// Has reports whether the client, Service, port and address that a probe refers to by number exist.
+func (s *State) Has(p Probe) bool {
+	v := s.Service(p.Service)
+	return v != nil && below(len(v.Ports), p.Port) && below(Nodes, p.Node) && below(v.addresses(p.To), p.At) && isFamily(p.Family) &&
+		slices.Contains([]From{FromPod, FromBackend, FromHost, FromOutside, FromOutsideOther, FromBalancer}, p.From)
+}
+
+// addresses is the number of values that Probe.At can have.
+func (v *Service) addresses(to To) int {
+	switch {
+	case to == ToClusterIP, to == ToNodePort, to == ToHealth:
+		return Nodes
+	case to == ToExternal:
+		return len(v.External)
+	case to == ToIngress && v.Provisioned:
+		return 1
+	case to == ToIngress:
+		return len(v.Ingress)
+	}
+	return 0
+}

@@ -1,0 +1,225 @@
+// Package scenario describes Services, their endpoints and how both change, independently of any cluster.
+// Nodes, pods and addresses are numbers, which an Environment resolves.
+//
+// The generated checks and the differential tests share this model, its applier (Placement) and its shrinker.
+// The zero value of every optional field is the ordinary case, which lets Shrink work without knowing the fields.
+package scenario
+
+import (
+	"encoding/json"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Limits of a scenario. Backend i runs on node i%Nodes.
+const (
+	Nodes       = 3
+	Backends    = 6
+	Externals   = 4 // external addresses of each IP family
+	MaxServices = 3
+	MaxPorts    = 2
+)
+
+// Backends listen on both of these ports, for TCP and UDP.
+const (
+	BackendPort       = 8080
+	SecondBackendPort = 9090
+)
+
+// Scenario is a sequence of states. An object that a state omits is deleted.
+type Scenario struct {
+	States []State `json:"states"`
+}
+
+// State is the objects that exist at one time, and the traffic and DNS queries that test them.
+type State struct {
+	Services  []Service  `json:"services"`
+	Slices    []Slice    `json:"slices,omitempty"`
+	Probes    []Probe    `json:"probes,omitempty"`
+	Questions []Question `json:"questions,omitempty"`
+}
+
+// Kind says whether a Service has a cluster IP. The zero value means Virtual.
+type Kind string
+
+// The kinds of Service.
+const (
+	Virtual      Kind = "virtual"
+	Headless     Kind = "headless"
+	ExternalName Kind = "alias"
+)
+
+// Service keeps its ID from state to state.
+type Service struct {
+	ID   int  `json:"id"`
+	Kind Kind `json:"kind,omitempty"`
+	// Type applies to a Virtual Service, and defaults to ClusterIP.
+	Type corev1.ServiceType `json:"type,omitempty"`
+	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
+	Families string `json:"families,omitempty"`
+	Ports    []Port `json:"ports,omitempty"`
+	// Target is the externalName. "service N" stands for the DNS name of another Service.
+	Target string `json:"target,omitempty"`
+	// Digit starts the name with a digit. LongName pads it to 63 characters, of which only the last is unique.
+	Digit    bool `json:"digit,omitempty"`
+	LongName bool `json:"longName,omitempty"`
+	// OtherProxy sets the label service.kubernetes.io/service-proxy-name.
+	OtherProxy bool     `json:"otherProxy,omitempty"`
+	Selector   Selector `json:"selector,omitempty"`
+	// InternalLocal and ExternalLocal set the traffic policies to Local.
+	InternalLocal bool `json:"internalLocal,omitempty"`
+	ExternalLocal bool `json:"externalLocal,omitempty"`
+	// Affinity sets sessionAffinity to ClientIP.
+	Affinity        bool   `json:"affinity,omitempty"`
+	Distribution    string `json:"distribution,omitempty"`
+	PublishNotReady bool   `json:"publishNotReady,omitempty"`
+	// External are the externalIPs. Each number stands for one address of each of the Service's families.
+	External []int `json:"external,omitempty"`
+
+	// The remaining fields apply to type LoadBalancer.
+
+	// Provisioned leaves the load balancer and its status to the implementation. Otherwise the status is Ingress.
+	Provisioned bool      `json:"provisioned,omitempty"`
+	Ingress     []Ingress `json:"ingress,omitempty"`
+	// Sources are the loadBalancerSourceRanges.
+	Sources []Source `json:"sources,omitempty"`
+	// NoBalancerPorts sets allocateLoadBalancerNodePorts to false.
+	NoBalancerPorts bool `json:"noBalancerPorts,omitempty"`
+}
+
+// Port is a port of a Service.
+type Port struct {
+	Name     string          `json:"name,omitempty"`
+	Protocol corev1.Protocol `json:"protocol"`
+	// Number defaults to one that no other placed scenario uses.
+	Number int32 `json:"number,omitempty"`
+	// Target is the targetPort, and defaults to BackendPort.
+	Target int32 `json:"target,omitempty"`
+	// NodePort requests a specific node port if it is not 0. Equal values stand for the same port.
+	NodePort    int    `json:"nodePort,omitempty"`
+	AppProtocol string `json:"appProtocol,omitempty"`
+}
+
+// Selector names a group of backends.
+type Selector string
+
+// The selectors. The back half includes UnreadyBackend.
+const (
+	AllBackends Selector = "all"
+	FrontHalf   Selector = "front"
+	BackHalf    Selector = "back"
+)
+
+// Selectors match the backends up to UnreadyBackend, whose Pod is not ready.
+const UnreadyBackend = 4
+
+// Selects reports whether the selector matches a backend.
+func (s Selector) Selects(backend int) bool {
+	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend))
+}
+
+func halfOf(backend int) Selector {
+	if backend < 2 {
+		return FrontHalf
+	}
+	return BackHalf
+}
+
+// Labels returns the labels that a backend needs for selectors to match it.
+func Labels(backend int) map[string]string {
+	return map[string]string{"app": string(AllBackends), "half": string(halfOf(backend))}
+}
+
+// Ingress is an entry of status.loadBalancer.ingress, with the number of an external address.
+type Ingress struct {
+	Address int                       `json:"address"`
+	Mode    corev1.LoadBalancerIPMode `json:"mode,omitempty"`
+}
+
+// Source is a source range, named after the clients in it.
+type Source string
+
+// The source ranges. FirstPod is the client pod on node 0, and FirstExternal is the client FromOutside.
+const (
+	Everybody     Source = "everybody"
+	Nobody        Source = "nobody"
+	FirstPod      Source = "pod-0"
+	FirstNode     Source = "node-0"
+	FirstExternal Source = "external-0"
+)
+
+// Slice is a manually managed EndpointSlice. It keeps its ID from state to state, and may precede its Service.
+type Slice struct {
+	ID      int `json:"id"`
+	Service int `json:"service"`
+	// Family is 4 or 6.
+	Family    int         `json:"family"`
+	Ports     []SlicePort `json:"ports,omitempty"`
+	Endpoints []Endpoint  `json:"endpoints,omitempty"`
+}
+
+// SlicePort is a port of an EndpointSlice. Zero values leave the field unset.
+type SlicePort struct {
+	Name     *string         `json:"name,omitempty"`
+	Protocol corev1.Protocol `json:"protocol,omitempty"`
+	Number   int32           `json:"number,omitempty"`
+}
+
+// Endpoint is an endpoint of an EndpointSlice.
+type Endpoint struct {
+	// Pod is the number of a backend.
+	Pod int `json:"pod"`
+	// Address is what saved DNS scenarios may have in place of Pod. Parse moves it there.
+	Address     int      `json:"address,omitempty"`
+	Hostname    string   `json:"hostname,omitempty"`
+	Ready       *bool    `json:"ready,omitempty"`
+	Serving     *bool    `json:"serving,omitempty"`
+	Terminating *bool    `json:"terminating,omitempty"`
+	Node        NodeName `json:"node,omitempty"`
+	// Zones and Nodes are hints, for the zones and names of the nodes with these numbers.
+	Zones []int `json:"zones,omitempty"`
+	Nodes []int `json:"nodes,omitempty"`
+}
+
+// NodeName says what an endpoint has as its nodeName.
+type NodeName string
+
+// The node names: the correct one, none, that of the next node, and one that no node has.
+const (
+	OwnNode     NodeName = ""
+	NoNode      NodeName = "none"
+	OtherNode   NodeName = "other"
+	UnknownNode NodeName = "unknown"
+)
+
+// Service returns the Service with an ID, or nil.
+func (s *State) Service(id int) *Service {
+	if i := slices.IndexFunc(s.Services, func(v Service) bool { return v.ID == id }); i >= 0 {
+		return &s.Services[i]
+	}
+	return nil
+}
+
+// IPFamilies returns Families as the numbers 4 and 6.
+func (v *Service) IPFamilies() (families []int) {
+	for _, digit := range v.Families {
+		families = append(families, int(digit-'0'))
+	}
+	return families
+}
+
+// HasClusterIP reports whether the Service is Virtual.
+func (v *Service) HasClusterIP() bool { return v.Kind != Headless && v.Kind != ExternalName }
+
+// IsLoadBalancer reports whether the fields for load balancers apply.
+func (v *Service) IsLoadBalancer() bool {
+	return v.HasClusterIP() && v.Type == corev1.ServiceTypeLoadBalancer
+}
+
+// Clone returns a deep copy of a scenario or of a part of one.
+func Clone[T Scenario | State](original T) (clone T) {
+	data, _ := json.Marshal(original) // these types always encode and decode
+	_ = json.Unmarshal(data, &clone)
+	return clone
+}

@@ -1,0 +1,187 @@
+package scenario
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Shrink returns the smallest variant of a failing scenario that it finds to fail in the same way, and that failure.
+//
+// try runs up to width scenarios side by side and returns the failure of each, or nil for one that passes.
+// If it returns no results, Shrink stops with what it has. Only variants that admit accepts are tried, and all of them
+// keep the probes and questions of the last state.
+func Shrink[F any](s Scenario, failure F, width int, admit func(Scenario) bool, try func([]Scenario) []*F) (Scenario, F) {
+	for progress := true; progress; {
+		progress = false
+		for edits := removals(s); len(edits) > 0; {
+			// Each candidate builds on the one before it, so that one round can accept several removals.
+			var candidates []Scenario
+			var remaining [][]removal
+			for current := s; len(edits) > 0 && len(candidates) < width; edits = edits[1:] {
+				if smaller, ok := edits[0].apply(current); ok && admit(smaller) {
+					current, candidates, remaining = smaller, append(candidates, smaller), append(remaining, edits[1:])
+				}
+			}
+			if len(candidates) == 0 {
+				break
+			}
+			failures := try(candidates)
+			if len(failures) == 0 {
+				return s, failure
+			}
+			for i, f := range failures {
+				if edits = remaining[i]; f == nil {
+					break
+				}
+				s, failure, progress = candidates[i], *f, true
+			}
+		}
+	}
+	return s, failure
+}
+
+// removal deletes a key or an element from the JSON form of a scenario. A path consists of keys, indexes and everyState.
+type removal []any
+
+type everyState struct{}
+
+// removals lists the largest first: earlier states, then the same part of every state, then parts of single states.
+func removals(s Scenario) (all []removal) {
+	states := tree(s)["states"].([]any)
+	for i := len(states) - 2; i >= 0; i-- {
+		all = append(all, removal{"states", i})
+	}
+	var single []removal
+	for i, state := range slices.Backward(states) {
+		for _, path := range paths(state) {
+			shared := append(removal{"states", everyState{}}, path...)
+			if !slices.ContainsFunc(all, func(r removal) bool { return slices.Equal(r, shared) }) {
+				all = append(all, shared)
+			}
+			if len(states) > 1 {
+				single = append(single, append(removal{"states", i}, path...))
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b removal) int { return len(a) - len(b) })
+	return append(all, single...)
+}
+
+// paths lists everything below a node. Later elements come first, so that removing one does not shift the others.
+func paths(node any) (all []removal) {
+	add := func(step, child any) {
+		all = append(all, removal{step})
+		for _, path := range paths(child) {
+			all = append(all, append(removal{step}, path...))
+		}
+	}
+	switch node := node.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(node)) {
+			if key != "id" && key != "service" && key != "protocol" { // these identify, and have no ordinary value
+				add(key, node[key])
+			}
+		}
+	case []any:
+		for i, child := range slices.Backward(node) {
+			add(i, child)
+		}
+	}
+	return all
+}
+
+// apply returns false unless the result is valid, differs from s, keeps the tests of the last state, and has no more
+// changes from state to state.
+func (r removal) apply(s Scenario) (Scenario, bool) {
+	edited, _ := json.Marshal(r.from(tree(s))) // scenarios always encode
+	smaller, err := Parse(edited)
+	if err != nil || tests(smaller) != tests(s) || changes(smaller) > changes(s) {
+		return s, false
+	}
+	before, _ := json.Marshal(s)
+	after, _ := json.Marshal(smaller)
+	return smaller, string(before) != string(after)
+}
+
+func tests(s Scenario) int {
+	last := s.States[len(s.States)-1]
+	return len(last.Probes) + len(last.Questions)
+}
+
+// changes counts the values that differ between the objects of consecutive states.
+func changes(s Scenario) (n int) {
+	var previous map[string]bool
+	for i, state := range s.States {
+		state.Probes, state.Questions = nil, nil
+		values := map[string]bool{}
+		flatten("", tree(Scenario{States: []State{state}}), values)
+		if i > 0 {
+			n += len(values) + len(previous)
+		}
+		for value := range values {
+			if previous[value] {
+				n -= 2
+			}
+		}
+		previous = values
+	}
+	return n
+}
+
+func flatten(path string, node any, values map[string]bool) {
+	switch node := node.(type) {
+	case map[string]any:
+		for key, child := range node {
+			flatten(path+"."+key, child, values)
+		}
+	case []any:
+		for i, child := range node {
+			flatten(fmt.Sprint(path, ".", i), child, values)
+		}
+	case nil:
+	default:
+		values[fmt.Sprint(path, "=", node)] = true
+	}
+}
+
+func (r removal) from(node any) any {
+	switch node := node.(type) {
+	case map[string]any:
+		key, _ := r[0].(string)
+		if len(r) == 1 {
+			delete(node, key)
+		} else if child, ok := node[key]; ok {
+			node[key] = r[1:].from(child)
+		}
+	case []any:
+		for i := range node {
+			switch {
+			case r[0] == i && len(r) == 1:
+				return slices.Delete(node, i, i+1)
+			case r[0] == i, r[0] == everyState{}:
+				node[i] = r[1:].from(node[i])
+			}
+		}
+	}
+	return node
+}
+
+func tree(s Scenario) (root map[string]any) {
+	data, _ := json.Marshal(s)
+	_ = json.Unmarshal(data, &root)
+	return root
+}
+
+// Focus returns the states up to the one with an index, without any test but one Probe or Question.
+// Earlier states keep it too, because the outcome can depend on earlier traffic.
+func (s Scenario) Focus(index int, test any) Scenario {
+	s = Clone(Scenario{States: s.States[:index+1]})
+	for i := range s.States {
+		state := &s.States[i]
+		state.Probes = slices.Compact(slices.DeleteFunc(state.Probes, func(p Probe) bool { return p != test }))
+		state.Questions = slices.Compact(slices.DeleteFunc(state.Questions, func(q Question) bool { return q != test }))
+	}
+	return s
+}
