@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -119,6 +119,10 @@ generate:
 	$(MAKE) build # new check names change the digest of the catalogue
 	$(BIN) verify --write README.md docs/specification.md docs/differential.md
 	$(BIN) report index reports
+
+## plan: search for the scenarios of the generated checks again, after a change to their dimensions or outcomes
+plan:
+	go generate ./internal/scenario/coverage
 
 ## compat: check the Go API, commands, flags and stored data against the last release
 RELEASED := $(CURDIR)/cmd/conformance/testdata/released

@@ -88,8 +88,19 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 // expect is ExpectWithin of cases that can all be judged.
 func (n *Network) expect(ctx context.Context, what string, within time.Duration, cases []Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	n.shots.expecting(what, cases)
 	within = bounded(n.Patiently(within))
+	outcomes, failed, held := n.await(ctx, what, within, cases)
+	if failed != nil {
+		n.fail(ctx, what, within, held, failed, outcomes)
+	}
+	return outcomes
+}
+
+// await sends the cases until they all hold or the time is up. In the second case, it also returns them as they were
+// last sent, and how often they all held for a moment.
+func (n *Network) await(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, _ int) {
+	ginkgo.GinkgoHelper()
+	n.shots.expecting(what, cases)
 	probes := make([]candidate.Probe, len(cases))
 	for i := range cases {
 		if probes[i] = cases[i].probe(); within == 0 && !cases[i].Want.Silent {
@@ -135,7 +146,7 @@ func (n *Network) expect(ctx context.Context, what string, within time.Duration,
 				if within > 0 { // else nothing was waited for
 					record(what, first)
 				}
-				return outcomes
+				return outcomes, nil, held
 			}
 			judged, outcomes = again, looked
 		}
@@ -150,7 +161,7 @@ func (n *Network) expect(ctx context.Context, what string, within time.Duration,
 					continue
 				}
 			}
-			n.fail(ctx, what, within, held, judged, outcomes)
+			return outcomes, judged, held
 		}
 		if n.virtual {
 			passed += pause

@@ -91,6 +91,7 @@ type running struct {
 	ctx       context.Context
 	deciding  []spec.ID // what the demands that are being made are about, see Deciding
 	met       []spec.ID // what demands were about that have been met
+	findings  []Finding // see FailWith
 	unmet     *unmet    // what the check fails with if it fails with nothing else
 	cp        *ControlPlane
 	declared  *Declaration
@@ -393,6 +394,7 @@ func judge(report ginkgo.SpecReport) {
 		if current.cp != nil {
 			r.Failure.Reproduce = current.cp.journal.commands()
 		}
+		current.addFindings()
 	}
 	if t, shots := current.shots.timeline(); t != nil && r.Verdict != NotApplicable && r.Verdict != NotJudged {
 		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.words(shots), Timeline: t})

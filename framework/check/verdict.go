@@ -59,6 +59,9 @@ type Result struct {
 type Failure struct {
 	// Violated are the requirements that the unmet demand is about; empty stands for all of the check.
 	Violated []spec.ID `json:"violated,omitempty"`
+	// Diagnosed means that the check worked out Violated from what it observed (see FailWith). Each of them is a
+	// separate failure, and the result's Requirements include them even if the check does not declare them.
+	Diagnosed bool `json:"diagnosed,omitempty"`
 	// Undecided are requirements whose demands the check did not come to.
 	Undecided []spec.ID `json:"undecided,omitempty"`
 	// Uses are the optional features that the unmet cases of a demand on traffic use, one list for each kind of case.

@@ -204,7 +204,7 @@ func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) 
 func (d *dataPlane) open(p *candidate.Probe, from *sender, source netip.AddrPort) (*flow, candidate.Outcome) {
 	w := d.world
 	node := from.entry
-	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inside, Host: from.pod == nil && from.inside}
+	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inside, Host: from.pod == nil && from.inside, Unconnected: p.Unconnected}
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
 	}

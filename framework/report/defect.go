@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -70,7 +72,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		fmt.Fprintf(&b, "The last requests that the check sent (earlier setup may be missing):\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
 			fenced(runNamespace.ReplaceAllString(strings.Join(elsewhere(requests), "\n"), defectNamespace)))
 	}
-	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", id, r.circumstances())
+	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(strings.Join(r.focus(id), ",")), r.circumstances())
 	return []byte(b.String()), nil
 }
 

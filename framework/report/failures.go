@@ -46,12 +46,23 @@ func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
 	var ids []string
 	for _, v := range r.Requirements {
 		if v.Verdict == check.NonConformant && !v.KnownDeviation {
-			ids = append(ids, string(v.ID))
+			ids = append(ids, r.focus(v.ID)...)
 		}
 	}
 	if len(ids) > 0 {
 		fmt.Fprintf(w, "rerun: %s\n", plaintext.Lines(again(ids)))
 	}
+}
+
+// focus returns the --focus patterns that select the checks of a requirement, and those that diagnosed its failure.
+func (r *Report) focus(id spec.ID) []string {
+	patterns := []string{string(id)}
+	for i := range r.Checks {
+		if c := &r.Checks[i]; c.Failure != nil && c.Failure.Diagnosed && c.Requirements[0] != id && c.Violates(id) {
+			return append(patterns, c.Check) // one is enough to reproduce it
+		}
+	}
+	return patterns
 }
 
 // BreaksMust reports whether the check found a MUST not met that is no known deviation: then the run cannot end well.

@@ -225,6 +225,7 @@ func (r *Report) conclude(catalogue *spec.Catalogue, results []check.Result) {
 // excuse is the verdict of one check with the expectation that covers it, and which expectations speak of it.
 func (run *Run) excuse(result check.Result) (c CheckVerdict, by []int) {
 	c.Result = result
+	excused := map[spec.ID]bool{}
 	for i := range run.Expectations.Deviations {
 		x := &run.Expectations.Deviations[i]
 		if !x.covers(&result, &run.Candidate) {
@@ -232,8 +233,12 @@ func (run *Run) excuse(result check.Result) (c CheckVerdict, by []int) {
 		}
 		by = append(by, i)
 		if result.Verdict == check.NonConformant && run.Expectations.inForce(x, run.Started) {
-			c.KnownDeviation = x
+			c.KnownDeviation, excused[x.Requirement] = x, true
 		}
+	}
+	// One known deviation must not hide another failure of the same check.
+	if f := result.Failure; f != nil && f.Diagnosed && slices.ContainsFunc(f.Violated, func(id spec.ID) bool { return !excused[id] }) {
+		c.KnownDeviation = nil
 	}
 	return c, by
 }

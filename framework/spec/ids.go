@@ -535,6 +535,7 @@ const (
 
 	ProxyServiceAdded                  ID = "proxy-service-added"
 	ProxyServiceRemoved                ID = "proxy-service-removed"
+	ProxyAddressWithdrawn              ID = "proxy-address-withdrawn"
 	ProxyEndpointAdded                 ID = "proxy-endpoint-added"
 	ProxyEndpointRemoved               ID = "proxy-endpoint-removed"
 	ProxyEndpointSlicesJoined          ID = "proxy-endpoint-slices-joined"

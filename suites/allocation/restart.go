@@ -7,6 +7,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -39,6 +40,21 @@ var _ = ginkgo.Describe("restart", func() {
 			}
 			Expect(cp.Create(ctx, check.Service("last", manyPorts(1)))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted())
+		})
+
+	// kube-apiserver rebuilds its record of node ports in a repair pass before it becomes ready.
+	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps a healthCheckNodePort allocated", check.NodePorts(fewPorts), check.Claiming(spec.FeatureHealthCheckNodePort),
+		func(ctx context.Context, cp *check.ControlPlane) {
+			local := func(name string, port int32) *corev1.Service {
+				return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
+					s.Spec.LoadBalancerClass = new("service-conformance/none")
+					s.Spec.ExternalTrafficPolicy, s.Spec.HealthCheckNodePort = corev1.ServiceExternalTrafficPolicyLocal, port
+				}))
+			}
+			port := cp.Arrange(ctx, local("first", 0)).Spec.HealthCheckNodePort
+			cp.Restart(ctx)
+			Expect(cp.Create(ctx, local("second", port))).NotTo(check.BeAccepted(), "healthCheckNodePort %d is in use", port)
+			cp.Arrange(ctx, local("control", 0))
 		})
 
 	check.It(spec.AllocRestartDuringCreates, "leaves Services created around it with addresses of their own", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),

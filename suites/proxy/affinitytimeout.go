@@ -253,6 +253,25 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			long.lose(ctx, day+time.Minute, day)
 		})
 
+	check.It(spec.ProxyAffinityTimeout, "follows an update of spec.sessionAffinityConfig.clientIP.timeoutSeconds", check.Long(),
+		func(ctx context.Context, net *check.Network) {
+			settableTimeout(net)
+			const short, long, between = time.Second, time.Hour, 2 * time.Second
+			shortened, lengthened := newVisitors(ctx, net, "shortened", stickyTime(3600)), newVisitors(ctx, net, "lengthened", stickyTime(1))
+			const patch = `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`
+			net.Change(ctx, "shortened", fmt.Sprintf(patch, short.Seconds()))
+			net.Change(ctx, "lengthened", fmt.Sprintf(patch, long.Seconds()))
+			settled(ctx, net, net.Backends(ctx, "marker", net.Node(1))[0], hosts(net)...)
+			lengthened.keep(ctx, between, long)
+			shortened.lose(ctx, between, short)
+		})
+
+	check.It(spec.ProxyAffinityTimeoutDefault, "outlasts 200 idle seconds", check.Slow(), check.Long(), check.Timeout(6*time.Minute),
+		func(ctx context.Context, net *check.Network) {
+			settableTimeout(net)
+			newVisitors(ctx, net, "app").keep(ctx, 200*time.Second, 3*time.Hour)
+		})
+
 	check.It(spec.ProxyAffinityTimeoutDefault, "is three hours", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)

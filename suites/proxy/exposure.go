@@ -180,7 +180,13 @@ func inTurn(i int) corev1.Protocol {
 // sees it there.
 func ownAddress(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod) netip.Addr {
 	ginkgo.GinkgoHelper()
-	to := netip.AddrPortFrom(check.AddressOf(pod.Addresses, net.PrimaryFamily()), check.BackendPort)
+	return ownAddressOf(ctx, net, client, pod, net.PrimaryFamily())
+}
+
+// ownAddressOf is ownAddress for any IP family.
+func ownAddressOf(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) netip.Addr {
+	ginkgo.GinkgoHelper()
+	to := netip.AddrPortFrom(check.AddressOf(pod.Addresses, family), check.BackendPort)
 	o := net.Send(ctx, candidate.Probe{From: client, To: to, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]
 	if o.Result != candidate.Answered {
 		check.Abort("the client (%s) cannot reach pod %s at %s: %s", client, pod.Name, to, o.Result)

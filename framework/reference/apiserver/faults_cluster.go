@@ -22,6 +22,19 @@ var startFaults = []clusterWrong{
 	{rulebook.Fault("restart-forgets", "Allocations are kept only in memory and are lost on restart.",
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates),
 		func(b *clusterBook) { recordRestored.In(b).Off() }},
+	{rulebook.Fault("restart-frees-health-check-node-ports", "The repair pass at startup releases health check node ports that are in use.",
+		spec.AllocNodePortRecordSurvivesRestart), func(b *clusterBook) {
+		recordRestored.In(b).Replace(func(s *Server, rules *service.Rules) error {
+			err := s.restore(rules)
+			stored, _ := s.store.list(services, "")
+			for _, e := range stored {
+				onlyHealth := e.stored.(*corev1.Service).DeepCopy()
+				onlyHealth.Spec.ClusterIP, onlyHealth.Spec.ClusterIPs, onlyHealth.Spec.Ports = "", nil, nil
+				rules.Delete(onlyHealth)
+			}
+			return err
+		})
+	}},
 	{rulebook.Fault("second-server-own-record", "Each API server knows only the allocations that existed at its startup and those it made itself.",
 		spec.AllocRecordShared, spec.AllocNodePortRecordShared, spec.AllocRecordMigrates), func(b *clusterBook) {
 		recordShared.In(b).Replace(func(_, another *Server, _ map[string]bool) (*service.Rules, error) { return another.ownRecord() })

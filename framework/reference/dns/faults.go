@@ -90,6 +90,10 @@ var wrongs = []wrong{
 	}},
 	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
 		spec.ProxyDNSHeadless), func(b *book) { endpointsOfHeadless.In(b).Wrap(hidden(func(*query) bool { return true })) }},
+	{rulebook.Fault("dns-headless-without-ports-unknown", "The name of a headless Service that has no ports does not exist.",
+		spec.ProxyDNSHeadless), func(b *book) {
+		endpointsOfHeadless.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
+	}},
 	{rulebook.Fault("dns-external-name-unknown", "Services of type ExternalName have no records.",
 		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) { aliasOfExternalName.In(b).Off() }},
 

@@ -22,6 +22,8 @@ type Packet struct {
 	Inside, Host bool
 	// Namespace of the pod that sends it; empty otherwise.
 	Namespace string
+	// Unconnected says that it is a datagram from a socket that is not connected.
+	Unconnected bool
 }
 
 // Answer is what a node does with a packet.

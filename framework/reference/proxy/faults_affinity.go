@@ -28,6 +28,15 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.kind == NodePort })},
 	{rulebook.Fault("affinity-not-under-local", "Session affinity does not apply with a Local traffic policy.",
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return local(&d.port.service.Spec, d.kind) })},
+	{rulebook.Fault("affinity-not-for-unconnected-udp", "Session affinity does not apply to UDP sockets that are not connected.",
+		spec.ProxyAffinityClientIP), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			if c.Unconnected {
+				delete(c.affinity, affinityKeyed.In(c.book).Do(c.dest.port, c.Source.Addr()))
+			}
+			return true
+		})
+	}},
 
 	// What it holds for.
 	{rulebook.Fault("affinity-of-all-clients-together", "Session affinity pins all clients of a Service to the same Pod.",
@@ -76,6 +85,13 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityTimeout, spec.ProxyAffinityTimeoutDefault), affinityFor(func(right time.Duration) time.Duration { return right * 60 })},
 	{rulebook.Fault("affinity-timeout-in-milliseconds", "timeoutSeconds is interpreted as milliseconds.",
 		spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return right / 1000 })},
+	{rulebook.Fault("affinity-default-three-minutes", "Session affinity lasts three minutes by default, not three hours.",
+		spec.ProxyAffinityTimeoutDefault), affinityFor(func(right time.Duration) time.Duration {
+		if right == 3*time.Hour {
+			return 3 * time.Minute
+		}
+		return right
+	})},
 	{rulebook.Fault("affinity-timeout-capped", "Session affinity is capped at one hour.",
 		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
 }

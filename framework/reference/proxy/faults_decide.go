@@ -247,6 +247,8 @@ var flowFaults = []wrong{
 		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
 	{rulebook.Fault("stale-udp-flow-outside", "A UDP flow through a node port or an external address stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
+	{rulebook.Fault("stale-udp-flow-at-load-balancer", "A UDP flow through a load balancer IP stays pinned to a removed endpoint.",
+		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(d Decision, _ []*Endpoint) bool { return d.Kind == LoadBalancer })},
 	{rulebook.Fault("udp-flow-outlives-service", "A UDP flow keeps reaching its endpoint after the Service is deleted.",
 		spec.ProxyUDPFlowEndsWithService), func(b *book) { flowOutlives.In(b).Replace(func() bool { return true }) }},
 }

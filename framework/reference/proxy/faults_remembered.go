@@ -85,6 +85,12 @@ var rememberedFaults = []wrong{
 		})
 		refuse(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
 	}},
+	{rulebook.Fault("source-ranges-of-ipv4-only", "loadBalancerSourceRanges is not enforced for IPv6.",
+		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
+		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+			return func(c *connection) bool { return right(c) && c.To.Addr().Is4() }
+		})
+	}},
 	{rulebook.Fault("source-ranges-of-others", "Load balancers without loadBalancerSourceRanges block all clients while another Service sets the field.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		refuse(b, func(c *connection) bool {
@@ -388,13 +394,6 @@ func ingressOfOtherFamily(s *service) bool {
 		}
 	}
 	return false
-}
-
-func familyOf(a netip.Addr) corev1.IPFamily {
-	if a.Is6() {
-		return corev1.IPv6Protocol
-	}
-	return corev1.IPv4Protocol
 }
 
 // endpointsOfFamily is how many endpoints a port of the Service has in one family, at most.

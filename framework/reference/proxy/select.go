@@ -1,7 +1,10 @@
 package proxy
 
 import (
+	"net/netip"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -11,7 +14,9 @@ import (
 // candidates returns the endpoints that the connection may be given. none is why there are none.
 func (c *connection) candidates() (among []*Endpoint, none Answer) {
 	all := c.dest.port.endpoints(c.To.Addr().Is6())
-	if c.ipvs() && c.realServers == droppedRealServers {
+	// EndpointSlices of an IP family that the Service does not have, or no longer has, do not count.
+	families := c.serviceSpec().IPFamilies
+	if c.ipvs() && c.realServers == droppedRealServers || len(families) > 0 && !slices.Contains(families, familyOf(c.To.Addr())) {
 		all = nil
 	}
 	if c.underLocal() {
@@ -167,4 +172,11 @@ func filter(es []*Endpoint, keep func(*Endpoint) bool) (out []*Endpoint) {
 		}
 	}
 	return out
+}
+
+func familyOf(a netip.Addr) corev1.IPFamily {
+	if a.Is6() {
+		return corev1.IPv6Protocol
+	}
+	return corev1.IPv4Protocol
 }

@@ -66,7 +66,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 func (a *audit) result(c *report.CheckVerdict) {
 	known := a.index.Checks[c.Check]
 	matching := slices.DeleteFunc(slices.Clone(known), func(d catalogues.Check) bool {
-		return d.Suite != c.Suite || !slices.Equal(d.Requirements, c.Requirements)
+		return d.Suite != c.Suite || !a.sameRequirements(d.Requirements, c)
 	})
 	switch {
 	case len(known) == 0:
@@ -87,6 +87,14 @@ func (a *audit) result(c *report.CheckVerdict) {
 	if x := c.KnownDeviation; x != nil && (!x.Own || a.claim.Expectations == "published") && !a.published(c) {
 		a.find("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
 	}
+}
+
+// sameRequirements reports whether a result has the declared requirements, followed only by those that it diagnosed.
+func (a *audit) sameRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
+	n := min(len(declared), len(c.Requirements))
+	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
+		return c.Failure == nil || !c.Failure.Diagnosed || !slices.Contains(c.Failure.Violated, id) || a.index.Requirements.Get(id) == nil
+	})
 }
 
 // includes reports whether a claim includes a name. An empty claim includes everything.

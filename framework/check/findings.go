@@ -1,0 +1,149 @@
+package check
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// This file supports checks that test many requirements at once, and only know which one is broken after a failure.
+
+// CanTest reports whether the requirements apply to the implementation, and the environment can test them.
+func (cp *ControlPlane) CanTest(ids ...spec.ID) bool {
+	what := setup.Candidate.Describe()
+	d := Declaration{Requirements: ids}
+	for _, id := range ids {
+		r := spec.Default().Get(id)
+		d.needs, d.versions = append(d.needs, r.Needs...), append(d.versions, r.Versions)
+	}
+	if !d.Runnable(&what) {
+		return false
+	}
+	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // it may be older than the API server
+		what.Version = what.DataPlane.Version
+	}
+	return inapplicable(&what, &d) == ""
+}
+
+// NeedClaimed ends the check as not applicable unless the implementation claims the features of the requirements.
+func NeedClaimed(ids ...spec.ID) {
+	ginkgo.GinkgoHelper()
+	for _, id := range ids {
+		if feature := spec.Default().Get(id).Feature; !claimed(feature) {
+			ginkgo.Skip(notClaimed(feature))
+		}
+	}
+}
+
+// Observation is the result of one case.
+type Observation struct {
+	// Outcomes is nil if the case needs something that the implementation does not claim.
+	Outcomes []candidate.Outcome
+	// Failure is a table with the expected and observed result, or empty if the case holds.
+	Failure string
+}
+
+// Await is ExpectWithin, except that it returns the result of each case instead of failing the check.
+func (n *Network) Await(ctx context.Context, what string, within time.Duration, cases ...Case) []Observation {
+	ginkgo.GinkgoHelper()
+	return n.observe(cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
+		within = bounded(n.Patiently(within))
+		outcomes, failed, held := n.await(ctx, what, within, claimed)
+		if failed != nil {
+			n.PodsLive(ctx)
+		}
+		return outcomes, func(i int) string {
+			if failed == nil || failed[i].Want.Met(outcomes[i]) {
+				return ""
+			}
+			return tableOf(what, within, held, failed[i:i+1], outcomes[i:i+1])
+		}
+	})
+}
+
+// Glance sends the cases once, without waiting and without controls. Its results can explain a failure, but must not
+// be the only reason for one.
+func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
+	ginkgo.GinkgoHelper()
+	return n.observe(cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
+		probes := make([]candidate.Probe, len(claimed))
+		for i := range claimed {
+			probes[i] = claimed[i].probe()
+		}
+		silent, _ := n.scout(ctx, claimed, probes, ConvergenceBound, candidate.DefaultProbeTimeout)
+		outcomes := n.sendExcept(ctx, silent, probes)
+		return outcomes, func(i int) string {
+			if claimed[i].Want.Met(outcomes[i]) {
+				return ""
+			}
+			return tableOf(what, 0, 0, claimed[i:i+1], outcomes[i:i+1])
+		}
+	})
+}
+
+func (n *Network) observe(cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
+	ginkgo.GinkgoHelper()
+	var claimed []Case
+	var indexes []int
+	for i := range cases {
+		if n.beyondClaims(&cases[i]) == "" {
+			claimed, indexes = append(claimed, cases[i]), append(indexes, i)
+		}
+	}
+	observations := make([]Observation, len(cases))
+	if len(claimed) > 0 {
+		outcomes, failure := send(claimed)
+		for k, i := range indexes {
+			observations[i] = Observation{outcomes[k], failure(k)}
+		}
+	}
+	return observations
+}
+
+// Finding is a broken requirement.
+type Finding struct {
+	Requirement spec.ID
+	Message     string
+	// Uses are the optional features without which the failure does not occur.
+	Uses []string
+	// Commands reproduce it.
+	Commands []string
+}
+
+// FailWith fails the check with findings, whose requirements it need not have declared. othersMet says whether the
+// declared requirements that no finding names were seen to hold. Otherwise they are undecided.
+func FailWith(othersMet bool, findings ...Finding) {
+	ginkgo.GinkgoHelper()
+	var messages []string
+	var violated []spec.ID
+	for _, f := range findings {
+		messages, violated = append(messages, string(f.Requirement)+" is broken, "+f.Message), append(violated, f.Requirement)
+	}
+	if current != nil {
+		current.findings, current.deciding = findings, violated
+		if othersMet {
+			current.met = current.declared.Requirements
+		}
+	}
+	ginkgo.Fail(strings.Join(messages, "\n\n"))
+}
+
+func (r *running) addFindings() {
+	if len(r.findings) == 0 {
+		return
+	}
+	failure := r.result.Failure
+	failure.Diagnosed, failure.Uses, failure.Reproduce = true, nil, nil
+	for _, f := range r.findings {
+		if !slices.Contains(r.result.Requirements, f.Requirement) {
+			r.result.Requirements = append(slices.Clip(r.result.Requirements), f.Requirement)
+		}
+		failure.Uses, failure.Reproduce = append(failure.Uses, f.Uses), append(failure.Reproduce, f.Commands...)
+	}
+}

@@ -1,0 +1,89 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
+)
+
+// Faults that show only when one field of an object is updated.
+var updateFaults = []wrong{
+	{rulebook.Fault("affinity-timeout-change-ignored", "Changes to sessionAffinityConfig.clientIP.timeoutSeconds are ignored.",
+		spec.ProxyAffinityTimeout), missUpdate(func(old, next *corev1.Service) {
+		if old.Spec.SessionAffinity == next.Spec.SessionAffinity {
+			next.Spec.SessionAffinityConfig = old.Spec.SessionAffinityConfig
+		}
+	})},
+	{rulebook.Fault("node-port-change-ignored", "A Service port that gets a different nodePort stays on the old one.",
+		spec.ProxyAddressWithdrawn, spec.ProxyNodePortReachable), missUpdate(func(old, next *corev1.Service) {
+		for _, was := range old.Spec.Ports {
+			for i, port := range next.Spec.Ports {
+				if port.Name == was.Name && port.NodePort != 0 && was.NodePort != 0 {
+					next.Spec.Ports[i].NodePort = was.NodePort
+				}
+			}
+		}
+	})},
+	{rulebook.Fault("node-port-outlives-type", "Node ports stay open after a Service changes to type ClusterIP.",
+		spec.ProxyAddressWithdrawn), missUpdate(func(old, next *corev1.Service) {
+		if next.Spec.Type == corev1.ServiceTypeClusterIP && len(next.Spec.Ports) > 0 && len(old.Spec.Ports) == len(next.Spec.Ports) {
+			for i := range next.Spec.Ports {
+				next.Spec.Ports[i].NodePort = old.Spec.Ports[i].NodePort
+			}
+		}
+	})},
+	{rulebook.Fault("external-ip-replacement-ignored", "Replacing one external IP with another is ignored.",
+		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
+		if len(old.Spec.ExternalIPs) == len(next.Spec.ExternalIPs) {
+			next.Spec.ExternalIPs = old.Spec.ExternalIPs
+		}
+	})},
+	{rulebook.Fault("source-ranges-added-ignored", "loadBalancerSourceRanges is ignored if it is added after the load balancer has an address.",
+		spec.ProxyLoadBalancerSourceRanges), missUpdate(func(old, next *corev1.Service) {
+		if len(old.Status.LoadBalancer.Ingress) > 0 && len(old.Spec.LoadBalancerSourceRanges) == 0 {
+			next.Spec.LoadBalancerSourceRanges = nil
+		}
+	})},
+	{rulebook.Fault("slice-stays-with-first-service", "An EndpointSlice keeps serving the first Service that its label named.",
+		spec.ProxySliceRelabeled), func(b *book) {
+		owners := map[types.UID]string{}
+		indexed.In(b).Wrap(func(right indexing) indexing {
+			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
+				of = slices.Clone(of)
+				for i, slice := range of {
+					if owners[slice.UID] = cmp.Or(owners[slice.UID], slice.Labels[serviceLabel]); owners[slice.UID] != slice.Labels[serviceLabel] {
+						of[i] = slice.DeepCopy()
+						of[i].Labels = map[string]string{serviceLabel: owners[slice.UID]}
+					}
+				}
+				right(o, services, of)
+			}
+		})
+	}},
+}
+
+// missUpdate makes the proxy see each version of a Service as undo leaves it. old is the version that it saw before.
+func missUpdate(undo func(old, next *corev1.Service)) func(*book) {
+	return func(b *book) {
+		seen := map[types.UID]*corev1.Service{}
+		indexed.In(b).Wrap(func(right indexing) indexing {
+			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
+				services = slices.Clone(services)
+				for i, svc := range services {
+					if old := seen[svc.UID]; old != nil {
+						services[i] = svc.DeepCopy()
+						undo(old, services[i])
+					}
+					seen[svc.UID] = services[i]
+				}
+				right(o, services, of)
+			}
+		})
+	}
+}

@@ -1,0 +1,64 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Answer is the result of one request.
+type Answer struct {
+	// Backend is the number of the backend that answered, or -1. It saw the request on Port.
+	Backend int
+	Port    int32
+	// SourceKept means that the backend saw the client's address.
+	SourceKept bool
+	// Status is the HTTP status code of a health check.
+	Status int
+}
+
+// Violation returns the requirement that the answers break, or "". previous is the backend for SameBackend.
+// Whether each backend answered is considered only if complete is set, because that takes many requests.
+func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.ID {
+	var seen Set
+	var broken spec.ID
+	for _, a := range answers {
+		switch {
+		case o.Health != 0:
+			if a.Status != o.Health {
+				broken = o.served
+			}
+			continue
+		case a.Backend < 0 && o.Backends != 0:
+			broken = cmp.Or(broken, o.served)
+		case a.Backend < 0:
+		case !o.Backends.Has(a.Backend):
+			return cmp.Or(o.Premise, o.excluded[a.Backend])
+		case a.Port != o.Port:
+			broken = spec.ProxyTargetPortNumber
+		case o.KeepsSource && !a.SourceKept:
+			broken = cmp.Or(broken, o.source)
+		}
+		if a.Backend >= 0 {
+			seen |= 1 << a.Backend
+		}
+	}
+	if o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || o.Each && complete && seen != o.Backends {
+		broken = cmp.Or(broken, o.spread)
+	}
+	if broken == "" {
+		return ""
+	}
+	return cmp.Or(o.Premise, broken)
+}
+
+// Requirements lists all that Violation can return, and all that the outcome rests on.
+func (o *Outcome) Requirements() []spec.ID {
+	ids := append([]spec.ID{o.Premise, o.served, o.spread, o.source}, o.excluded[:]...)
+	if o.Port != 0 {
+		ids = append(ids, spec.ProxyTargetPortNumber)
+	}
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id spec.ID) bool { return id == "" })
+}

@@ -1,0 +1,180 @@
+package proxy
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/scenario"
+	"github.com/service-conformance/conformance/internal/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/scenario/oracle"
+)
+
+// generatedTimeout leaves time for several failing batches, and for shrinking them.
+const generatedTimeout = 8 * time.Minute
+
+var _ = ginkgo.Describe("generated scenarios", func() {
+	for _, group := range coverage.Plan() {
+		name := "generated: " + group.Name()
+		id, options := spec.ProxyEveryWay, []any{check.Timeout(generatedTimeout)}
+		switch group.Kind {
+		case coverage.Update:
+			id = group.Dimension().Requirement
+		case coverage.Provisioned:
+			id, options = spec.ProxyLoadBalancerCreated, []any{check.Timeout(balancersTimeout)}
+		case coverage.Triples:
+			options = append(options, check.Slow())
+		}
+		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			if group.Kind == coverage.Provisioned {
+				st.provision(ctx)
+			}
+			st.run(ctx, &group)
+		}})...)
+	}
+
+	check.It(spec.ProxyGapFollowed, "generated: pairs that a proxy finds when it starts", check.Timeout(generatedTimeout), check.AloneUnless(spec.OwnNodes),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			node := stoppable(ctx, net)
+			st.env.Nodes = [scenario.Nodes]candidate.Node{node, net.Nodes()[0], net.Nodes()[1]}
+			st.withoutZones = true // kube-proxy can miss its zone at startup, which has a check of its own
+			st.aroundWrites = func(write func()) {
+				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
+				write()
+				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+			}
+			st.run(ctx, &coverage.Plan()[slices.IndexFunc(coverage.Plan(), func(g coverage.Group) bool { return g.Kind == coverage.Pairs })])
+		})
+
+	for _, d := range coverage.DNSDimensions {
+		check.It(d.Requirement, "generated: DNS update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...),
+			func(ctx context.Context, net *check.Network) { newStage(net).resolve(ctx, d.Name, d.Scenario()) })...)
+	}
+})
+
+// dualStackFor returns the option that a check of a dual-stack requirement needs.
+func dualStackFor(id spec.ID) []any {
+	if slices.Contains(spec.Default().Get(id).Needs, spec.DualStack) {
+		return []any{check.DualStack()}
+	}
+	return nil
+}
+
+// provision leaves load balancers to the implementation.
+func (st *stage) provision(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	needBalancers(st.net)
+	st.bound = balancersBound
+	st.env.LoadBalancerClass, st.env.LoadBalancerAnnotations = st.net.LoadBalancerSettings()
+	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
+		throughBalancer(balancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // it needs an IP address
+		return svc
+	}
+}
+
+// run tests the rows of a group, as far as the implementation and the environment support their values.
+func (st *stage) run(ctx context.Context, group *coverage.Group) {
+	ginkgo.GinkgoHelper()
+	rows, err := group.Rows()
+	check.Must(err)
+	var scenarios []scenario.Scenario
+	var missing []spec.ID
+	reduced := 0
+	for i := range rows {
+		lacks := slices.DeleteFunc(rows[i].Needs(), func(id spec.ID) bool { return st.supports(id) })
+		missing, reduced = append(missing, lacks...), reduced+min(len(lacks), 1)
+		if s, ok := rows[i].Scenario(func(needs []spec.ID) bool { return st.supports(needs...) }); ok {
+			scenarios = append(scenarios, s)
+		}
+	}
+	var findings []finding
+	if len(scenarios) > 0 {
+		st.net.NeedAddresses(ctx, min(len(scenarios), coverage.GroupSize))
+		st.start(ctx, scenarios)
+		for batch := range slices.Chunk(scenarios, st.width()) {
+			findings = append(findings, st.test(ctx, batch, group.Dimension() == nil)...)
+		}
+	}
+	slices.Sort(missing)
+	check.Record("scenarios", "%d of %d ran; %d probes held after the last change, and %d could not be sent", len(scenarios), len(rows), st.held, st.skipped)
+	if reduced > 0 {
+		check.Record("reduced", "%d scenarios lacked the values that need %v", reduced, slices.Compact(missing))
+	}
+	if len(findings) > 0 {
+		check.FailWith(st.held > 0, st.diagnose(ctx, findings)...)
+	}
+	if st.held > 0 {
+		return
+	}
+	check.NeedClaimed(missing...)
+	switch {
+	case len(st.env.Externals) == 0:
+		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client")
+	case st.withoutZones:
+		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
+	default:
+		check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
+	}
+}
+
+// resolve takes a scenario through its states, and asks each question that has records in one of them.
+func (st *stage) resolve(ctx context.Context, field string, s scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	if slices.ContainsFunc(s.States, func(state scenario.State) bool { return state.Services[0].Selector != "" }) {
+		st.startBackends(ctx, []scenario.Scenario{s})
+	}
+	placement := st.env.Place(0, s)
+	what := "the Service is created"
+	for i := range s.States {
+		st.apply(ctx, placement, i, true)
+		var lookups []check.Lookup
+		for _, q := range s.States[i].Questions {
+			answered := func(state scenario.State) bool {
+				records, known := oracle.Resolve(&state, q)
+				return known && records != oracle.Records{}
+			}
+			records, known := oracle.Resolve(&s.States[i], q)
+			// Asking before the first record exists would only fill a negative cache.
+			if question, ok := placement.Question(q); ok && known && slices.ContainsFunc(s.States[:i+1], answered) {
+				lookups = append(lookups, check.Lookup{Question: question, Want: recordsWant(placement, question.Type, records)})
+			}
+		}
+		if len(lookups) > 0 {
+			st.net.ExpectRecordsWithin(ctx, what, missBound, lookups...)
+		}
+		what = field + " is updated"
+	}
+}
+
+func recordsWant(p *scenario.Placement, t candidate.RecordType, r oracle.Records) check.RecordsWant {
+	family := corev1.IPv4Protocol
+	if t == candidate.AAAA {
+		family = corev1.IPv6Protocol
+	}
+	var addresses []netip.Addr
+	switch {
+	case r == oracle.Records{}:
+		return check.NoRecords()
+	case r.Target != "":
+		return check.AliasFor(r.Target + ".")
+	case r.Port != 0:
+		return check.LeadsTo(check.Target{Name: p.DNSName(0), Port: int(r.Port)})
+	case r.ClusterIP:
+		return check.ResolvesTo(p.ClusterIP(0, family))
+	}
+	for b := range scenario.Backends {
+		if r.Backends.Has(b) {
+			addresses = append(addresses, check.AddressOf(p.Backend(0, b).Addresses, family))
+		}
+	}
+	return check.ResolvesTo(addresses...)
+}

@@ -1,0 +1,224 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/scenario"
+	"github.com/service-conformance/conformance/internal/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/scenario/oracle"
+)
+
+// member is a scenario in a batch. The members of a batch move from state to state together, and share each wait.
+type member struct {
+	scenario.Scenario
+	placement *scenario.Placement
+	// control is set for a plain Service that only shows that the proxies have caught up.
+	control bool
+	// previous has the backend that last answered each probe.
+	previous map[scenario.Probe]int
+	// stopped is set once a state was rejected or a probe has failed, and findings says which.
+	stopped  bool
+	findings []finding
+}
+
+// finding is a failed probe, in a scenario that ends with it and has no other.
+type finding struct {
+	scenario    scenario.Scenario
+	requirement spec.ID
+	table       string
+	control     bool
+}
+
+func (st *stage) member(s scenario.Scenario, control bool) *member {
+	st.slots++
+	return &member{Scenario: s, placement: st.env.Place(st.slots, s), control: control, previous: map[scenario.Probe]int{}}
+}
+
+// test runs scenarios side by side. A probe that expects no answer would pass before the proxies have seen its Service,
+// so a plain Service is created after the others. After a single update there is none, because the sync that it causes
+// could hide that the update was missed.
+func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (findings []finding) {
+	ginkgo.GinkgoHelper()
+	var batch []*member
+	for _, s := range scenarios {
+		if st.aroundWrites != nil {
+			s.States = s.States[len(s.States)-1:]
+		}
+		batch = append(batch, st.member(s, false))
+	}
+	batch = append(batch, st.member(coverage.Plain(false), true))
+	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 }) {
+		batch = append(batch, st.member(coverage.Plain(true), true))
+	}
+	st.play(ctx, batch, true, func(what string, cases []check.Case) []check.Observation {
+		return st.net.Await(ctx, what, st.bound, cases...)
+	})
+	for _, m := range batch {
+		findings = append(findings, m.findings...)
+	}
+	return findings
+}
+
+// play takes a batch through its states, and deletes it. Unless counts is set, the results only serve a diagnosis.
+func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, cases []check.Case) []check.Observation) {
+	ginkgo.GinkgoHelper()
+	for index := 0; ; index++ {
+		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return m.stopped || index >= len(m.States) })
+		if len(active) == 0 {
+			break
+		}
+		write := func() {
+			for _, m := range active {
+				m.stopped = !st.apply(ctx, m.placement, index, counts)
+			}
+		}
+		if st.aroundWrites != nil && !batch[0].control {
+			st.aroundWrites(write)
+		} else {
+			write()
+		}
+		what := "the objects are created"
+		if index > 0 {
+			what = "the objects are updated"
+		}
+		// A UDP flow that starts before its Service is programmed is a different subject, so flows come second.
+		for _, flows := range []bool{false, true} {
+			trials, cases := st.trials(batch, active, index, flows, counts)
+			if len(cases) > 0 {
+				for i, o := range observe(what, cases) {
+					st.record(&trials[i], o, index, counts)
+				}
+			}
+		}
+	}
+	for _, m := range batch {
+		check.Must(m.placement.Remove(ctx))
+	}
+}
+
+// trial is a probe that is being sent.
+type trial struct {
+	*member
+	probe scenario.Probe
+	// violation returns the requirement that outcomes break, or "".
+	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
+}
+
+func (st *stage) trials(batch, active []*member, index int, flows, counts bool) (trials []trial, cases []check.Case) {
+	ginkgo.GinkgoHelper()
+	for _, m := range active {
+		for _, p := range m.States[index].Probes {
+			if m.stopped || p.Flow != flows {
+				continue
+			}
+			out, specified := st.cluster.Expect(m.Scenario, index, p)
+			probe, exists := m.placement.Probe(p)
+			if !specified || !exists || p.Former && slices.ContainsFunc(batch, func(other *member) bool { return other.placement.Claims(probe) }) {
+				continue
+			}
+			previous, answered := m.previous[p]
+			if !st.supports(out.Requirements()...) || p.From.External() && len(st.env.Externals) == 0 || out.SameBackend && !answered {
+				if counts {
+					st.skipped++
+				}
+				continue
+			}
+			t := trial{m, p, st.judge(&out, &probe, st.env.Family(p.Family), previous)}
+			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
+			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
+			want.Text, want.Shots = st.describe(&out, previous)
+			want.Silent = out.Backends == 0 && out.Health == 0
+			trials, cases = append(trials, t), append(cases, check.Case{
+				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected, Want: want,
+			})
+		}
+	}
+	return trials, cases
+}
+
+func (st *stage) record(t *trial, o check.Observation, index int, counts bool) {
+	switch {
+	case o.Failure != "":
+		requirement := t.violation(o.Outcomes, false)
+		if requirement == "" {
+			requirement = t.violation(o.Outcomes, true)
+		}
+		t.stopped, t.findings = true, append(t.findings, finding{t.Focus(index, t.probe), requirement, o.Failure, t.control})
+		return
+	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
+		t.previous[t.probe] = st.backendOf(&o.Outcomes[0])
+	}
+	switch {
+	case !counts || t.control:
+	case o.Outcomes == nil:
+		st.skipped++
+	case index == len(t.States)-1:
+		st.held++
+	}
+}
+
+// backendOf returns the number of the backend that answered, or -1.
+func (st *stage) backendOf(o *candidate.Outcome) int {
+	return slices.IndexFunc(st.env.Backends, func(p candidate.Pod) bool { return o.Result == candidate.Answered && p.PodName == o.Pod })
+}
+
+func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily, previous int) func([]candidate.Outcome, bool) spec.ID {
+	ginkgo.GinkgoHelper()
+	kept := func(o *candidate.Outcome) bool {
+		return !slices.Contains(nodeAddresses(st.net), o.Source.Addr().Unmap())
+	}
+	if out.KeepsSource && !probe.From.Balanced { // the address of a load balancer's client cannot be looked up
+		own := st.env.AddressOf(probe.From, family)
+		kept = func(o *candidate.Outcome) bool { return o.Source.Addr().Unmap() == own }
+	}
+	return func(outcomes []candidate.Outcome, complete bool) spec.ID {
+		answers := make([]oracle.Answer, len(outcomes))
+		for i := range outcomes {
+			o := &outcomes[i]
+			answers[i] = oracle.Answer{Backend: st.backendOf(o), Port: int32(o.PodPort), SourceKept: out.KeepsSource && kept(o)}
+			if o.HTTP != nil {
+				answers[i].Status = o.HTTP.Code
+			}
+		}
+		return out.Violation(answers, previous, complete)
+	}
+}
+
+// describe returns the text of an outcome, and the number of requests that it takes to test it.
+func (st *stage) describe(out *oracle.Outcome, previous int) (text string, requests int) {
+	var pods []candidate.Pod
+	var names []string
+	for b, pod := range st.env.Backends {
+		if out.Backends.Has(b) && (!out.SameBackend || b == previous) {
+			pods, names = append(pods, pod), append(names, pod.Name)
+		}
+	}
+	// These many requests find a wrong backend that gets half of the traffic.
+	text, requests = "answered by ", check.TrialsUntil(0.5)
+	switch {
+	case out.Health != 0:
+		return fmt.Sprintf("HTTP %d", out.Health), 1
+	case out.Backends == 0:
+		return "not answered by any backend", 1
+	case out.SameBackend:
+		text = "still answered by "
+	case out.Affinity:
+		text = "always answered by the same pod among "
+	case out.Each:
+		text, requests = "answered by each of ", check.AnsweredByEach(pods...).Shots
+	}
+	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), out.Port)
+	if out.KeepsSource {
+		text += ", seen from the client's address"
+	}
+	return text, requests
+}

@@ -1,0 +1,162 @@
+package proxy
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/scenario"
+	"github.com/service-conformance/conformance/internal/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/scenario/oracle"
+)
+
+// stage is the pods, nodes and addresses on which a check runs generated scenarios.
+type stage struct {
+	net     *check.Network
+	env     scenario.Environment
+	cluster oracle.Cluster
+	// bound is how long a change may take.
+	bound time.Duration
+	// withoutZones leaves out topology hints.
+	withoutZones bool
+	// aroundWrites, if set, is called with a function that writes the last state of a batch.
+	aroundWrites func(write func())
+
+	supported map[spec.ID]bool
+	slots     int // used so far
+	// held counts the probes of final states that passed, and skipped those that could not be sent.
+	held, skipped int
+}
+
+func newStage(net *check.Network) *stage {
+	st := &stage{net: net, bound: check.ConvergenceBound, supported: map[spec.ID]bool{}}
+	st.env = scenario.Environment{
+		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
+		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
+	}
+	st.withoutZones = slices.ContainsFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
+	return st
+}
+
+// supports reports whether scenarios can rely on the requirements.
+func (st *stage) supports(ids ...spec.ID) bool {
+	for _, id := range ids {
+		if _, known := st.supported[id]; !known {
+			ok := st.net.CanTest(id)
+			switch spec.Default().Get(id).Feature {
+			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
+				ok = ok && len(st.env.Externals) > 0
+			case spec.FeatureDualStack:
+				ok = ok && st.net.CIDROf(st.net.OtherFamily()).IsValid()
+			case spec.FeatureTrafficDistribution:
+				ok = ok && !st.withoutZones
+			}
+			st.supported[id] = ok
+		}
+		if !st.supported[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// width is the number of scenarios that run side by side.
+func (st *stage) width() int {
+	if len(st.env.Externals) == 0 {
+		return coverage.GroupSize
+	}
+	return min(coverage.GroupSize, st.env.Capacity())
+}
+
+// start prepares for scenarios with probes.
+func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	st.cluster = oracle.Cluster{NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
+	st.startBackends(ctx, scenarios)
+	for i, node := range st.env.Nodes {
+		st.cluster.Zones[i], st.env.ClientPods[i] = node.Zone, st.net.ClientPod(ctx, node.Name)
+	}
+	type source struct {
+		client candidate.Client
+		family corev1.IPFamily
+	}
+	addresses := map[source]netip.Addr{}
+	st.env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {
+		if s := (source{client, family}); !addresses[s].IsValid() {
+			node := max(0, slices.IndexFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Name == client.Gateway }))
+			addresses[s] = ownAddressOf(ctx, st.net, client, st.env.Backends[node], family)
+		}
+		return addresses[source{client, family}]
+	}
+	// Other checks request ports of the static band, and count on them staying free.
+	st.env.FreeNodePort = func() int32 {
+		first, last := st.net.NodePorts()
+		first += check.NodePortBand(first, last)
+		used := st.net.NodePortsInUse(ctx)
+		for _, offset := range st.net.Rand().Perm(last - first + 1) {
+			if port := int32(first + offset); !used[port] {
+				return port
+			}
+		}
+		check.Abort("no node port in %d-%d is free", first, last)
+		return 0
+	}
+}
+
+// startBackends starts those that the scenarios use. They come from the shared pool unless they need a second port.
+func (st *stage) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	count, secondPort := scenario.Nodes, false
+	for _, s := range scenarios {
+		for _, state := range s.States {
+			for _, v := range state.Services {
+				if v.PublishNotReady {
+					count = scenario.UnreadyBackend + 1
+				} else if v.Selector != "" {
+					count = max(count, scenario.UnreadyBackend)
+				}
+				secondPort = secondPort || slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Target != 0 })
+			}
+			for _, l := range state.Slices {
+				for _, e := range l.Endpoints {
+					count = max(count, e.Pod+1)
+				}
+				secondPort = secondPort || slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number != scenario.BackendPort })
+			}
+		}
+	}
+	var ports []candidate.PodPort
+	if secondPort {
+		for _, number := range []int{scenario.BackendPort, scenario.SecondBackendPort} {
+			ports = append(ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: number}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: number})
+		}
+	}
+	pods := make([]candidate.Pod, count)
+	check.Concurrently(count, func(i int) {
+		pods[i] = st.net.Start(ctx, candidate.Pod{Node: st.env.Nodes[i%scenario.Nodes].Name, Labels: scenario.Labels(i), Ports: ports, Unready: i == scenario.UnreadyBackend})
+	})
+	if slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.Name == "" }) { // the goroutine has failed the check
+		check.Abort("a backend did not start")
+	}
+	st.env.Backends = pods
+}
+
+// apply reports whether the API server accepted a state. If required is set, a rejection makes the check unknown.
+func (st *stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) bool {
+	ginkgo.GinkgoHelper()
+	rejected, err := p.Apply(ctx, index)
+	check.Must(err)
+	for _, err := range rejected {
+		if required {
+			check.Abort("a setup request of the check was rejected: %v", err)
+		}
+	}
+	return len(rejected) == 0
+}
