@@ -167,6 +167,9 @@ type Access struct {
 // namespaces of the checks.
 const RunLabel = "service-conformance/run"
 
+// CheckAnnotation is set on each namespace that a check creates. Its value is the name of the check.
+const CheckAnnotation = "service-conformance/check"
+
 // PodSecurityLabel selects the Pod Security Standard that a namespace enforces.
 const PodSecurityLabel = "pod-security.kubernetes.io/enforce"
 

@@ -39,6 +39,7 @@ type ControlPlane struct {
 	client    apiclient.Interface
 	base      string
 	agent     string
+	check     string // its name
 	exclusive bool
 	careful   bool
 	traffic   bool
@@ -62,7 +63,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.WarningHandler = rest.NoWarnings{}
 	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
 	cp := &ControlPlane{
-		lease: lease, config: config, base: config.Host, agent: config.UserAgent, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
+		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, random: seeded(d.Name + cidr),
 		journal: &journal{length: setup.Requests}, serial: &atomic.Int64{},
 	}
@@ -199,6 +200,7 @@ func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patiently(candidate.InsistTimeout))
 	defer cancel()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: setup.RunID}}}
+	ns.Annotations = map[string]string{candidate.CheckAnnotation: cp.check}
 	if cp.traffic { // some backends use the host network
 		ns.Labels[candidate.PodSecurityLabel] = "privileged"
 	}

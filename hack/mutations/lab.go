@@ -1,0 +1,215 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/lab"
+	"github.com/service-conformance/conformance/internal/lab/programs"
+	"github.com/service-conformance/conformance/internal/lab/standing"
+	"github.com/service-conformance/conformance/internal/scratch"
+	"github.com/service-conformance/conformance/internal/wholefile"
+)
+
+// filteredLab is a background lab whose proxies run behind filters. It starts with the first run.
+type filteredLab struct {
+	*options
+	name    string
+	proxy   string // the version and mode
+	dir     *scratch.Folder
+	running *standing.Running
+}
+
+func newLab(ctx context.Context, o *options) (*filteredLab, error) {
+	_, binaries, err := lab.ProgramsOf(ctx, lab.Options{BinDir: o.binDir, DataPlane: true})
+	if err != nil {
+		return nil, err
+	}
+	self, selfErr := os.Executable()
+	entries, listErr := os.ReadDir(binaries.Dir)
+	if err := errors.Join(selfErr, listErr); err != nil {
+		return nil, err
+	}
+	dir, err := scratch.New("mutations")
+	if err != nil {
+		return nil, err
+	}
+	l := &filteredLab{options: o, name: fmt.Sprint("mutations-", os.Getpid()), proxy: binaries.Version + " " + o.proxyMode, dir: dir}
+	links := map[string]string{}
+	for _, e := range entries {
+		links[e.Name()] = filepath.Join(binaries.Dir, e.Name())
+	}
+	links[realProxy], links[string(programs.KubeProxy)] = binaries.Path(programs.KubeProxy), self
+	for name, target := range links {
+		if err := os.Symlink(target, l.file(name)); err != nil {
+			dir.Remove()
+			return nil, err
+		}
+	}
+	return l, nil
+}
+
+func (l *filteredLab) file(name string) string { return filepath.Join(l.dir.Path, name) }
+
+// command runs conformance and returns its standard output.
+func command(ctx context.Context, conformance string, args ...string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, conformance, args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it cleans up
+	var stderr bytes.Buffer
+	cmd.Stderr, cmd.WaitDelay = &stderr, time.Minute
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s %s: %w\n%s", conformance, args[0], err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return out, err
+}
+
+// listChecks returns the requirement IDs of each check of the proxy suite that sends traffic.
+func listChecks(ctx context.Context, conformance string) (map[string][]string, error) {
+	var requirements []struct{ Checks []check.Declaration }
+	out, err := command(ctx, conformance, "list", "-o", "json")
+	if err == nil {
+		err = json.Unmarshal(out, &requirements)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list the checks (run make build, or set --conformance): %w", err)
+	}
+	checks := map[string][]string{}
+	for _, r := range requirements {
+		for _, d := range r.Checks {
+			if d.Suite == "proxy" && d.Traffic && checks[d.Name] == nil {
+				for _, id := range d.Requirements {
+					checks[d.Name] = append(checks[d.Name], string(id))
+				}
+			}
+		}
+	}
+	return checks, nil
+}
+
+func (l *filteredLab) up(ctx context.Context) (err error) {
+	if _, err := command(ctx, l.conformance, "lab", "up", "--name", l.name, "--kubernetes-bin-dir", l.dir.Path, "--proxy-mode", l.proxyMode); err != nil {
+		return err
+	}
+	if l.running, err = standing.Status("", l.name); err == nil && l.running == nil {
+		return errors.New("the lab stopped right after it started")
+	}
+	return err
+}
+
+func (l *filteredLab) down() {
+	if _, err := command(context.Background(), l.conformance, "lab", "down", "--name", l.name); err != nil {
+		fmt.Fprintln(os.Stderr, "mutations:", err)
+	}
+	l.running = nil
+}
+
+func (l *filteredLab) close() {
+	if l.running != nil {
+		l.down()
+	}
+	l.dir.Remove()
+}
+
+// run runs the checks of a plan side by side, and returns one result for each.
+func (l *filteredLab) run(ctx context.Context, p plan) ([]result, error) {
+	content, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	reportDir := l.file("report")
+	err = errors.Join(wholefile.Write(l.file(planFile), content, 0o600), os.RemoveAll(l.file(reachedFile)), os.RemoveAll(reportDir))
+	if err == nil && l.running == nil {
+		err = l.up(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	syncFailed, err := l.watchSyncs()
+	if err != nil {
+		return nil, err
+	}
+	args := []string{"run", "--tier", "lab", "--attach=" + l.name, "--suite", "proxy", "--seed", fmt.Sprint(l.seed), "--report-dir", reportDir}
+	for name := range p {
+		args = append(args, "--focus", name)
+	}
+	_, runErr := command(ctx, l.conformance, append(args, l.runFlags...)...) // it exits 1 if a check fails
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	r, err := report.Open(filepath.Join(reportDir, report.JSONFile))
+	if err != nil {
+		return nil, cmp.Or(runErr, err)
+	}
+	reached, err := readLines[reach](l.file(reachedFile))
+	if err != nil {
+		return nil, err
+	}
+	broken := len(r.Ended) > 0 || syncFailed()
+	if len(r.Ended) > 0 {
+		l.down() // the next run starts a new one
+	}
+	return resultsOf(p, r, reached, broken), nil
+}
+
+// watchSyncs returns a function that reports whether the proxy of the first node has failed to write its rules since this call.
+// One mutated object can cause that, and it stalls the Services of all checks.
+func (l *filteredLab) watchSyncs() (failed func() bool, err error) {
+	path := filepath.Join(l.running.Dir, "proxy-"+l.running.Nodes[0].Name+".log")
+	before, err := os.Stat(path)
+	return func() bool {
+		log, err := os.Open(path)
+		if err != nil {
+			return true
+		}
+		defer log.Close()
+		text, err := io.ReadAll(io.NewSectionReader(log, before.Size(), math.MaxInt64))
+		return err != nil || bytes.Contains(text, []byte(`"Sync failed"`))
+	}, err
+}
+
+// resultsOf interprets the report of a run. broken says that a proxy crashed or failed to sync during it.
+func resultsOf(p plan, r *report.Report, reached []reach, broken bool) (results []result) {
+	altered := map[string][]string{}
+	for _, x := range reached {
+		altered[x.Check] = append(altered[x.Check], x.Mutation)
+	}
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		res := result{Check: name, Mutation: p[name], Outcome: inconclusive}
+		if i := slices.IndexFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Check == name }); i >= 0 {
+			c := &r.Checks[i]
+			res.Seconds, res.Detail = c.Seconds, c.Line()
+			// A failed check is blocked if a more basic one failed too, which here was under another mutation.
+			fails := (c.Verdict == check.NonConformant || c.Verdict == check.Blocked) && c.KnownDeviation == nil
+			switch {
+			case c.Verdict == check.Conformant:
+				res.Outcome = passed
+			case fails && (res.Mutation == "" || slices.Contains(altered[name], res.Mutation)):
+				res.Outcome = failed
+			}
+		}
+		if res.Mutation == "" {
+			res.Reached = slices.Compact(slices.Sorted(slices.Values(altered[name])))
+		} else if broken && len(p) > 1 && res.Outcome != passed {
+			res.Outcome = disturbed
+		}
+		results = append(results, res)
+	}
+	return results
+}

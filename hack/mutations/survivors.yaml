@@ -1,0 +1,18 @@
+# Why mutations survive the proxy suite. The explanations are model-labelled, from kube-proxy's source.
+# Each entry lists names or globs, and has one of:
+#   noEffect: why no client could tell the difference. These mutations do not count towards the score.
+#   gap: what the suite does not test. These count as missed.
+# The first entry that matches a mutation applies.
+- mutations: ["hide Service * when metadata.labels[service.kubernetes.io/service-proxy-name]"]
+  noEffect: kube-proxy does not watch Services with this label, so it reads none of their fields.
+- mutations: ["hide EndpointSlice * when metadata.labels[service.kubernetes.io/headless]"]
+  noEffect: kube-proxy does not watch EndpointSlices with this label, so it reads none of their fields.
+- mutations: ["hide Service status.loadBalancer.ingress.ip when status.loadBalancer.ingress.ipMode"]
+  noEffect: kube-proxy skips an ingress entry whose ipMode is Proxy, just as it skips one without an IP.
+- mutations: ["hide EndpointSlice endpoints.hints.* when endpoints.conditions.ready"]
+  noEffect: kube-proxy uses only the hints of ready endpoints.
+- mutations: ["hide EndpointSlice endpoints.conditions.terminating when endpoints.conditions.serving"]
+  noEffect: The terminating condition selects an endpoint only if that endpoint is also serving.
+- mutations:
+    - hide Node spec.taints when metadata.deletionTimestamp
+  noEffect: Taints affect only the /healthz response, which already fails for a node that is being deleted.

@@ -1,0 +1,109 @@
+package mutation
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strconv"
+
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/watch"
+)
+
+// collections maps the paths that kube-proxy lists and watches to their kinds.
+var collections = map[string]string{
+	"/api/v1/services":                         service,
+	"/apis/discovery.k8s.io/v1/endpointslices": endpointSlice,
+	"/api/v1/nodes":                            node,
+}
+
+// NewFilter returns a reverse proxy of the API server for one kube-proxy process. It mutates the Services, EndpointSlices
+// and Nodes in lists and watches, and passes everything else through.
+func NewFilter(server *url.URL, transport http.RoundTripper, scopes Scopes) http.Handler {
+	return &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(server) },
+		Transport: &filter{next: transport, view: view{
+			scopes: scopes, namespaces: map[string]*namespace{}, objects: map[types.UID]*tracked{},
+		}},
+		// An unreachable API server must look like a broken connection, not like a 502 response.
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+	}
+}
+
+type filter struct {
+	next http.RoundTripper
+	view view
+}
+
+func (f *filter) RoundTrip(r *http.Request) (*http.Response, error) {
+	kind := collections[r.URL.Path]
+	query := r.URL.Query()
+	selector, invalid := labels.Parse(query.Get("labelSelector"))
+	if kind == "" || r.Method != http.MethodGet || invalid != nil {
+		return f.next.RoundTrip(r)
+	}
+	r = r.Clone(r.Context())
+	query.Del("labelSelector") // it must see the mutated labels
+	r.URL.RawQuery = query.Encode()
+	r.Header.Set("Accept", "application/json") // client-go decodes by the Content-Type of the response
+	r.Header.Del("Accept-Encoding")
+	response, err := f.next.RoundTrip(r)
+	if err != nil || response.StatusCode != http.StatusOK {
+		return response, err
+	}
+	copyBody := f.copyList
+	if watching, _ := strconv.ParseBool(query.Get("watch")); watching {
+		copyBody = f.copyWatch
+	}
+	original := response.Body
+	mutated, w := io.Pipe()
+	go func() {
+		defer original.Close()
+		w.CloseWithError(copyBody(r.Context(), kind, selector, json.NewDecoder(original), json.NewEncoder(w)))
+	}()
+	response.Body, response.ContentLength = mutated, -1
+	response.Header.Del("Content-Length")
+	return response, nil
+}
+
+func (f *filter) copyList(ctx context.Context, kind string, selector labels.Selector, from *json.Decoder, to *json.Encoder) error {
+	var list object
+	if err := from.Decode(&list); err != nil || list == nil {
+		return fmt.Errorf("decode a list of %s objects: %w", kind, cmp.Or(err, io.ErrUnexpectedEOF))
+	}
+	items := []object{}
+	for _, item := range objectsIn(list["items"]) {
+		e, err := f.view.translate(ctx, kind, selector, event{watch.Added, item})
+		if err != nil {
+			return err
+		}
+		if e != nil && e.Type != watch.Deleted {
+			items = append(items, e.Object)
+		}
+	}
+	list["items"] = items
+	return to.Encode(list)
+}
+
+// copyWatch returns io.EOF when the API server ends the watch.
+func (f *filter) copyWatch(ctx context.Context, kind string, selector labels.Selector, from *json.Decoder, to *json.Encoder) error {
+	for {
+		var in event
+		if err := from.Decode(&in); err != nil {
+			return err
+		}
+		out, err := f.view.translate(ctx, kind, selector, in)
+		if out != nil {
+			err = to.Encode(out)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
