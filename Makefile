@@ -109,15 +109,15 @@ verify: build
 	go vet -tags lab,kind ./... # the tests of real programs, too
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
-	$(BIN) verify README.md docs/specification.md docs/differential.md
+	$(BIN) verify README.md docs/specification.md docs/differential.md docs/public-bugs.md
 
-## generate: write ID constants, check names, docs/specification.md, docs/differential.md and the pages of reports/
+## generate: write ID constants, check names, the generated pages of docs/ and the pages of reports/
 generate:
 	go generate ./framework/spec ./internal/rulebook
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue
-	$(BIN) verify --write README.md docs/specification.md docs/differential.md
+	$(BIN) verify --write README.md docs/specification.md docs/differential.md docs/public-bugs.md
 	$(BIN) report index reports
 
 ## plan: search for the scenarios of the generated checks again, after a change to their dimensions or outcomes

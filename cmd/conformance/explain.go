@@ -130,7 +130,15 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 		}
 	}
 	for _, b := range spec.RealBugs(r.ID) {
-		field("explain-real-bug", b.About+"\n"+under+b.URL()+" ("+b.Fault+")")
+		class := words.In(language, "bug-"+string(b.Class))
+		if b.Class == spec.BugSameTrigger {
+			class += ": " + b.Fault
+		}
+		lines := []string{b.About, b.URL(), class + " (" + words.In(language, "model-labelled") + ")"}
+		if b.Note != "" {
+			lines = append(lines, b.Note)
+		}
+		field("explain-real-bug", strings.Join(lines, "\n"+under))
 	}
 	field("explain-notes", r.Notes)
 	for _, d := range r.Deviations {

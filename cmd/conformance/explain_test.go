@@ -77,3 +77,14 @@ func TestLabelsOfExplainFitTheirColumn(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainShowsTheClassOfEachPublicBug(t *testing.T) {
+	for id, say := range map[string]string{
+		"proxy-many-ports":                "same trigger on a fault: many-ports-ignored (model-labelled)",
+		"api-strategic-merge-same-number": "not covered (model-labelled)",
+	} {
+		if stdout, stderr, code := conformance(t, t.TempDir(), "explain", id); code != report.ExitConformant || !strings.Contains(stdout, say) {
+			t.Errorf("%s: exit code %d, want %q: %s%s", id, code, say, stdout, stderr)
+		}
+	}
+}

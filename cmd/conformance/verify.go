@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogues"
 	"github.com/service-conformance/conformance/internal/differential"
 	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/publicbugs"
 	"github.com/service-conformance/conformance/internal/wholefile"
 )
 
@@ -26,7 +27,7 @@ import (
 func newVerify() *cobra.Command {
 	write := false
 	cmd := &cobra.Command{
-		Use:    "verify [README.md docs/specification.md docs/differential.md]",
+		Use:    "verify [README.md docs/specification.md docs/differential.md docs/public-bugs.md]",
 		Short:  "verify that catalogue, checks, faults, expectations and generated documents agree",
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -95,8 +96,10 @@ func generated(page string) (string, error) {
 			return "", harness("%w", err)
 		}
 		return differential.Markdown(cases, passedOver()), nil
+	case "public-bugs.md":
+		return publicbugs.Markdown(spec.AllRealBugs()), nil
 	}
-	return "", usage("%s is not a generated page: those are README.md, specification.md and differential.md", page)
+	return "", usage("%s is not a generated page: those are README.md, specification.md, differential.md and public-bugs.md", page)
 }
 
 // updateIndex writes the index of the current catalogue, or checks that it is up to date.
@@ -160,6 +163,9 @@ func disagreements(stable spec.CheckNames) (problems []error) {
 		}
 	}
 	if err := stable.Compare(checkNames()); err != nil {
+		problems = append(problems, err)
+	}
+	if err := publicbugs.Validate(spec.AllRealBugs()); err != nil {
 		problems = append(problems, err)
 	}
 	if err := report.CheckPublished(); err != nil {

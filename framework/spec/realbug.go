@@ -11,15 +11,53 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 )
 
-// RealBug is a bug that users met in a real implementation.
+// BugClass says how well the checks cover a public bug report. The classes are model-labelled; docs/public-bugs.md defines them.
+type BugClass string
+
+// The classes of a public bug report. The last two are left out of every count of bugs.
+const (
+	BugReproduced     BugClass = "reproduced"
+	BugSameTrigger    BugClass = "same-trigger"
+	BugRelated        BugClass = "related"
+	BugNotCovered     BugClass = "not-covered"
+	BugDuplicate      BugClass = "duplicate"
+	BugNotAServiceBug BugClass = "not-a-service-bug"
+)
+
+// Caught reports whether the checks catch the bugs of this class.
+func (c BugClass) Caught() bool { return c == BugReproduced || c == BugSameTrigger }
+
+// Counted reports whether a report of this class is a distinct Service bug.
+func (c BugClass) Counted() bool { return c != BugDuplicate && c != BugNotAServiceBug }
+
+// BugBasis is the text that a report's class was decided from.
+type BugBasis string
+
+// The bases of a class.
+const (
+	// BasisReport is an excerpt of the upstream report.
+	BasisReport BugBasis = "report"
+	// BasisSummary is an earlier one-line summary of the report. That is not enough for BugSameTrigger.
+	BasisSummary BugBasis = "summary"
+)
+
+// RealBug is a public bug report against a real implementation.
 type RealBug struct {
 	// Issue is where it was reported, as "kubernetes/kubernetes#109927".
 	Issue string `yaml:"issue"`
 	About string `yaml:"about"`
 	// Requirements are those that it breaks.
 	Requirements []ID `yaml:"requirements"`
-	// Fault is the name of the fault of the reference that is this bug.
-	Fault string `yaml:"fault"`
+	// Fault names the closest fault of the reference, if there is one. It stands for this bug only if the class is BugSameTrigger.
+	Fault string   `yaml:"fault"`
+	Class BugClass `yaml:"class"`
+	// DuplicateOf is the Issue of the entry that a BugDuplicate repeats.
+	DuplicateOf string `yaml:"duplicateOf"`
+	// Evidence is the file in this repository that records the failure of a BugReproduced on the real component.
+	Evidence string   `yaml:"evidence"`
+	Basis    BugBasis `yaml:"basis"`
+	// Note explains why the bug does not count as caught.
+	Note string `yaml:"note"`
 }
 
 // URL is the address of the report.
@@ -28,17 +66,17 @@ func (b *RealBug) URL() string {
 	return "https://github.com/" + repository + "/issues/" + number
 }
 
-// RealBugs are the bugs that break a requirement. Safe for concurrent use.
+// RealBugs are the distinct Service bugs that break a requirement, whether or not they are caught. Safe for concurrent use.
 func RealBugs(id ID) (found []RealBug) {
 	for _, b := range AllRealBugs() {
-		if slices.Contains(b.Requirements, id) {
+		if b.Class.Counted() && slices.Contains(b.Requirements, id) {
 			found = append(found, b)
 		}
 	}
 	return found
 }
 
-// AllRealBugs are the bugs that the catalogue knows, in the order of their file. They are shared: do not change them. Safe for concurrent use.
+// AllRealBugs are the reports of every class, in the order of their file. They are shared: do not change them. Safe for concurrent use.
 func AllRealBugs() []RealBug { return realBugs() }
 
 var realBugs = sync.OnceValue(func() (all []RealBug) {

@@ -45,6 +45,14 @@ func TestEveryVerdictHasItsWord(t *testing.T) {
 	}
 }
 
+func TestEveryBugClassHasItsWord(t *testing.T) {
+	for _, b := range spec.AllRealBugs() {
+		if key := "bug-" + string(b.Class); Has(key) != b.Class.Counted() {
+			t.Errorf("%s: the word %s must exist only if the class is shown", b.Issue, key)
+		}
+	}
+}
+
 func TestLoadFindsWhatIsWrong(t *testing.T) {
 	const sound = "verdicts: {not-applicable: \"not applicable\"}\nphrases: {p: \"{1} of {2}\"}\n"
 	load := func(en, ja string) error {
@@ -109,6 +117,9 @@ func TestEveryWordIsUsed(t *testing.T) {
 			}
 			if basis, ok := strings.CutPrefix(key, "basis-"); ok {
 				names = append(names, `"`+basis+`"`)
+			}
+			if strings.HasPrefix(key, "bug-") { // see TestEveryBugClassHasItsWord
+				continue
 			}
 			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(source, name) }) {
 				t.Errorf("%s/%s is used nowhere", section, key)

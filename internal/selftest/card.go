@@ -22,7 +22,7 @@ type Card struct {
 	NeverFailed []string `json:"neverFailed"`
 	// Ablations are what became of references that are without a feature.
 	Ablations []Ablation `json:"ablations,omitempty"`
-	// Bugs are the public bugs that the faults are.
+	// Bugs are the public bugs that are classed as caught, among those of the faults that were tried.
 	Bugs   []Bug `json:"bugs,omitempty"`
 	Caught int   `json:"caught"`
 	Total  int   `json:"total"`
@@ -107,7 +107,7 @@ func (c *Card) add(sound *report.Report) {
 			c.NeverFailed = append(c.NeverFailed, x.Check)
 		}
 	}
-	c.Bugs = reproduced(c.Faults)
+	c.Bugs = claimedBugs(c.Faults)
 	slices.Sort(c.NeverFailed)
 	c.checks = len(checks)
 	if c.quick || len(red) == 0 {
@@ -130,7 +130,7 @@ func (c *Card) JSON() ([]byte, error) {
 	return append(data, '\n'), err
 }
 
-// Passed reports whether every fault and every public bug was caught and every feature isolated. If nothing was left out, every check was also seen to fail, and the precision is
+// Passed reports whether every fault was caught, every entry of Bugs confirmed, and every feature isolated. If nothing was left out, every check was also seen to fail, and the precision is
 // high enough.
 func (c *Card) Passed() bool {
 	return c.Caught == c.Total && len(c.NeverFailed) == 0 && c.isolated() == len(c.Ablations) && !c.imprecise() && len(c.NotTried) == 0 && c.unseen() == 0 && c.missedBugs() == 0
@@ -182,7 +182,7 @@ func (c *Card) WriteSummary(out io.Writer, path string) {
 		}
 	}
 	if len(c.Bugs) > 0 {
-		fmt.Fprintf(out, "%d public bugs reproduced, %d caught\n", len(c.Bugs), len(c.Bugs)-c.missedBugs())
+		fmt.Fprintf(out, "%d of %d public bugs classed as caught (model-labelled) confirmed on their faults\n", len(c.Bugs)-c.missedBugs(), len(c.Bugs))
 	}
 	if len(c.Ablations) > 0 {
 		fmt.Fprintf(out, "%d of %d features isolated\n", c.isolated(), len(c.Ablations))

@@ -33,9 +33,7 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 | precision | %s |
 | failed requirements per fault, median | %d |
 | failed requirements per fault, worst | %d |
-| public bugs reproduced | %d |
-| public bugs caught | %d |
-`, c.Total, percent(float64(c.Caught)/float64(max(1, c.Total))), percent(c.Precision), c.MedianRed, c.WorstRed, len(c.Bugs), len(c.Bugs)-c.missedBugs())
+`, c.Total, percent(float64(c.Caught)/float64(max(1, c.Total))), percent(c.Precision), c.MedianRed, c.WorstRed)
 
 	worst := slices.Clone(c.Faults)
 	slices.SortStableFunc(worst, func(x, y Score) int {
@@ -58,9 +56,6 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 	for _, name := range checks[:min(shown, len(checks))] {
 		fmt.Fprintf(&b, "| %s | %d |\n", strings.ReplaceAll(name, "|", "\\|"), forOthers[name])
 	}
-	fmt.Fprintf(&b, "\n## Public bugs\n\nEach fault reproduces a bug that users reported. The last column lists the targeted requirements that fail.\n\n| report | fault | failed |\n|---|---|---|\n")
-	for i := range c.Bugs {
-		fmt.Fprintf(&b, "| %s | `%s` | %s |\n", c.Bugs[i].Issue, c.Bugs[i].Fault, joined(c.Bugs[i].Red))
-	}
+	b.WriteString("\n## Public bugs\n\nCatching a fault does not show that a similar real bug is caught. docs/public-bugs.md classifies public bug reports by how well the checks cover them.\n")
 	return b.String()
 }

@@ -64,6 +64,9 @@ func TestNewRefusesAFaultThatProvesNothing(t *testing.T) {
 
 func TestEveryPublicBugIsAFaultThatBreaksOneOfItsRequirements(t *testing.T) {
 	for _, bug := range spec.AllRealBugs() {
+		if bug.Fault == "" {
+			continue
+		}
 		i := slices.IndexFunc(All(), func(f *Fault) bool { return f.Name == bug.Fault })
 		if i < 0 {
 			t.Errorf("%s: there is no fault %q", bug.Issue, bug.Fault)

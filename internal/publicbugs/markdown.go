@@ -1,0 +1,78 @@
+package publicbugs
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// class describes a spec.BugClass, and the last column of its table.
+type class struct {
+	name           spec.BugClass
+	title, meaning string
+	column         string
+	cell           func(*spec.RealBug) string
+}
+
+var classes = []class{
+	{spec.BugReproduced, "Reproduced on the affected release", "A check failed on a real component that has the bug.",
+		"Evidence", func(b *spec.RealBug) string { return fmt.Sprintf("[`%s`](../%[1]s)", b.Evidence) }},
+	{spec.BugSameTrigger, "Same trigger on a fault", "A check makes the bug's trigger, and catches a fault that behaves like the bug.",
+		"Fault", func(b *spec.RealBug) string { return "`" + b.Fault + "`" }},
+	{spec.BugRelated, "Related only", "Checks test the behavior, but the fault is coarser or different, or the trigger is unconfirmed. The real bug may pass.",
+		"Reason", note},
+	{spec.BugNotCovered, "Not covered", "The trigger is known, and no check or fault has it.", "Reason", note},
+	{spec.BugDuplicate, "Duplicate", "Another entry reports the same bug.",
+		"Duplicate of", func(b *spec.RealBug) string { return link(&spec.RealBug{Issue: b.DuplicateOf}) }},
+	{spec.BugNotAServiceBug, "Not a Service bug", "The report describes no defect in a Service implementation.", "Reason", note},
+}
+
+func note(b *spec.RealBug) string { return b.Note }
+
+func link(b *spec.RealBug) string { return fmt.Sprintf("[%s](%s)", b.Issue, b.URL()) }
+
+const introduction = `<!-- Generated from fixtures/realbugs.yaml by "make generate". Do not edit. -->
+
+# Public bugs
+
+The checks catch **%d of %d** distinct Service bugs from %d public reports. Only the first two classes below count as caught.
+
+The classes are model-labelled. A model compared each report with the fault and the check, and only the first class involves a run on the real component.
+Many checks were written from these reports, so the share does not predict how many new bugs are caught.
+
+The *basis* of a class is an excerpt of the upstream report, or only a one-line summary of it.
+A summary is not enough for the second class, so some bugs that are listed as related may in fact be caught.
+
+| Class | Meaning | Reports | From a summary |
+|---|---|--:|--:|
+`
+
+// Markdown returns docs/public-bugs.md. It depends only on the list, so it needs no self-test.
+func Markdown(bugs []spec.RealBug) string {
+	var overview, tables strings.Builder
+	caught, distinct := 0, 0
+	for _, c := range classes {
+		fmt.Fprintf(&tables, "\n## %s\n\n| Report | Bug | Basis | %s |\n|---|---|---|---|\n", c.title, c.column)
+		reports, fromSummary := 0, 0
+		for i := range bugs {
+			b := &bugs[i]
+			if b.Class != c.name {
+				continue
+			}
+			reports++
+			if b.Basis == spec.BasisSummary {
+				fromSummary++
+			}
+			fmt.Fprintf(&tables, "| %s | %s | %s | %s |\n", link(b), b.About, b.Basis, c.cell(b))
+		}
+		fmt.Fprintf(&overview, "| %s (`%s`) | %s | %d | %d |\n", c.title, c.name, c.meaning, reports, fromSummary)
+		if c.name.Caught() {
+			caught += reports
+		}
+		if c.name.Counted() {
+			distinct += reports
+		}
+	}
+	return fmt.Sprintf(introduction, caught, distinct, len(bugs)) + overview.String() + tables.String()
+}

@@ -1,0 +1,66 @@
+// Package publicbugs validates and presents the public bug reports in fixtures/realbugs.yaml.
+package publicbugs
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+var issuePattern = regexp.MustCompile(`^[A-Za-z0-9-]+/[a-z0-9-]+#[0-9]+$`)
+
+// Validate returns an error for each entry that is incomplete, or that lacks what its class requires.
+func Validate(bugs []spec.RealBug) error {
+	classOf := map[string]spec.BugClass{}
+	var problems []error
+	for _, b := range bugs {
+		if _, twice := classOf[b.Issue]; twice {
+			problems = append(problems, fmt.Errorf("fixtures/realbugs.yaml: %s is listed twice: remove one entry", b.Issue))
+		}
+		classOf[b.Issue] = b.Class
+	}
+	for i := range bugs {
+		if err := validate(&bugs[i], classOf); err != nil {
+			problems = append(problems, fmt.Errorf("fixtures/realbugs.yaml: %s: %w", bugs[i].Issue, err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func validate(b *spec.RealBug, classOf map[string]spec.BugClass) error {
+	original, listed := classOf[b.DuplicateOf]
+	switch {
+	case !issuePattern.MatchString(b.Issue):
+		return errors.New("issue must have the form OWNER/REPOSITORY#NUMBER")
+	case b.About == "" || len(b.Requirements) == 0:
+		return errors.New("about and requirements must be set")
+	case !slices.ContainsFunc(classes, func(c class) bool { return c.name == b.Class }):
+		return fmt.Errorf("unknown class %q: use one from docs/public-bugs.md", b.Class)
+	case b.Basis != spec.BasisReport && b.Basis != spec.BasisSummary:
+		return fmt.Errorf("basis must be %s or %s", spec.BasisReport, spec.BasisSummary)
+	case (b.Class == spec.BugReproduced) != (b.Evidence != ""):
+		return fmt.Errorf("evidence must be set for class %s, and only for it", spec.BugReproduced)
+	case (b.Class == spec.BugDuplicate) != (b.DuplicateOf != ""):
+		return fmt.Errorf("duplicateOf must be set for class %s, and only for it", spec.BugDuplicate)
+	case b.Class == spec.BugDuplicate && (!listed || !original.Counted()):
+		return fmt.Errorf("duplicateOf must name a listed, distinct Service bug, but names %s", b.DuplicateOf)
+	case b.Class == spec.BugSameTrigger && b.Basis != spec.BasisReport:
+		return fmt.Errorf("a summary cannot establish class %s: read the upstream report, or use class %s", b.Class, spec.BugRelated)
+	case b.Class.Caught() && b.Fault == "":
+		return errors.New("a caught bug must name its fault")
+	case (b.Class == spec.BugNotCovered || b.Class == spec.BugNotAServiceBug) && b.Note == "":
+		return fmt.Errorf("class %s needs a note that gives the reason", b.Class)
+	}
+	for _, id := range b.Requirements {
+		switch r := spec.Default().Get(id); {
+		case r == nil:
+			return fmt.Errorf("unknown requirement %s", id)
+		case r.Unchecked != "" && b.Class.Caught():
+			return fmt.Errorf("requirement %s has no check, so it cannot catch the bug", id)
+		}
+	}
+	return nil
+}
