@@ -1,0 +1,196 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/mutation"
+)
+
+const (
+	nodePort = "freeze Service spec.ports.nodePort"
+	affinity = "freeze Service spec.sessionAffinity"
+
+	plainCheck    = "a: is quick"
+	nodePortCheck = "b: follows [update of spec.ports.nodePort]"
+	slowCheck     = "c: is slow"
+)
+
+// fakeLab has checks that both mutations reach. Trials pass unless outcomes has a next outcome for them.
+type fakeLab struct {
+	outcomes map[reach][]outcome
+	plans    []plan
+}
+
+func (l *fakeLab) run(_ context.Context, p plan) (results []result, _ error) {
+	l.plans = append(l.plans, p)
+	for name, m := range p {
+		r := result{Check: name, Mutation: m, Outcome: passed, Seconds: float64(name[0]), Reached: []string{nodePort, affinity}}
+		if next := l.outcomes[reach{name, m}]; len(next) > 0 {
+			r.Outcome, l.outcomes[reach{name, m}] = next[0], next[1:]
+		}
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+func newSearch(t *testing.T, l *fakeLab, path string, stages ...[]string) *search {
+	t.Helper()
+	j, err := openJournal(path, "fake")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &search{journal: j, run: l.run, out: io.Discard, stages: stages, mutations: []*mutation.Mutation{mutation.Named(nodePort), mutation.Named(affinity)}}
+}
+
+func TestSearch(t *testing.T) {
+	all := []string{plainCheck, nodePortCheck, slowCheck}
+	baseline := plan{plainCheck: "", nodePortCheck: "", slowCheck: ""}
+	both := plan{nodePortCheck: nodePort, plainCheck: affinity}
+	for name, c := range map[string]struct {
+		stages   [][]string
+		confirm  bool
+		tries    int
+		outcomes map[reach][]outcome
+		plans    []plan
+		caught   bool
+	}{
+		"tries the checks that name the field, and stops at a catch": {
+			stages:   [][]string{all},
+			outcomes: map[reach][]outcome{{nodePortCheck, nodePort}: {failed}, {nodePortCheck, affinity}: {failed}},
+			plans:    []plan{baseline, both, {nodePortCheck: affinity}}, caught: true,
+		},
+		"runs no other checks if those in focus catch everything": {
+			stages:   [][]string{all[:2], all[2:]},
+			outcomes: map[reach][]outcome{{nodePortCheck, nodePort}: {failed}, {plainCheck, affinity}: {failed}},
+			plans:    []plan{{plainCheck: "", nodePortCheck: ""}, both}, caught: true,
+		},
+		"does not use a check that fails without a mutation": {
+			stages:   [][]string{{plainCheck}},
+			outcomes: map[reach][]outcome{{plainCheck, ""}: {failed}},
+			plans:    []plan{{plainCheck: ""}},
+		},
+		"repeats a disturbed trial alone": {
+			stages: [][]string{all}, tries: 1,
+			outcomes: map[reach][]outcome{{nodePortCheck, nodePort}: {disturbed, passed}, {plainCheck, affinity}: {disturbed, failed}},
+			plans:    []plan{baseline, both, {nodePortCheck: nodePort}, {plainCheck: affinity}},
+		},
+		"does not count a failure that does not repeat": {
+			stages: [][]string{all}, tries: 1, confirm: true,
+			outcomes: map[reach][]outcome{{nodePortCheck, nodePort}: {failed, passed}, {plainCheck, affinity}: {failed, failed}},
+			plans:    []plan{baseline, both, both},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, path := &fakeLab{outcomes: c.outcomes}, filepath.Join(t.TempDir(), "journal")
+			for range 2 { // the second search finds everything in the journal
+				s := newSearch(t, l, path, c.stages...)
+				s.confirm, s.tries = c.confirm, c.tries
+				if err := s.complete(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				if !slices.EqualFunc(l.plans, c.plans, maps.Equal) {
+					t.Errorf("ran %v, want %v", l.plans, c.plans)
+				}
+				if err := s.score(); (err == nil) != c.caught {
+					t.Errorf("score() = %v", err)
+				}
+			}
+		})
+	}
+}
+
+func TestScore(t *testing.T) {
+	gap, noEffect := &explanation{Gap: "why"}, &explanation{NoEffect: "why"}
+	for _, c := range []struct {
+		caught   int
+		survivor *explanation
+		want     string
+	}{{49, gap, ""}, {48, gap, "below 98%"}, {1, noEffect, ""}, {99, nil, "unexplained survivors: 1"}} {
+		s := newSearch(t, &fakeLab{}, "", []string{plainCheck})
+		s.mutations = mutation.All()[:c.caught+1]
+		s.explained = map[*mutation.Mutation]*explanation{s.mutations[0]: c.survivor}
+		s.note(result{Check: plainCheck, Outcome: passed})
+		for _, m := range s.mutations[1:] {
+			s.note(result{Check: plainCheck, Mutation: m.Name, Outcome: failed})
+		}
+		if err := s.score(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%d caught and a survivor %+v: got %v, want %q", c.caught, c.survivor, err, c.want)
+		}
+	}
+}
+
+func TestResultsOf(t *testing.T) {
+	p := plan{plainCheck: nodePort, slowCheck: affinity}
+	altered := []reach{{plainCheck, nodePort}}
+	for _, c := range []struct {
+		verdict check.Verdict
+		known   *report.Expectation
+		reached []reach
+		broken  bool
+		want    outcome
+	}{
+		{check.Conformant, nil, altered, true, passed},
+		{check.NonConformant, nil, altered, false, failed},
+		{check.Blocked, nil, altered, false, failed},
+		{check.NonConformant, nil, altered, true, disturbed},
+		{check.NonConformant, nil, nil, false, inconclusive},
+		{check.NonConformant, &report.Expectation{}, altered, false, inconclusive},
+		{check.Unknown, nil, altered, false, inconclusive},
+	} {
+		r := &report.Report{Checks: []report.CheckVerdict{{Result: check.Result{Check: plainCheck, Verdict: c.verdict}, KnownDeviation: c.known}}}
+		if got := resultsOf(p, r, c.reached, c.broken)[0].Outcome; got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestExplanations(t *testing.T) {
+	if _, err := parseExplanations(survivorsFile); err != nil {
+		t.Error(err)
+	}
+	for content, want := range map[string]string{
+		`[{mutations: [freeze Pod *], gap: why}]`:            "matches nothing",
+		`[{mutations: [freeze *]}]`:                          "either noEffect or gap",
+		`[{mutations: [freeze *], gap: why, noEffect: why}]`: "either noEffect or gap",
+	} {
+		if _, err := parseExplanations([]byte(content)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", content, err, want)
+		}
+	}
+}
+
+func TestSelection(t *testing.T) {
+	o := options{focus: []string{"*[update of *]", "c"}, skip: []string{slowCheck}, sample: 5, seed: 7}
+	stages, err := o.selectChecks(map[string][]string{plainCheck: {"a"}, nodePortCheck: {"b"}, slowCheck: {"c"}})
+	if err != nil || !slices.EqualFunc(stages, [][]string{{nodePortCheck}, {plainCheck}}, slices.Equal) {
+		t.Errorf("got the stages %q, %v", stages, err)
+	}
+	first, _ := o.selectMutations()
+	again, _ := o.selectMutations()
+	o.seed++
+	other, _ := o.selectMutations()
+	if len(first) != 5 || !slices.Equal(first, again) || slices.Equal(first, other) {
+		t.Errorf("the samples %v, %v and %v do not follow their seeds", first, again, other)
+	}
+}
+
+func TestJournalRefusesAnotherFile(t *testing.T) {
+	for _, content := range []string{"notes\n", `{"name":"other"}`} {
+		path := filepath.Join(t.TempDir(), "file")
+		os.WriteFile(path, []byte(content), 0o600)
+		if _, err := openJournal(path, "fake"); err == nil {
+			t.Errorf("opened a file with %q as a journal", content)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package mutation
+
+import (
+	"cmp"
+	"reflect"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+)
+
+func parse(t *testing.T, text string) (o object) {
+	t.Helper()
+	if err := yaml.Unmarshal([]byte(text), &o); err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+func TestApply(t *testing.T) {
+	// Each step is a version of one object, and what the proxy sees of it if that differs.
+	type step struct{ sent, seen string }
+	for name, steps := range map[string][]step{
+		"freeze Service spec.externalIPs": {
+			{`spec: {type: ClusterIP}`, ``},
+			{`spec: {type: NodePort, externalIPs: [192.0.2.1]}`, `spec: {type: NodePort}`},
+		},
+		"freeze Service spec.ports.nodePort": {
+			{`spec: {ports: [{name: a, nodePort: 1}]}`, ``},
+			{`spec: {ports: [{name: b, nodePort: 2}, {name: a, nodePort: 1}]}`, ``},
+			{`spec: {ports: [{name: b, nodePort: 3}, {name: a}]}`, `spec: {ports: [{name: b, nodePort: 2}, {name: a, nodePort: 1}]}`},
+		},
+		"freeze Service spec.ports.name": {
+			{`spec: {ports: [{name: a, port: 1}]}`, ``},
+			{`spec: {ports: [{name: b, port: 2}]}`, `spec: {ports: [{name: a, port: 2}]}`},
+		},
+		"freeze Service spec.sessionAffinity": {
+			{`spec: {sessionAffinity: ClientIP, sessionAffinityConfig: {clientIP: {timeoutSeconds: 5}}}`, ``},
+			{`spec: {sessionAffinity: None}`, `spec: {sessionAffinity: ClientIP, sessionAffinityConfig: {clientIP: {timeoutSeconds: 10800}}}`},
+		},
+		"freeze EndpointSlice endpoints.conditions.ready": {
+			{`endpoints: [{addresses: [a]}, {addresses: [a], conditions: {ready: false}}]`, ``},
+			{`endpoints: [{addresses: [a], conditions: {ready: true}}]`, ``},
+			{`endpoints: [{addresses: [a], conditions: {ready: false}}]`, `endpoints: [{addresses: [a], conditions: {ready: true}}]`},
+		},
+		"freeze EndpointSlice metadata.labels[service.kubernetes.io/headless]": {
+			{`metadata: {labels: {service.kubernetes.io/headless: ""}}`, ``},
+			{`metadata: {}`, `metadata: {labels: {service.kubernetes.io/headless: ""}}`},
+		},
+		"hide Service spec.loadBalancerSourceRanges when spec.ipFamilies": {
+			{`spec: {ipFamilies: [IPv4], loadBalancerSourceRanges: [r]}`, ``},
+			{`spec: {ipFamilies: [IPv6], loadBalancerSourceRanges: [r]}`, `spec: {ipFamilies: [IPv6]}`},
+		},
+		"hide Service spec.ipFamilies when spec.type": {
+			{`spec: {type: NodePort, ipFamilies: [IPv6, IPv4]}`, `spec: {type: NodePort}`},
+		},
+		"hide Service spec.ports.nodePort when spec.ports.protocol": {
+			{`spec: {ports: [{protocol: TCP, nodePort: 1}, {protocol: UDP, nodePort: 2}]}`, `spec: {ports: [{protocol: TCP, nodePort: 1}, {protocol: UDP}]}`},
+		},
+		"hide Service spec.externalTrafficPolicy when spec.ports.protocol": {
+			{`spec: {externalTrafficPolicy: Local, ports: [{protocol: TCP}]}`, ``},
+			{`spec: {externalTrafficPolicy: Local, ports: [{protocol: TCP}, {protocol: UDP}]}`, `spec: {externalTrafficPolicy: Cluster, ports: [{protocol: TCP}, {protocol: UDP}]}`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := history{}
+			for i, s := range steps {
+				got, want := parse(t, s.sent), parse(t, cmp.Or(s.seen, s.sent))
+				if altered := Named(name).apply(got, h); altered != (s.seen != "") || !reflect.DeepEqual(got, want) {
+					t.Errorf("step %d: got %v (altered: %t), want %v", i+1, got, altered, want)
+				}
+			}
+		})
+	}
+}
