@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -31,6 +31,11 @@ lab: build
 PROXY_MODES ?= iptables nftables
 lab-proxy: build
 	for m in $(PROXY_MODES); do $(BIN) run --tier lab --suite proxy --proxy-mode $$m --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$m || exit $$?; done
+
+## mutations: score the proxy suite against mechanical faults in kube-proxy (needs iptables)
+MUTATION_FLAGS ?=
+mutations: build
+	go run ./hack/mutations --conformance $(BIN) --proxy-mode $(PROXY_MODE) $(MUTATION_FLAGS)
 
 ## lab-stays: test background labs, as started by "lab up" (needs iptables)
 # It judges the lab again and again, kills runs, and ends proxies.

@@ -162,10 +162,12 @@ func (l *filteredLab) run(ctx context.Context, p plan) ([]result, error) {
 		return nil, err
 	}
 	broken := len(r.Ended) > 0 || syncFailed()
-	if len(r.Ended) > 0 {
-		l.down() // the next run starts a new one
+	// No run can attach to a lab after a proxy has crashed or a check has restarted the API server. The next run starts a new one.
+	attachable, err := standing.Status("", l.name)
+	if len(r.Ended) > 0 || attachable == nil {
+		l.down()
 	}
-	return resultsOf(p, r, reached, broken), nil
+	return resultsOf(p, r, reached, broken), err
 }
 
 // watchSyncs returns a function that reports whether the proxy of the first node has failed to write its rules since this call.
