@@ -47,11 +47,12 @@ func InAll(text func(language string) string) template.HTML {
 	return template.HTML(b.String()) //nolint:gosec // it is escaped above
 }
 
-// Functions are what templates say words with: say for a phrase, key for the key of an English word, named for a verdict.
+// Functions are what templates say words with: say for a phrase, key for the key of an English word, named for a verdict, word for the English text of a key.
 var Functions = template.FuncMap{
 	"say":   func(p Phrase) template.HTML { return `<span class="t">` + InAll(p.In) + "</span>" },
 	"key":   Key,
 	"named": func(verdict any) string { return Named(fmt.Sprint(verdict)).String() },
+	"word":  func(key string) string { return Say(key).String() },
 }
 
 // Script is what speaks other languages on a page, with the words of some sections in it. The page calls speak(LANGUAGE).

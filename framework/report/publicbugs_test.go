@@ -1,0 +1,30 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestThePageShowsTheClassOfAPublicBug(t *testing.T) {
+	requirements := spec.Default().Requirements
+	i := slices.IndexFunc(requirements, func(r spec.Requirement) bool {
+		bugs := spec.RealBugs(r.ID)
+		return len(bugs) == 1 && bugs[0].Class == spec.BugSameTrigger
+	})
+	if i < 0 {
+		t.Fatal("no requirement has a single public bug of the class same-trigger")
+	}
+	id := requirements[i].ID
+	page, err := Build(Run{Planned: 1}, []check.Result{result(id, "a", check.NonConformant)}).HTML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := spec.RealBugs(id)[0].Issue + `</a> (<span data-w="bug-same-trigger">same trigger on a fault</span>, <span data-w="model-labelled">model-labelled</span>)`
+	if !strings.Contains(string(page), want) {
+		t.Errorf("the page lacks %s", want)
+	}
+}
