@@ -539,6 +539,7 @@ const (
 	ProxyEndpointAdded                 ID = "proxy-endpoint-added"
 	ProxyEndpointRemoved               ID = "proxy-endpoint-removed"
 	ProxyEndpointSlicesJoined          ID = "proxy-endpoint-slices-joined"
+	ProxySliceRelabeled                ID = "proxy-slice-relabeled"
 	ProxyEveryEndpointSelected         ID = "proxy-every-endpoint-selected"
 	ProxyUnreadyEndpointAvoided        ID = "proxy-unready-endpoint-avoided"
 	ProxyReadyUnsetUsed                ID = "proxy-ready-unset-used"

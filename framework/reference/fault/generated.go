@@ -703,6 +703,7 @@ var SlicePortsNamedByTarget = New("slice-ports-named-by-target", "Controller-man
 var SlicePortsUnnamed = New("slice-ports-unnamed", "A controller-managed EndpointSlice with a single port omits the port name.", spec.ProxySlicePortNames)
 var SlicePrimaryFamily = New("slice-primary-family", "A dual-stack Service gets EndpointSlices of its primary family only.", spec.ProxySliceFamilies)
 var SliceServingIsReady = New("slice-serving-is-ready", "The serving condition always equals the ready condition.", spec.ProxySliceConditions)
+var SliceStaysWithFirstService = New("slice-stays-with-first-service", "An EndpointSlice keeps serving the first Service that its label named.", spec.ProxySliceRelabeled)
 var SliceTargetPortOfFirst = New("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.", spec.ProxyTargetPortName)
 var SliceTargetPortUnread = New("slice-target-port-unread", "A named targetPort resolves to the Service port number.", spec.ProxyTargetPortName, spec.ProxySlicePortNames)
 var SliceTerminatingReady = New("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.", spec.ProxySliceConditions)
