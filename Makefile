@@ -1,4 +1,4 @@
-# Everything here needs Go 1.26 and make, and downloads nothing but Go modules. `make help` lists the targets.
+# Everything here needs Go 1.26 and make, and downloads only Go modules and the lab's release binaries. `make help` lists the targets.
 BIN        := bin/conformance
 REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
@@ -22,7 +22,7 @@ test: build
 	$(BIN) run --report-dir $(REPORT_DIR)/reference
 
 ## lab: test kube-apiserver at each of VERSIONS
-# It builds the servers from Go modules the first time, unless they were fetched.
+# The first run downloads or builds the servers (docs/lab.md).
 lab: build
 	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
 

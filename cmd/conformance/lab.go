@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -42,8 +41,8 @@ func newLabBuild() *cobra.Command {
 		Short: "build the lab's binaries from Go modules and cache them",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			shown := newBuildProgress(cmd.OutOrStdout())
-			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: shown.show})
+			shown := newLabProgress(cmd.OutOrStdout())
+			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: shown.building})
 			shown.end()
 			if err != nil {
 				return labError(cmd.Context(), err)
@@ -128,8 +127,10 @@ func noTraffic(reason error) error {
 
 // openLab makes a lab. One with nodes is made in namespaces of its own, see isolate.
 func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candidate, error) {
-	shown := newBuildProgress(out)
-	o.Progress, o.Compiling = shown.show, fetchHint(out)
+	shown, err := obtaining(out, &o)
+	if err != nil {
+		return nil, err
+	}
 	l, err := lab.New(ctx, o)
 	shown.end()
 	if err != nil {
@@ -182,8 +183,10 @@ func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err 
 		return false, noTraffic(err)
 	}
 	warnOfSendBuffer(o.Proxy)
-	shown := newBuildProgress(out)
-	o.Progress, o.Compiling = shown.show, fetchHint(out)
+	shown, err := obtaining(out, &o)
+	if err != nil {
+		return false, err
+	}
 	_, _, err = lab.ProgramsOf(ctx, o)
 	shown.end()
 	if err != nil {
@@ -223,38 +226,4 @@ func labError(ctx context.Context, err error) error {
 		return e
 	}
 	return usage("%w", err)
-}
-
-// buildProgress shows a build: one line drawn anew on a terminal, one line a stage in a pipe.
-type buildProgress struct {
-	out      io.Writer
-	terminal bool
-	stage    string
-	start    time.Time
-}
-
-func newBuildProgress(out io.Writer) *buildProgress {
-	return &buildProgress{out: out, terminal: isTerminal(out), start: time.Now()}
-}
-
-func (p *buildProgress) show(stage string, done, total int) {
-	if !p.terminal {
-		if stage != p.stage {
-			fmt.Fprintln(p.out, stage)
-		}
-		p.stage = stage
-		return
-	}
-	p.stage = stage
-	count := ""
-	if total > 0 {
-		count = fmt.Sprintf(" %d/%d", done, total)
-	}
-	fmt.Fprintf(p.out, "\r\x1b[K%s%s, %.0f s", stage, count, time.Since(p.start).Seconds())
-}
-
-func (p *buildProgress) end() {
-	if p.terminal && p.stage != "" {
-		fmt.Fprint(p.out, "\r\x1b[K")
-	}
 }

@@ -308,3 +308,28 @@ func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }
+
+// The programs of the mirror only print their version, so the run gets no further than starting them.
+func TestALabRunDownloadsFromTheMirrorUnlessThatIsOff(t *testing.T) {
+	r := newReleases(t)
+	server := httptest.NewServer(r)
+	t.Cleanup(server.Close)
+	dir := t.TempDir()
+	with := func(sources string, args ...string) string {
+		stdout, stderr, _ := conformanceWith(t, dir, fetchEnvironment(t, dir, "PATH="+t.TempDir(), programs.SourcesVariable+"="+sources), args...)
+		return stdout + stderr
+	}
+	run := []string{"run", "--tier", "lab", "--focus", "alloc-any-port", "--parallel", "1"}
+	if said := with("off", run...); !strings.Contains(said, "go is not in PATH") || strings.Contains(said, "downloading") {
+		t.Errorf("a run without downloads said\n%s", said)
+	}
+	if said := with("off", "lab", "fetch"); !strings.Contains(said, "downloads are disabled") {
+		t.Errorf("lab fetch without downloads said\n%s", said)
+	}
+	if said := with(server.URL, "doctor", "--tier", "lab", "--suite", "allocation"); !strings.Contains(said, "the first run downloads") || r.count("kube-apiserver") > 0 {
+		t.Errorf("doctor downloaded %q and said\n%s", r.asked, said)
+	}
+	if said := with(server.URL, run...); !strings.Contains(said, "(100 %)\n") || !strings.Contains(said, "(tier lab)") || r.count("kube-apiserver") != 1 {
+		t.Errorf("the run downloaded %q and said\n%s", r.asked, said)
+	}
+}

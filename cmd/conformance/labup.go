@@ -66,8 +66,11 @@ If you cannot create network namespaces, only the control plane starts, as with 
 				}
 			}
 			warnOfSendBuffer(o.Proxy)
-			shown := newBuildProgress(out)
-			o.Progress, o.Compiling, o.Request = shown.show, fetchHint(out), candidate.Request{ServiceCIDRs: ranges}
+			shown, err := obtaining(out, &o.Options)
+			if err != nil {
+				return err
+			}
+			o.Request = candidate.Request{ServiceCIDRs: ranges}
 			running, err := standing.Up(cmd.Context(), o)
 			shown.end()
 			if err != nil {

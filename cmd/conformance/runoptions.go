@@ -110,7 +110,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "sonobuoy", Value: &f.sonobuoy.on, Help: "run as a Sonobuoy plugin, and send it progress and results"},
 		}.For(local|once|uncertified, onCluster, onReference),
 		slices.Concat(options.Table{
-			{Name: "kubernetes-bin-dir", Value: &f.lab.binDir, Help: "directory with etcd and the Kubernetes binaries (default: the cache of conformance lab fetch or lab build)"},
+			{Name: "kubernetes-bin-dir", Value: &f.lab.binDir, Help: "directory with etcd and the Kubernetes binaries (default: download or build them once; see $" + programs.SourcesVariable + ")"},
 			{Name: "attach", Value: &f.lab.attach, Bare: standing.DefaultName, Traits: uncertified, Help: "test the running lab with this name (see conformance lab up)"},
 			{Name: "surroundings", Value: &f.lab.around, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
 		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, onLab),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"path/filepath"
 	"reflect"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
@@ -86,11 +87,16 @@ func (t *labTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	o.Compiling, o.Progress = cancel, func(string, int, int) {}
+	var warnings []string
+	o.Compiling, o.Progress = cancel, func(string, int, int) { cancel() } // doctor builds nothing
+	o.Say = func(line string) { warnings = append(warnings, strings.TrimPrefix(line, "warning: ")) }
 	_, _, err := lab.ProgramsOf(ctx, o)
 	binaries := finding("binaries", "all present", err)
-	if ctx.Err() != nil {
-		binaries.Severity, binaries.Detail, binaries.Fix = preflight.Warning, "the first run compiles them, which takes minutes", "conformance lab fetch downloads them"
+	switch {
+	case ctx.Err() != nil:
+		binaries.Severity, binaries.Detail, binaries.Fix = preflight.Warning, "the first run downloads or compiles those that are missing", "to do that now, run conformance lab fetch, then conformance lab build"
+	case len(warnings) > 0:
+		binaries.Severity, binaries.Detail = preflight.Warning, strings.Join(warnings, "; ")
 	}
 	return append(findings, binaries), nil
 }

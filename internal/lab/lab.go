@@ -29,7 +29,7 @@ import (
 type Options struct {
 	// Version of Kubernetes, for example "v1.37.1". Empty means DefaultVersion, or whatever BinDir holds.
 	Version string
-	// BinDir is a folder with kube-apiserver and etcd. Empty means to build them, or take them from the cache.
+	// BinDir is a folder with kube-apiserver and etcd. Empty means to take them from the cache (see ProgramsOf).
 	BinDir string
 	// CacheDir is where programs are kept that were built or fetched; empty means DefaultCacheDir.
 	CacheDir string
@@ -47,8 +47,11 @@ type Options struct {
 	Surroundings string
 	// Progress is told about a build; it may be nil.
 	Progress programs.Progress
-	// Compiling is that of BuildOptions.
+	// Compiling and Say are those of BuildOptions.
 	Compiling func()
+	Say       func(line string)
+	// Download says where missing programs are downloaded; the zero value builds them.
+	Download programs.Download
 }
 
 // Components are the programs that the options need.
@@ -102,7 +105,7 @@ type Lab struct {
 
 var _ candidate.Candidate = (*Lab)(nil)
 
-// New obtains the programs, building them where that is needed (see Build), and removes what killed labs of this
+// New obtains the programs, as ProgramsOf does, and removes what killed labs of this
 // user have left. No server is started before a control plane is asked for.
 func New(ctx context.Context, o Options) (*Lab, error) {
 	v, b, err := ProgramsOf(ctx, o)
@@ -137,7 +140,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 // WithoutDataPlane is why the lab has no data plane; nil if it has one.
 func (l *Lab) WithoutDataPlane() error { return l.withoutDataPlane }
 
-// ProgramsOf returns the programs that the options mean. It builds those that the cache does not have.
+// ProgramsOf returns the programs that the options mean. It downloads or builds those that the cache does not have.
 func ProgramsOf(ctx context.Context, o Options) (programs.Version, *programs.Binaries, error) {
 	if err := checkCommands(&o); err != nil {
 		return programs.Version{}, nil, err
@@ -151,9 +154,9 @@ func ProgramsOf(ctx context.Context, o Options) (programs.Version, *programs.Bin
 	}
 	b := &programs.Binaries{Version: v.String()}
 	if components := o.Components(); len(components) > 0 {
-		if b, err = programs.CachedOrBuilt(ctx, programs.BuildOptions{
-			Version: o.Version, CacheDir: o.CacheDir, Components: components, Progress: o.Progress, Compiling: o.Compiling,
-		}); err != nil {
+		if b, err = programs.Obtain(ctx, programs.BuildOptions{
+			Version: o.Version, CacheDir: o.CacheDir, Components: components, Progress: o.Progress, Compiling: o.Compiling, Say: o.Say,
+		}, o.Download); err != nil {
 			return programs.Version{}, nil, err
 		}
 	}

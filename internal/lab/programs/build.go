@@ -57,26 +57,34 @@ type BuildOptions struct {
 	Progress Progress
 	// Compiling, if not nil, is called once before something is built that Fetch could download: a build takes minutes.
 	Compiling func()
+	// Say, if not nil, receives warnings and notices, one line at a time.
+	Say func(line string)
+}
+
+// complete sets the defaults and parses the version.
+func (o *BuildOptions) complete() (v Version, err error) {
+	if len(o.Components) == 0 {
+		o.Components = ControlPlaneComponents
+	}
+	if o.Progress == nil {
+		o.Progress = func(string, int, int) {}
+	}
+	if o.Say == nil {
+		o.Say = func(string) {}
+	}
+	if v, err = ParseVersion(o.Version); err == nil && o.CacheDir == "" {
+		o.CacheDir, err = DefaultCacheDir()
+	}
+	return v, err
 }
 
 // Build returns the programs of a Kubernetes version from the cache, building first those that the cache does
 // not hold or holds damaged. Everything comes from Go modules through the go tool in PATH, which
 // verifies checksums. A cold build takes minutes. Processes that build the same version wait for each other.
 func Build(ctx context.Context, o BuildOptions) (_ *Binaries, err error) {
-	v, err := ParseVersion(o.Version)
+	v, err := o.complete()
 	if err != nil {
 		return nil, err
-	}
-	if o.CacheDir == "" {
-		if o.CacheDir, err = DefaultCacheDir(); err != nil {
-			return nil, err
-		}
-	}
-	if len(o.Components) == 0 {
-		o.Components = ControlPlaneComponents
-	}
-	if o.Progress == nil {
-		o.Progress = func(string, int, int) {}
 	}
 	if b, err := lookUpCache(o.CacheDir, v, o.Components); err == nil {
 		return b, nil
@@ -271,7 +279,7 @@ type goTool struct {
 func newGoTool(dir string) (*goTool, error) {
 	path, err := exec.LookPath("go")
 	if err != nil {
-		return nil, fmt.Errorf("go is not in PATH: install Go, run `conformance lab fetch`, or point --kubernetes-bin-dir at kube-apiserver and etcd: %w", err)
+		return nil, fmt.Errorf("go is not in PATH: install Go, or point --kubernetes-bin-dir at your own binaries: %w", err)
 	}
 	var flags []string
 	for f := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {

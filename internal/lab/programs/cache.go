@@ -189,16 +189,12 @@ func lookUpCache(cacheDir string, v Version, components []Component) (*Binaries,
 	return b, nil
 }
 
-// lookUpFetched is lookUpCache for a version that was fetched: programs that a lab runs without may be missing, because nobody publishes them. A build would take
-// the time that fetching has spared.
-func lookUpFetched(cacheDir string, v Version, components []Component) (*Binaries, error) {
+// lookUpRequired is lookUpCache that tolerates missing optional components.
+func lookUpRequired(cacheDir string, v Version, components []Component) (*Binaries, error) {
 	dir := cacheFolder(cacheDir, v)
 	m, err := readManifest(dir, v)
 	if err != nil {
 		return nil, err
-	}
-	if m.Fetched[APIServer] == "" && m.Fetched[Etcd] == "" {
-		return nil, errNotCached
 	}
 	there := withoutOptional(components)
 	var lacking []Component

@@ -30,8 +30,12 @@ type FetchOptions struct {
 	EtcdVersion string
 	// CacheDir is where the programs are kept; empty means DefaultCacheDir.
 	CacheDir string
-	// Sources are where they come from; zero means OfficialSources.
+	// Components limits the download; empty means all that are published.
+	Components []Component
+	// Sources are where they come from. The zero value is an error.
 	Sources Sources
+	// AnswerWithin, if not zero, limits the wait for the checksums, and so the time lost on an unreachable source.
+	AnswerWithin time.Duration
 	// Sums are the checksums of all files, by their paths at the source or their names; none means to ask the source for them.
 	Sums download.Sums
 	// Say is told a line of what takes longer than usual. Progress is told how many bytes are there of how many (0
@@ -76,7 +80,7 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 		}
 	}
 	if o.Sources == (Sources{}) {
-		o.Sources = OfficialSources()
+		return nil, fmt.Errorf("downloads are disabled by %s=%s; unset it, or name a mirror with --from", SourcesVariable, noSources)
 	}
 	f := newFetch(o, v, etcd)
 	l, err := scratch.LockFile(ctx, lockOf(o.CacheDir, v), func() {
@@ -150,9 +154,12 @@ func (f *fetch) run(ctx context.Context) (*Fetched, error) {
 	if f.o.EtcdVersion != "" && m.Etcd != f.etcd {
 		keep = slices.DeleteFunc(keep, func(c Component) bool { return c == Etcd })
 	}
-	missing := slices.DeleteFunc(published(f.o.Sources, f.v, f.etcd, runtime.GOARCH), func(p publication) bool { return slices.Contains(keep, p.component) })
+	missing := slices.DeleteFunc(published(f.o.Sources, f.v, f.etcd, runtime.GOARCH), func(p publication) bool {
+		return slices.Contains(keep, p.component) || len(f.o.Components) > 0 && !slices.Contains(f.o.Components, p.component)
+	})
 	got := &Fetched{Lacking: map[Component]string{}}
 	if len(missing) > 0 {
+		f.say("downloading " + f.titles(missing))
 		missing, sums, err := f.checksums(ctx, missing, got.Lacking)
 		if err == nil {
 			err = f.download(ctx, missing, sums)
@@ -177,6 +184,11 @@ func (f *fetch) run(ctx context.Context) (*Fetched, error) {
 func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Component]string) (there []publication, sums map[Component]string, err error) {
 	texts := make([]string, len(all))
 	errs := make([]error, len(all))
+	if f.o.AnswerWithin > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, f.o.AnswerWithin, fmt.Errorf("no response within %s", f.o.AnswerWithin))
+		defer cancel()
+	}
 	if f.o.Sums == nil {
 		var asked sync.WaitGroup
 		for i, p := range all {
@@ -198,7 +210,7 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 			}
 			return nil, nil, fmt.Errorf("%s was not found on the server: %w%s", f.title(p.component), errs[i], known)
 		case errs[i] != nil:
-			return nil, nil, fmt.Errorf("fetch the checksum of %s: %w", p.component, errs[i])
+			return nil, nil, fmt.Errorf("fetch the checksum of %s from %s: %w", p.component, p.source.Host, errs[i])
 		case f.o.Sums != nil:
 			sum = f.o.Sums.Of(p.file)
 		default:
@@ -230,6 +242,14 @@ func (f *fetch) title(c Component) string {
 		return "CoreDNS " + coreDNSVersion
 	}
 	return string(c) + " " + f.v.String()
+}
+
+func (f *fetch) titles(all []publication) string {
+	titles := make([]string, len(all))
+	for i, p := range all {
+		titles[i] = f.title(p.component)
+	}
+	return strings.Join(titles, ", ")
 }
 
 // partOf is where the file of a publication comes to. Another file has another name, so that no part continues one that it does not belong to.

@@ -176,7 +176,7 @@ func TestALabRunsWhatWasFetched(t *testing.T) {
 	if _, err := Fetch(t.Context(), m.options(t, cache)); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("PATH", "/usr/bin:/bin")
+	t.Setenv("PATH", t.TempDir())
 	t.Setenv("FAKE_GO_CALLS", "")
 	b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: ofNodes})
 	if err != nil {

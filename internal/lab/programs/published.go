@@ -3,6 +3,7 @@ package programs
 import (
 	"fmt"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,6 +24,25 @@ const (
 // OfficialSources are those of the projects themselves.
 func OfficialSources() Sources {
 	return Sources{Kubernetes: &url.URL{Scheme: "https", Host: kubernetesHost}, GitHub: &url.URL{Scheme: "https", Host: gitHubHost}}
+}
+
+// SourcesVariable is the environment variable that replaces the official sources. It holds mirrors, separated by
+// commas, or "off".
+const SourcesVariable = "CONFORMANCE_DOWNLOAD_FROM"
+
+const noSources = "off"
+
+// SourcesFromEnvironment reads SourcesVariable. The sources are zero if downloads are off.
+func SourcesFromEnvironment() (Sources, error) {
+	value := strings.TrimSpace(os.Getenv(SourcesVariable))
+	if value == noSources {
+		return Sources{}, nil
+	}
+	s, err := ParseSources(strings.Fields(strings.ReplaceAll(value, ",", " ")))
+	if err != nil {
+		return Sources{}, fmt.Errorf("%s: %w, or set it to %q", SourcesVariable, err, noSources)
+	}
+	return s, nil
 }
 
 // ParseSources reads the addresses of mirrors: one for both hosts, or HOST=URL for one of them. What none is named for is official.
