@@ -104,3 +104,19 @@ func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 		t.Errorf("judged %v, failed %v: each must be told of", s.judged, s.failed)
 	}
 }
+
+func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
+	second := make(chan struct{})
+	s := &turns{fails: -1, onJudge: func(i int) {
+		if i == 1 {
+			close(second)
+		}
+	}}
+	inTurn(t.Context(), 2, 2, s.create, s.judge, func(ctx context.Context, i int) {
+		<-second // this would wait for ever if judging waited for the removal
+		s.remove(ctx, i)
+	})
+	if s.alive != 0 {
+		t.Errorf("%d are left", s.alive)
+	}
+}

@@ -9,15 +9,29 @@ const (
 	workerMemory       = 600 << 20
 )
 
-// fitting is how many clusters of so many workers there may be at a time. It is the number that is asked for, unless
-// the memory would not hold them. One is always tried. available is 0 if it is not known. why is for people, and empty
-// if none is left out.
-func fitting(asked, workers int, available int64) (alive int, why string) {
-	need := int64(controlPlaneMemory + workers*workerMemory)
-	if available == 0 || asked <= 1 || int64(asked)*need <= available {
+// fitting is how many clusters there may be at a time, given the number of workers of each in order of creation. It is
+// the number that is asked for, unless the memory would not hold them. One is always tried. available is 0 if it is not
+// known. why is for people, and empty if none is left out.
+func fitting(asked int, workers []int, available int64) (alive int, why string) {
+	alive = asked
+	for available > 0 && alive > 1 && peakMemory(workers, alive) > available {
+		alive--
+	}
+	if alive == asked {
 		return asked, ""
 	}
-	alive = max(1, int(available/need))
-	return alive, fmt.Sprintf("using --kind-parallel %d instead of %d: %.1f GiB of memory is available, and each cluster needs up to about %.1f GiB",
-		alive, asked, float64(available)/(1<<30), float64(need)/(1<<30))
+	return alive, fmt.Sprintf("using --kind-parallel %d instead of %d: %.1f GiB of memory is available, and the run needs up to about %.1f GiB with %[2]d clusters at a time",
+		alive, asked, float64(available)/(1<<30), float64(peakMemory(workers, asked))/(1<<30))
+}
+
+// peakMemory is the most that any n consecutive clusters need.
+func peakMemory(workers []int, n int) (peak int64) {
+	for i := range workers {
+		var need int64
+		for _, w := range workers[i:min(i+n, len(workers))] {
+			need += controlPlaneMemory + int64(w)*workerMemory
+		}
+		peak = max(peak, need)
+	}
+	return peak
 }
