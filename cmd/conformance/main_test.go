@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	}
 	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // or a test in a pod could judge the cluster that it runs in
 	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // or the developer's cluster
-	os.Setenv(programs.SourcesVariable, "off") // no test may contact the real download hosts
+	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
 	code := m.Run()
 	os.RemoveAll(certifiedOnce())
 	os.Exit(code)

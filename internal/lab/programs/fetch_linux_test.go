@@ -408,6 +408,7 @@ func TestFetchWithoutCoreDNS(t *testing.T) {
 	if err != nil || !strings.Contains(got.Lacking[CoreDNS], "404 Not Found") {
 		t.Fatalf("fetched %+v, error %v", got, err)
 	}
+	t.Setenv("PATH", t.TempDir()) // with Go, it would be built
 	if b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: ofNodes}); err != nil || CoreDNSIn(b) != "" {
 		t.Errorf("the lab has %+v, error %v", b, err)
 	}
