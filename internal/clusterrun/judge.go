@@ -38,11 +38,13 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 	}
 	fmt.Fprintln(r.Out)
 	var preparing sync.WaitGroup
-	unfence := func() {}
-	if r.onKind {
-		preparing.Go(func() { unfence = r.fence(ctx, i, c) })
+	outside, remove, unfence := "", func() {}, func() {}
+	if !r.single[i] {
+		if r.onKind {
+			preparing.Go(func() { unfence = r.fence(ctx, i, c) })
+		}
+		outside, remove = r.startOutside(ctx, c)
 	}
-	outside, remove := r.startOutside(ctx, c)
 	preparing.Wait()
 	result, err := r.judgeByProcess(ctx, i, c.Cluster, outside)
 	r.atEnd(ctx, func() {

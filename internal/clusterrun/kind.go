@@ -41,9 +41,10 @@ func Kind(ctx context.Context, o Options, clusters []kindcluster.Options, most i
 		r.Close()
 		return nil, &BrokenError{err}
 	}
-	workers := 0
-	for _, c := range clusters {
-		workers = max(workers, c.Workers+c.Spares)
+	workers := make([]int, len(clusters))
+	r.single = map[int]bool{}
+	for i, c := range clusters {
+		workers[i], r.single[i] = c.Workers+c.Spares, c.Workers+c.Spares == 0
 	}
 	available, _ := memory.Available() // 0 if it is not known
 	fit, why := fitting(min(most, len(clusters)), workers, available)
@@ -87,14 +88,13 @@ func Alone(clusters []kindcluster.Options) []check.Sharing {
 // createKind makes the i-th cluster.
 func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*made, error) {
 	start := time.Now()
-	over := ""
-	if r.Terminal {
-		over = "\r\x1b[K" // the progress of the cluster that is judged
-	}
-	fmt.Fprintf(r.Out, "%screating cluster %s with Service CIDR %s\n", over, o.Name, r.cidrs[i])
+	fmt.Fprintf(r.Out, "creating cluster %s with Service CIDR %s\n", o.Name, r.cidrs[i])
 	c, err := kindcluster.Create(ctx, o, r.folder.Path, r.logsDir(i))
 	if err != nil {
 		return nil, err
+	}
+	if r.single[i] {
+		return &made{c, time.Since(start)}, nil
 	}
 	if err := r.agent.load(ctx, c, r.AgentImage); err != nil {
 		return nil, errors.Join(r.withLogs(ctx, i, c, err), c.Delete(context.WithoutCancel(ctx)))

@@ -25,24 +25,31 @@ const (
 	cleansWithin  = 6 * time.Second
 )
 
+// judged is what is known of the i-th cluster before it exists.
+func (r *Run) judged(i int) Judged {
+	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage}
+	if r.shares != nil {
+		j.Sharing, j.Elsewhere = r.shares(i), slices.Delete(slices.Clone(r.cidrs), i, i+1)
+	}
+	return j
+}
+
 // judgeByProcess judges a cluster in a process of its own and returns its report. A process that broke is also kept in r.broken.
 func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster, outside string) (*report.Report, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	judged := Judged{Kubeconfig: c.Kubeconfig, ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage, Outside: outside}
+	judged := r.judged(i)
+	judged.Kubeconfig, judged.Outside = c.Kubeconfig, outside
 	if r.onKind {
 		judged.OfKind = c.Name
-	}
-	if r.shares != nil {
-		judged.Sharing = r.shares(i)
-		judged.Elsewhere = slices.Delete(slices.Clone(r.cidrs), i, i+1)
 	}
 	arguments := r.Arguments(judged)
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = r.Out, io.MultiWriter(r.Err, &said)
+	stdout := &recordFilter{out: r.Out, record: r.progress.record}
+	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &said)
 	ownGroup(cmd) // or a Ctrl-C would reach it twice
 	cmd.Env = append(os.Environ(), FollowsVariable+"=1")
 	stdin, err := cmd.StdinPipe() // which closes if this process is killed
@@ -57,6 +64,7 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 		cmd.WaitDelay = cleansWithin
 	}
 	ended := cmd.Run()
+	stdout.flush()
 	code := -1
 	if cmd.ProcessState != nil {
 		code = cmd.ProcessState.ExitCode()

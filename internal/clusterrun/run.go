@@ -42,8 +42,12 @@ type Options struct {
 	FailFast bool
 	// Out is told what happens. Err is told what could not be removed, and what processes that judge say of errors. Both are written to from several goroutines.
 	Out, Err io.Writer
-	// Terminal says that Out is a terminal, on which a process that judges draws its progress.
+	// Terminal says that Out is a terminal, on which the progress is one line that is redrawn.
 	Terminal bool
+	// Planned returns the declarations as the process for a cluster will see them, and Seconds the time that a run of
+	// one is expected to take. The progress of the whole run is computed from them. Planned may be nil.
+	Planned func(Judged) []check.Declaration
+	Seconds func(*check.Declaration) float64
 }
 
 // Judged is a cluster as the process that judges it is told of it.
@@ -84,12 +88,16 @@ type Run struct {
 	most   int // clusters at a time
 	create func(ctx context.Context, i int) (*made, error)
 	shares func(i int) []check.Sharing // nil if every cluster is judged by all checks
+	single map[int]bool                // the clusters that have only one node, and so carry no traffic
 	kept   bool                        // nothing is removed: the clusters are not the run's
 	onKind bool                        // nodes are containers of kind
 	agent  agent                       // of clusters of kind
 	end    func()                      // the turn on an existing cluster
 	later  []func()                    // what an interrupted run does once it has reported
 	broken error                       // of processes that judged
+
+	laterMu  sync.Mutex
+	progress *progress
 }
 
 // made is a cluster that there is.
@@ -113,6 +121,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	parts := make([]report.Part, len(r.cidrs))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	r.progress = newProgress(r.Out, r.Terminal, r.work(), time.Now)
+	r.Out, r.Err = r.progress.above(r.Out), r.progress.above(r.Err)
+	hide := r.progress.show()
 	create := func(ctx context.Context, i int) (*made, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -120,7 +131,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		return r.create(ctx, i)
 	}
 	inTurn(ctx, len(parts), r.most, create, func(ctx context.Context, i int, c *made, err error) {
+		r.progress.begin()
 		result := r.judge(ctx, i, c, err)
+		r.progress.end()
 		parts[i] = report.Part{ServiceCIDR: r.cidrs[i], Report: result}
 		if r.FailFast && result.Verdict == check.NonConformant {
 			stop()
@@ -128,6 +141,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	}, func(removing context.Context, c *made) {
 		r.atEnd(ctx, func() { r.remove(removing, c) })
 	})
+	hide()
 	run.Duration = time.Since(run.Started)
 	if err := r.expect(&run, parts); err != nil {
 		return nil, err
@@ -139,6 +153,26 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		fmt.Fprintf(r.Out, "\nall %d clusters:\n", len(parts))
 	}
 	return report.Merge(run, parts), r.broken
+}
+
+// work returns what is planned for each cluster.
+func (r *Run) work() []work {
+	all := make([]work, len(r.cidrs))
+	if r.Planned == nil {
+		return all
+	}
+	for i := range all {
+		w := &all[i]
+		w.each = map[string]float64{}
+		for _, d := range r.Planned(r.judged(i)) {
+			w.checks += d.Runs
+			if !d.Traffic || !r.single[i] {
+				w.each[d.Name] = r.Seconds(&d)
+				w.seconds += float64(d.Runs) * w.each[d.Name]
+			}
+		}
+	}
+	return all
 }
 
 // residue is which clusters are left, and nil where nobody can tell.
@@ -198,6 +232,8 @@ func (r *Run) atEnd(ctx context.Context, f func()) {
 		f()
 		return
 	}
+	r.laterMu.Lock()
+	defer r.laterMu.Unlock()
 	r.later = append(r.later, f)
 }
 

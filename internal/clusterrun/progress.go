@@ -1,0 +1,214 @@
+package clusterrun
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+// work is what remains to be done on a cluster.
+type work struct {
+	checks  int
+	seconds float64            // expected for all of them
+	each    map[string]float64 // expected for one run, by the name of the check
+}
+
+const (
+	redrawEvery = 200 * time.Millisecond // on a terminal
+	printEvery  = 30 * time.Second       // in a pipe
+	// clusterSeconds is what each cluster is expected to add to the time of its checks.
+	clusterSeconds = 40
+	// priorSeconds is the weight of the expected times against the pace that is observed.
+	priorSeconds = 120
+)
+
+// progress shows how far the run is on all its clusters, and estimates the time left. It is safe for concurrent use.
+type progress struct {
+	out      io.Writer
+	terminal bool
+	now      func() time.Time
+	start    time.Time
+
+	mu       sync.Mutex
+	left     []work
+	current  int       // the cluster that is being tested or waited for
+	since    time.Time // when its tests began; zero while it is waited for
+	running  map[string]time.Time
+	done     int
+	outcomes map[string]int
+	// spent is the time that earlier clusters were tested for, and expected the time that all finished checks were to take.
+	spent, expected float64
+	drawn, midLine  bool
+}
+
+func newProgress(out io.Writer, terminal bool, planned []work, now func() time.Time) *progress {
+	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[string]time.Time{}, outcomes: map[string]int{}}
+}
+
+// show displays the progress until the returned function is called.
+func (p *progress) show() (hide func()) {
+	every := printEvery
+	if p.terminal {
+		every = redrawEvery
+	}
+	ticker, stop := time.NewTicker(every), make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-ticker.C:
+				p.draw()
+			case <-stop:
+				return
+			}
+		}
+	}()
+	return func() {
+		ticker.Stop()
+		stop <- struct{}{}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.erase()
+	}
+}
+
+// begin notes that the tests of the next cluster begin.
+func (p *progress) begin() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.since = p.now()
+}
+
+// end notes that they have ended, with or without all results.
+func (p *progress) end() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.spent += p.now().Sub(p.since).Seconds()
+	p.current, p.since = p.current+1, time.Time{}
+	clear(p.running)
+}
+
+// record notes a step on the current cluster.
+func (p *progress) record(r record) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch w := &p.left[p.current]; {
+	case r.Planned > 0:
+		w.checks = r.Planned
+	case r.Started != "":
+		p.running[r.Started] = p.now()
+	case r.Stopped != "":
+		delete(p.running, r.Stopped)
+	case r.Check != "":
+		p.done++
+		w.checks, w.seconds = max(0, w.checks-1), max(0, w.seconds-w.each[r.Check])
+		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // these say nothing about the pace
+			p.expected += w.each[r.Check]
+		}
+		if r.Known {
+			p.outcomes[known]++
+		} else {
+			p.outcomes[string(r.Verdict)]++
+		}
+	}
+}
+
+const known = "known"
+
+// timeLeft scales the expected time of the remaining checks by the pace so far.
+func (p *progress) timeLeft() time.Duration {
+	var checks float64
+	for _, w := range p.left[p.current:] {
+		checks += w.seconds
+	}
+	spent, clusters := p.spent, len(p.left)-p.current
+	if !p.since.IsZero() {
+		spent, clusters = spent+p.now().Sub(p.since).Seconds(), clusters-1
+	}
+	seconds := checks*(spent+priorSeconds)/(p.expected+priorSeconds) + float64(clusters*clusterSeconds)
+	return time.Duration(seconds * float64(time.Second))
+}
+
+func (p *progress) line() string {
+	total := p.done
+	for _, w := range p.left[p.current:] {
+		total += w.checks
+	}
+	text := fmt.Sprintf("%d/%d checks", p.done, total)
+	if len(p.left) > 1 {
+		text = fmt.Sprintf("cluster %d/%d, %s", min(p.current+1, len(p.left)), len(p.left), text)
+	}
+	for _, outcome := range []string{string(check.NonConformant), known, string(check.Unknown)} {
+		if n := p.outcomes[outcome]; n > 0 {
+			text += fmt.Sprintf(", %d %s", n, outcome)
+		}
+	}
+	text += ", " + p.now().Sub(p.start).Round(time.Second).String()
+	if p.current == len(p.left) {
+		return text + "; cleaning up"
+	}
+	text += fmt.Sprintf(", about %.0f min left", max(1, math.Round(p.timeLeft().Minutes())))
+	switch {
+	case p.since.IsZero():
+		text += "; waiting for the cluster"
+	case len(p.running) > 0:
+		oldest := slices.MinFunc(slices.Sorted(maps.Keys(p.running)), func(a, b string) int { return p.running[a].Compare(p.running[b]) })
+		text += fmt.Sprintf("; running for %.0f s: %s", p.now().Sub(p.running[oldest]).Seconds(), oldest)
+	}
+	return text
+}
+
+func (p *progress) draw() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.midLine:
+	case p.terminal:
+		fmt.Fprintf(p.out, "\r\x1b[K%.*s", widthOf(p.out)-1, p.line()) // some terminals wrap at the last column
+		p.drawn = true
+	default:
+		fmt.Fprintln(p.out, p.line())
+	}
+}
+
+func widthOf(out io.Writer) int {
+	if file, ok := out.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(file.Fd())); err == nil && columns > 1 {
+			return columns
+		}
+	}
+	return 80
+}
+
+func (p *progress) erase() {
+	if p.drawn {
+		fmt.Fprint(p.out, "\r\x1b[K")
+		p.drawn = false
+	}
+}
+
+// above returns a writer whose output appears above the progress line.
+func (p *progress) above(w io.Writer) io.Writer { return aboveProgress{p, w} }
+
+type aboveProgress struct {
+	p *progress
+	w io.Writer
+}
+
+func (a aboveProgress) Write(b []byte) (int, error) {
+	a.p.mu.Lock()
+	defer a.p.mu.Unlock()
+	if len(b) > 0 {
+		a.p.erase()
+		a.p.midLine = b[len(b)-1] != '\n'
+	}
+	return a.w.Write(b)
+}

@@ -1,0 +1,103 @@
+package clusterrun
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
+	var out strings.Builder
+	now := time.Now()
+	each := map[string]float64{"a": 120, "b": 120}
+	p := newProgress(&out, false, []work{{2, 240, each}, {3, 360, each}}, func() time.Time { return now })
+	child := Relay{Out: &recordFilter{out: p.above(&out), record: p.record}}
+	expect := func(want string) {
+		t.Helper()
+		if p.draw(); out.String() != want+"\n" {
+			t.Errorf("got  %q\nwant %q", &out, want)
+		}
+		out.Reset()
+	}
+	finish := func(name string, verdict check.Verdict) {
+		result := check.Result{Check: name, Verdict: verdict}
+		child.Event(check.Event{Check: name, Result: &result})
+		child.Verdict(&report.CheckVerdict{Result: result})
+	}
+	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
+
+	p.begin()
+	child.Event(check.Event{Check: "a"})
+	now = now.Add(6 * time.Minute) // with the prior, half the expected pace
+	child.Event(check.Event{Check: "b"})
+	finish("b", check.NonConformant)
+	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 6m0s, about 17 min left; running for 360 s: a")
+
+	p.end() // without a result for a
+	p.begin()
+	child.Planned(2)
+	finish("a", check.NotJudged)
+	expect("cluster 2/2, 2/3 checks, 1 non-conformant, 6m0s, about 8 min left")
+
+	p.end()
+	expect("cluster 2/2, 2/2 checks, 1 non-conformant, 6m0s; cleaning up")
+}
+
+func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
+	var out strings.Builder
+	now := time.Now()
+	p := newProgress(&out, true, []work{{checks: 1}}, func() time.Time { return now })
+	p.begin()
+	p.record(record{Started: strings.Repeat("é", 100)})
+	p.draw()
+	fmt.Fprint(p.above(&out), "half")
+	p.draw()
+	fmt.Fprintln(p.above(&out), " a line")
+	parts := strings.Split(out.String(), "\r\x1b[K")
+	if len(parts) != 3 || len([]rune(parts[1])) != 79 || parts[2] != "half a line\n" {
+		t.Errorf("the terminal got %q", parts)
+	}
+}
+
+func TestClustersWithOneNodeSpendNoTimeOnTraffic(t *testing.T) {
+	r := &Run{cidrs: []string{"a", "b"}, single: map[int]bool{0: true}, Options: Options{
+		Planned: func(Judged) []check.Declaration {
+			return []check.Declaration{{Name: "api", Runs: 2}, {Name: "traffic", Runs: 1, Traffic: true}}
+		},
+		Seconds: func(*check.Declaration) float64 { return 10 },
+	}}
+	if w := r.work(); w[0].checks != 3 || w[0].seconds != 20 || w[1].seconds != 30 {
+		t.Errorf("work %+v", w)
+	}
+}
+
+// FuzzRecordFilter demands that records and text come out as they went in, wherever the stream is cut.
+func FuzzRecordFilter(f *testing.F) {
+	f.Add("one\ntwo", uint(3))
+	f.Add(recordMark+"no record", uint(20))
+	f.Fuzz(func(t *testing.T, text string, cut uint) {
+		if strings.Contains(text, recordMark) && strings.ContainsAny(text, "{l") {
+			t.Skip("it may hold a record, or null")
+		}
+		var stream, out strings.Builder
+		Relay{&stream}.Planned(7)
+		stream.WriteString(text + "\n")
+		Relay{&stream}.Planned(8)
+		stream.WriteString("last")
+		var planned []int
+		filter := &recordFilter{out: &out, record: func(r record) { planned = append(planned, r.Planned) }}
+		at := cut % uint(stream.Len())
+		io.WriteString(filter, stream.String()[:at])
+		io.WriteString(filter, stream.String()[at:])
+		filter.flush()
+		if out.String() != text+"\nlast\n" || !slices.Equal(planned, []int{7, 8}) {
+			t.Errorf("text %q, records %v", &out, planned)
+		}
+	})
+}
