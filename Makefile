@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -103,6 +103,10 @@ selftest: build
 ## selftest-quick: inject every fault and run only the checks of the requirements that it breaks
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
+
+## quick-checks: choose the checks of --quick from the result of selftest-quick and the published kind report
+quick-checks:
+	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest-quick/selftest.json
 
 ## selftest-complete: run every check against every fault
 # It names each check that a fault changed without having seemed to reach it.

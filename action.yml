@@ -18,6 +18,9 @@ inputs:
   service-cidrs:
     description: Space-separated Service CIDRs. The kind tier creates one cluster for each.
     default: ""
+  quick:
+    description: Set it to true to run only the checks that catch the most faults per second, on one kind cluster.
+    default: "false"
   args:
     description: Additional arguments for `conformance run`, split on whitespace.
     default: ""
@@ -44,7 +47,7 @@ runs:
     - name: compute cache keys
       id: cache
       shell: bash
-      env: # these decide which binaries the lab builds
+      env: # these decide which binaries the lab downloads or builds
         SUITES: ${{ inputs.suites }}
         ARGUMENTS: ${{ inputs.args }}
       run: |
@@ -86,6 +89,7 @@ runs:
         SUITES: ${{ inputs.suites }}
         KUBERNETES_VERSION: ${{ inputs.kubernetes-version }}
         SERVICE_CIDRS: ${{ inputs.service-cidrs }}
+        QUICK: ${{ inputs.quick }}
         ARGUMENTS: ${{ inputs.args }}
         REPORT_DIR: ${{ inputs.report-dir }}
       run: '"$GITHUB_ACTION_PATH/hack/action.sh"'

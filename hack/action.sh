@@ -6,6 +6,8 @@ arguments=(run --tier "$TIER" --report-dir "$REPORT_DIR")
 for suite in $SUITES; do arguments+=(--suite "$suite"); done
 for range in $SERVICE_CIDRS; do arguments+=(--service-cidr "$range"); done
 if [ -n "$KUBERNETES_VERSION" ]; then arguments+=(--kubernetes-version "$KUBERNETES_VERSION"); fi
+: "${QUICK:=false}"
+if [ "$QUICK" != false ]; then arguments+=(--quick="$QUICK"); fi
 set -f # a glob is for conformance, not for the shell
 # shellcheck disable=SC2206 # the input is split on purpose
 arguments+=($ARGUMENTS)

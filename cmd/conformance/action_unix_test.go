@@ -50,6 +50,11 @@ func TestActionJudgesAndShowsTheReport(t *testing.T) {
 	if code != 0 || !strings.Contains(output, "exit-code=0") || !strings.HasPrefix(summary, "# reference") {
 		t.Errorf("exit code %d, output %q, summary %q", code, output, summary)
 	}
+	quick := t.TempDir()
+	_, _, code = judge(t, quick, map[string]string{"QUICK": "true", "ARGUMENTS": "--focus api-type-values"})
+	if code != 0 || !strings.Contains(fileText(t, filepath.Join(quick, "reports", "report.json")), `"quick": true`) {
+		t.Errorf("quick: exit code %d, or the report is not that of a quick run", code)
+	}
 	if _, err := os.Stat(filepath.Join(dir, "reports", "junit_01.xml")); err != nil {
 		t.Error(err)
 	}

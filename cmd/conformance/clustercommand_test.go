@@ -124,7 +124,7 @@ func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
 	if !r.Candidate.Careful {
 		t.Error("load balancers may be made, which a cloud bills")
 	}
-	if !strings.Contains(stdout, "all 2 clusters") || strings.Count(stdout, "reports: ") != 1 {
+	if !strings.Contains(stdout, "all 2 clusters") || strings.Count(stdout, "reports: ") != 1 || strings.ContainsAny(stdout, "\x1e\x1b\r") {
 		t.Errorf("it said\n%s", stdout)
 	}
 }

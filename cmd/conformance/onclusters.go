@@ -6,10 +6,12 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/options"
 	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/quick"
 )
 
 // rangesForClusters are the Service ranges that clusters are made with.
@@ -26,6 +28,13 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 		Keep: f.keep, Checks: check.Declarations(), Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
 		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(how, c) },
+		Planned:   func(c clusterrun.Judged) []check.Declaration { return plannedOn(p, c) },
+		Seconds: func(d *check.Declaration) float64 {
+			if d.Slow && !p.Slow {
+				return 0
+			}
+			return quick.WallSeconds(d)
+		},
 	})
 	if broken := (*clusterrun.BrokenError)(nil); errors.As(err, &broken) {
 		return nil, &pipeline.EnvironmentError{Err: err}
@@ -37,11 +46,30 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
 }
 
+// plannedOn returns the declarations as the process that tests a cluster will see them.
+func plannedOn(p *pipeline.Plan, c clusterrun.Judged) []check.Declaration {
+	defer p.Count() // declare those of the whole run again
+	s := p.Selection
+	s.Sharing, s.Elsewhere = c.Sharing, c.Elsewhere
+	if c.ServiceCIDR != "" {
+		s.ServiceCIDRs = []string{c.ServiceCIDR}
+	}
+	runner.Plan(s)
+	return check.Declarations()
+}
+
+// toTerminal is the value of --parent-output that enables colors.
+const toTerminal = "terminal"
+
 // childArguments are the arguments of the process that tests one cluster.
 func (f *runFlags) childArguments(how []string, c clusterrun.Judged) []string {
+	output := "pipe"
+	if f.Terminal {
+		output = toTerminal
+	}
 	args := slices.Concat([]string{
 		"run", "--tier", onCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
-		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind,
+		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind, "--parent-output", output,
 	}, how, f.table.Arguments(f.given, options.NoForward))
 	for _, cidr := range c.Elsewhere {
 		args = append(args, "--elsewhere", cidr)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/owned"
 	"github.com/service-conformance/conformance/internal/pipeline"
 )
@@ -29,6 +30,7 @@ Exit codes:
   64  invalid usage or configuration
   70  internal error`,
 		Example: `  conformance run --tier kind --service-cidr 10.96.0.0/24 --service-cidr 10.96.0.0/20,fd00:10:96::/112
+  conformance run --tier kind --quick
   conformance run --tier cluster --context staging --suite allocation,apischema
   conformance run --tier lab --kubernetes-version v1.36.3 --report-dir out
   conformance run --focus 'alloc-*' --fault lower-band-first`,
@@ -118,6 +120,10 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	f.Out, f.Terminal = out, isTerminal(out)
 	f.Palette, f.Rerun, f.Part = paletteOf(f.Terminal), f.rerun, f.cluster.reportedTier != ""
 	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.told
+	if to := f.cluster.parentOutput; to != "" {
+		relay := clusterrun.Relay{Out: out}
+		f.Palette, f.OnStart, f.OnProgress, f.OnVerdict = paletteOf(to == toTerminal), relay.Planned, relay.Event, relay.Verdict
+	}
 	f.table.TrimLists()
 	if err := f.validate(); err != nil {
 		return nil, err
@@ -150,6 +156,8 @@ func (f *runFlags) validate() (err error) {
 		return usage("--parallel %d: the number of workers must be positive", f.Parallel)
 	case f.MaxWait <= 0 && f.given.Changed("max-wait"):
 		return usage("--max-wait %s: specify a positive duration, such as 3s", f.MaxWait)
+	case f.quick && f.Slow:
+		return usage("--quick includes no slow checks; omit --slow or --quick")
 	case f.strict && f.Expectations != "" && f.Expectations != "none":
 		return usage("--strict allows no expected failures; omit --expectations")
 	case f.strict:

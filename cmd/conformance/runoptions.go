@@ -35,7 +35,7 @@ type runFlags struct {
 	config, declared, shard        string
 	version, proxyMode, agentImage string
 	profiles                       []string
-	strict, keep                   bool
+	strict, keep, quick            bool
 
 	table options.Table
 	given *pflag.FlagSet
@@ -66,6 +66,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "suite", Value: &f.Suites, Traits: once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
 			{Name: "focus", Value: &f.Focus, Traits: once | uncertified | repeated, Help: "run only these requirement IDs or check names; globs such as 'alloc-*' are allowed"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement IDs or check names; globs are allowed"},
+			{Name: "quick", Value: &f.quick, Traits: uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes, such as filling a /16"},
 			{Name: "report-dir", Value: &f.ReportDir, Traits: local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
 			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
@@ -123,6 +124,7 @@ func (f *runFlags) optionTable() options.Table {
 		}.For(local|uncertified, onReference),
 		options.Table{
 			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},
+			{Name: "parent-output", Value: &f.cluster.parentOutput, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
 			{Name: "deleted-after", Value: &f.cluster.deletedAfter, Help: "skip cleanup, because the cluster is deleted after the run"},
 			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.ofKind, Help: "name of the kind cluster"},

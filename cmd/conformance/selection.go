@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/quick"
 )
 
 // splitFocus takes lists apart: IDs may be joined by commas, names of checks have commas of their own.
@@ -51,6 +52,9 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		c.Sharing = append(c.Sharing, check.Sharing(s))
 	}
 	c.OtherRanges = f.Tier == onKind || f.cluster.ofKind != "" // per-check API servers can have any Service CIDR
+	if f.quick {
+		c.Quick = quick.Checks()
+	}
 	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -27,6 +28,7 @@ type clusterTier struct {
 
 	// Hidden flags, for a process that judges one of several clusters.
 	reportedTier string
+	parentOutput string
 	deletedAfter bool
 	setUp        bool   // a command has installed what is judged
 	ofKind       string // name of the cluster
@@ -146,6 +148,9 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true}
 	if p.Traffic && f.agentImage != "" {
 		target.Workers = c.TrafficWorkers()
+	}
+	if what := c.Describe(); t.ofKind != "" && t.disposable && !what.Has(spec.DataPlane) {
+		target.Workers = localAPIWorkers(target.Workers, runtime.NumCPU())
 	}
 	if stays {
 		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/pipeline"
 	"github.com/service-conformance/conformance/internal/preflight"
+	"github.com/service-conformance/conformance/internal/quick"
 )
 
 // kindTier is clusters of containers that are made for the run, or one that there is.
@@ -153,8 +154,9 @@ func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err er
 	case len(files) > 0:
 	case len(f.ServiceCIDRs) == 0:
 		for _, file := range kindcluster.Matrix() {
-			file.ProxyMode = f.proxyMode
-			files = append(files, file)
+			if file.ProxyMode = f.proxyMode; !f.quick || file.ServiceCIDR == quick.ServiceCIDR() {
+				files = append(files, file)
+			}
 		}
 	default:
 		for _, cidr := range f.rangesForClusters() {

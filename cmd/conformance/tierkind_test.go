@@ -143,3 +143,11 @@ func TestArgumentsOfTheProcessThatJudgesCarryTheSelection(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalAPIWorkersGrowWithTheCores(t *testing.T) {
+	for cores, want := range map[int]int{2: 8, 4: 8, 6: 12, 64: 16} {
+		if got := localAPIWorkers(8, cores); got != want {
+			t.Errorf("%d cores: %d workers, want %d", cores, got, want)
+		}
+	}
+}

@@ -345,6 +345,9 @@ func (r *Report) VerdictLine() string {
 	if r.Selection.ofShard() {
 		line += fmt.Sprintf("; shard %s", r.Selection.Shard)
 	}
+	if r.Selection != nil && r.Selection.Quick {
+		line += "; partial run (--quick)"
+	}
 	if n := r.CutOff(); r.Interrupted {
 		line += fmt.Sprintf("; interrupted, %s did not finish", counted(n, "check"))
 	}

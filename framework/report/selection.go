@@ -18,6 +18,8 @@ type Selection struct {
 	// ClaimedSuites are the suites that are about the candidate, as it says itself; empty are all.
 	ClaimedSuites []string `json:"claimedSuites,omitempty"`
 	Slow          bool     `json:"slow,omitempty"`
+	// Quick says that only the checks of --quick ran.
+	Quick bool `json:"quick,omitempty"`
 	// Shard is set where the run judged one shard of a run; MergeShards joins them.
 	Shard *Shard `json:"shard,omitempty"`
 	// MaxWaitSeconds shortened the time that the candidate had to follow changes; 0 is the time that each demand has.
@@ -43,7 +45,7 @@ type Shard struct {
 
 // Partial reports whether something was left out that the candidate claims.
 func (s *Selection) Partial() bool {
-	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil
+	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick
 }
 
 // ofShard reports whether the run judged one shard only.

@@ -46,9 +46,13 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	progressOut := p.Out
+	if p.OnProgress != nil {
+		progressOut = io.Discard
+	}
 	e := &execution{
 		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown},
-		progress: runner.NewProgress(p.Out, p.Terminal, p.Checks),
+		progress: runner.NewProgress(progressOut, p.Terminal, p.Checks),
 	}
 	o := runner.Options{
 		Selection: p.Selection, Candidate: described{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
@@ -122,6 +126,9 @@ func (e *execution) record(event check.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.progress.Event(event)
+	if e.OnProgress != nil {
+		e.OnProgress(event)
+	}
 	var text strings.Builder
 	if event.Postponed != "" {
 		e.log.Postpone(&text, event.DisplayName(), event.Postponed)
@@ -136,8 +143,17 @@ func (e *execution) record(event check.Event) {
 		}
 	}
 	if text.Len() > 0 {
-		e.progress.Println(text.String())
+		e.print(text.String())
 	}
+}
+
+// print writes lines without disturbing the display of progress.
+func (e *execution) print(text string) {
+	if e.OnProgress != nil {
+		fmt.Fprint(e.Out, text)
+		return
+	}
+	e.progress.Println(text)
 }
 
 func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
@@ -176,5 +192,5 @@ func (e *execution) componentFailed(name string, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.ended = append(e.ended, report.EndedProgram{Program: name, How: err.Error()})
-	e.progress.Println(fmt.Sprintf("%s%s failed%s: %v\n", e.Palette.Red, name, e.Palette.Reset, err))
+	e.print(fmt.Sprintf("%s%s failed%s: %v\n", e.Palette.Red, name, e.Palette.Reset, err))
 }

@@ -16,6 +16,8 @@ import (
 // Config says what a run tests and where its results go.
 type Config struct {
 	runner.Selection
+	// Quick, if not nil, narrows the selection to the checks with these names, and marks the report as that of a quick run.
+	Quick []string
 	// Tier names the tier in the report of a run that never reaches its implementation.
 	Tier string
 	// Seed makes random choices repeatable. Zero picks one.
@@ -54,6 +56,8 @@ type Output struct {
 	// OnStart receives the number of checks, and OnVerdict each result.
 	OnStart   func(checks int)
 	OnVerdict func(*report.CheckVerdict)
+	// OnProgress takes over the display of progress, and receives each event.
+	OnProgress func(check.Event)
 }
 
 // EnvironmentError says that the configuration is valid, but the implementation cannot be tested. Returned by the

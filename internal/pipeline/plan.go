@@ -24,12 +24,16 @@ type Plan struct {
 	Traffic bool
 
 	expectations report.Expectations
+	skipped      []string  // the user's own patterns; Skip also has the checks that Quick leaves out
 	otherRanges  []spec.ID // requirements with checks that need another Service CIDR
 }
 
 // NewPlan selects the checks and validates the configuration. It starts and writes nothing.
 func NewPlan(c Config) (*Plan, error) {
-	p := &Plan{Config: c}
+	p := &Plan{Config: c, skipped: c.Skip}
+	if p.Quick != nil {
+		p.Skip = slices.Concat(p.Skip, allChecksBut(p.Quick))
+	}
 	if p.Seed == 0 {
 		p.Seed = p.NewSeed()
 	}
@@ -40,6 +44,8 @@ func NewPlan(c Config) (*Plan, error) {
 	switch {
 	case p.Checks == 0 && len(p.otherRanges) > 0:
 		return nil, fmt.Errorf("the checks of %s need a different Service CIDR; omit --service-cidr", joinIDs(p.otherRanges))
+	case p.Checks == 0 && p.Quick != nil:
+		return nil, errors.New("no check of --quick matches the selection; omit --quick")
 	case p.Checks == 0:
 		return nil, errors.New("no check matches the selection; `conformance list` shows the requirements and their checks")
 	}
@@ -51,6 +57,16 @@ func NewPlan(c Config) (*Plan, error) {
 		err = report.CheckFolder(p.ReportDir)
 	}
 	return p, err
+}
+
+func allChecksBut(names []string) (others []string) {
+	runner.Plan(runner.Selection{})
+	for _, d := range check.Declarations() {
+		if !slices.Contains(names, d.Name) {
+			others = append(others, d.Name)
+		}
+	}
+	return others
 }
 
 // Count declares the selected checks. Call it again after changing the selection.
@@ -74,7 +90,7 @@ func (p *Plan) Count() {
 func (p *Plan) newRun() report.Run {
 	all := check.Declarations()
 	s := &report.Selection{
-		Suites: p.Suites, Focus: p.Focus, Skip: p.Skip, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
+		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}

@@ -119,6 +119,8 @@ func ofSelection(r *report.Report) (findings []string) {
 		return []string{"the report has no selection field"}
 	}
 	switch {
+	case s.Quick:
+		find("only the checks of --quick ran")
 	case len(s.Suites) > 0:
 		find("only suites %v ran", s.Suites)
 	case len(s.Focus) > 0:
