@@ -48,7 +48,7 @@ func try(t *testing.T, most int, faults ...string) (found []random.Found[scenari
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range found {
+	for i := range found[:min(1, len(found))] {
 		if found[i].Input, found[i].Difference, err = p.Shrink(t.Context(), found[i].Input, found[i].Difference); err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,128 @@
+package scenario
+
+import (
+	"encoding/json"
+	"net/netip"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+const (
+	service = `{"id":0,"type":"LoadBalancer","families":"4","ports":[{"protocol":"TCP","number":80}],"affinity":true,"external":[0],"ingress":[{"address":1}]`
+	rest    = `}],"slices":[{"id":0,"service":0,"family":4,"endpoints":[{"pod":1},{"pod":2,"zones":[1]}]}],` +
+		`"probes":[{"from":"pod","node":0,"service":0,"port":0,"to":"externalIP","family":4}]}`
+	// update adds source ranges to a load balancer.
+	update = `{"states":[{"services":[` + service + rest + `,{"services":[` + service + `,"sources":["nobody"]` + rest + `]}`
+)
+
+func mustParse(t *testing.T, text string) Scenario {
+	t.Helper()
+	s, err := Parse([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func environment() *Environment {
+	e := &Environment{Namespace: "ns", AddressOf: func(candidate.Client, corev1.IPFamily) netip.Addr { return netip.MustParseAddr("192.0.2.1") }}
+	e.Externals = new(candidate.ExternalAddresses).Take()
+	return e
+}
+
+func TestInvalidInputIsNamed(t *testing.T) {
+	for _, bad := range []struct{ from, to, want string }{
+		{`"states"`, `"stages"`, "unknown field"},
+		{`"id":0,"type"`, `"id":9,"type"`, "service 9"},
+		{`"families":"4"`, `"families":"5"`, "families must be"},
+		{`"families":"4"`, `"kind":"other"`, `unknown kind "other"`},
+		{`"external":[0]`, `"external":[7]`, "external addresses must be below 4"},
+		{`"service":0,"family":4`, `"service":3,"family":4`, "slice 0"},
+		{`"pod":1`, `"address":6`, "pods must be below 6"},
+		{`"node":0`, `"node":3`, "no such client or address"},
+		{`"node":0`, `"former":true`, "state 0: probe"},
+		{`"probes"`, `"questions":[{"type":"PTR","of":"endpoint","family":5}],"probes"`, "no such name or address"},
+		{update, `{"states":[]}`, "at least one state"},
+	} {
+		if _, err := Parse([]byte(strings.Replace(update, bad.from, bad.to, 1))); err == nil || !strings.Contains(err.Error(), bad.want) {
+			t.Errorf("%s: %v, want %s", bad.to, err, bad.want)
+		}
+	}
+}
+
+func TestAnUpdateWritesOnlyWhatChanges(t *testing.T) {
+	commands := environment().Commands(0, mustParse(t, update))
+	want := `kubectl patch service -n ns s0-service-0 --type=merge -p '{"spec":{"loadBalancerSourceRanges":["203.0.113.0/24"]}}'`
+	if len(commands) != 5 || !strings.Contains(commands[1], "--subresource=status") || commands[4] != want {
+		t.Errorf("got\n%s", strings.Join(commands, "\n"))
+	}
+}
+
+func TestAServiceIsRecreatedForAnImmutableField(t *testing.T) {
+	s := mustParse(t, `{"states":[{"services":[{"id":0,"families":"4"}]},{"services":[{"id":0,"families":"64"}]}]}`)
+	if commands := environment().Commands(0, s); len(commands) != 4 || commands[2] != "kubectl delete service -n ns s0-service-0" {
+		t.Errorf("got\n%s", strings.Join(commands, "\n"))
+	}
+}
+
+func TestIPv6FirstSwapsTheFamilies(t *testing.T) {
+	e := environment()
+	e.IPv6First = true
+	if text := strings.Join(e.Commands(0, mustParse(t, update)), "\n"); strings.Contains(text, "IPv4") || strings.Contains(text, "198.") || strings.Contains(text, "203.") {
+		t.Error(text)
+	}
+}
+
+func TestNeighboringSlotsShareNoExternalAddress(t *testing.T) {
+	e, seen := environment(), map[string]bool{}
+	for slot := range e.Capacity() {
+		for n := range Externals {
+			seen[e.Place(5+slot, Scenario{}).external(n, []corev1.IPFamily{corev1.IPv4Protocol})[0]] = true
+		}
+	}
+	if e.Capacity() != 8 || len(seen) != 8*Externals {
+		t.Errorf("%d addresses in %d slots", len(seen), e.Capacity())
+	}
+}
+
+func TestShrinkLeavesOneChangeAndOneProbe(t *testing.T) {
+	// The bug: source ranges are ignored if they are added later, and the Service has an endpoint.
+	fails := func(s Scenario) bool {
+		last := s.States[len(s.States)-1]
+		return len(s.States) == 2 && len(s.States[0].Services) == 1 && s.States[0].Services[0].Sources == nil && last.Services[0].IsLoadBalancer() &&
+			len(last.Services[0].Sources) > 0 && len(last.Slices) > 0 && len(last.Slices[0].Endpoints) > 0
+	}
+	for _, width := range []int{1, 8} {
+		s, _ := Shrink(mustParse(t, update), true, width, func(Scenario) bool { return true }, func(candidates []Scenario) (results []*bool) {
+			for _, c := range candidates {
+				results = append(results, map[bool]*bool{true: new(true)}[fails(c)])
+			}
+			return results
+		})
+		data, _ := json.Marshal(s)
+		if text := string(data); !fails(s) || changes(s) != 1 || tests(s) != 1 || strings.Count(text, `{"pod":0}`) != 2 ||
+			strings.Contains(text, "affinity") || strings.Contains(text, "ingress") || strings.Contains(text, "zones") {
+			t.Errorf("width %d: %s", width, data)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add([]byte(update))
+	f.Add([]byte(`{"states":[{"services":[{"id":0,"kind":"alias","target":"service 1"}],"questions":[{"service":2,"type":"A"}]}]}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		s, err := Parse(data)
+		if err != nil {
+			return
+		}
+		for _, command := range environment().Commands(0, s) {
+			if strings.Contains(command, "\n") {
+				t.Errorf("a command has several lines: %s", command)
+			}
+		}
+	})
+}
