@@ -70,16 +70,20 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	origin := map[ID]string{}
 	var problems []error
 	var buildings []building
-	for _, name := range names {
-		if isTranslation(name) {
-			continue
-		}
+	names = slices.DeleteFunc(names, isTranslation)
+	files, malformed := make([]file, len(names)), make([]error, len(names))
+	var parsing sync.WaitGroup // every process of a run waits for this before it does anything else
+	for i, name := range names {
 		data, err := fs.ReadFile(fsys, name)
 		if err != nil {
 			return nil, err
 		}
-		var f file
-		if err := yaml.UnmarshalStrict(data, &f); err != nil {
+		parsing.Go(func() { malformed[i] = yaml.UnmarshalStrict(data, &files[i]) })
+	}
+	parsing.Wait()
+	for i, name := range names {
+		f := &files[i]
+		if err := malformed[i]; err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", name, err))
 			continue
 		}

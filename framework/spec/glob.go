@@ -1,19 +1,34 @@
 package spec
 
-import (
-	"regexp"
-	"strings"
-	"unicode/utf8"
-)
+import "unicode/utf8"
 
 // Glob turns a pattern into a predicate on names, such as IDs and names of checks. In a pattern "*" stands for any text and "?" for
 // any one character. All other characters stand for themselves. The pattern must match the whole name. Unlike path.Match, "*"
 // also stands for slashes, which names of checks contain (CIDRs).
 func Glob(pattern string) (matches func(name string) bool) {
-	if !strings.ContainsAny(pattern, "*?") && utf8.ValidString(pattern) {
-		return func(name string) bool { return name == pattern }
+	return func(name string) bool { return globMatches(pattern, name) }
+}
+
+// globMatches needs no compiled form, because a selection matches each of its patterns against every check.
+func globMatches(pattern, name string) bool {
+	var afterStar, resume string // where to continue if the last "*" has to take one more character
+	starred := false
+	for pattern != "" || name != "" {
+		p, pSize := utf8.DecodeRuneInString(pattern)
+		n, nSize := utf8.DecodeRuneInString(name)
+		switch {
+		case p == '*':
+			pattern = pattern[pSize:]
+			starred, afterStar, resume = true, pattern, name
+		case pattern != "" && name != "" && (p == '?' || p == n):
+			pattern, name = pattern[pSize:], name[nSize:]
+		case starred && resume != "":
+			_, size := utf8.DecodeRuneInString(resume)
+			resume = resume[size:]
+			pattern, name = afterStar, resume
+		default:
+			return false
+		}
 	}
-	quoted := regexp.QuoteMeta(strings.ToValidUTF8(pattern, "\uFFFD")) // an expression with other bytes does not compile
-	quoted = strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(quoted)
-	return regexp.MustCompile("(?s)^" + quoted + "$").MatchString
+	return true
 }

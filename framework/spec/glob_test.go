@@ -1,6 +1,8 @@
 package spec
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 	"unicode/utf8"
 )
@@ -30,8 +32,14 @@ func TestGlob(t *testing.T) {
 func FuzzGlob(f *testing.F) {
 	f.Add("alloc-*", "alloc-x")
 	f.Add("*?[\xff", "\\\n")
+	f.Add("*a?b*ab", "aaäbaab")
+	f.Add("*a*b", "abba")
 	f.Fuzz(func(t *testing.T, pattern, name string) {
-		Glob(pattern)(name) // never panics
+		got := Glob(pattern)(name) // never panics
+		expression, err := regexp.Compile("(?s)^" + strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(regexp.QuoteMeta(pattern)) + "$")
+		if err == nil && utf8.ValidString(name) && got != expression.MatchString(name) {
+			t.Errorf("%q matches %q: %t, unlike %s", pattern, name, got, expression)
+		}
 		if utf8.ValidString(name) && !(Glob(name)(name) && Glob("*"+name)(name)) {
 			t.Errorf("%q does not match itself", name)
 		}
