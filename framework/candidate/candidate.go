@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -200,6 +201,12 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string { return e.Reason }
+
+// IPAddressStore is what a ControlPlane implements that can create IPAddress objects without requests.
+type IPAddressStore interface {
+	// StoreIPAddress has the effect of a create request, and takes ownership of the object. It is safe for concurrent use.
+	StoreIPAddress(*networkingv1.IPAddress) error
+}
 
 // Living is what a ControlPlane implements whose programs somebody watches.
 type Living interface {

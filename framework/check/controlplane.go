@@ -18,6 +18,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -217,6 +218,19 @@ func (cp *ControlPlane) live(lent string) {
 	cp.spaces, cp.lent = []string{lent}, lent
 }
 
+// ArrangeIPAddress creates an IPAddress that the check builds upon, without a request where the control plane allows it.
+// It is for checks that need thousands. The caller must not change the object afterwards.
+func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
+	if store, ok := cp.lease.(candidate.IPAddressStore); ok && ctx.Err() == nil {
+		return store.StoreIPAddress(address)
+	}
+	_, err := candidate.Create(ctx, cp.client.NetworkingV1().IPAddresses(), address)
+	return err
+}
+
+// Discardable reports whether the server is emptied or replaced after the check, which then need not delete what it created.
+func (cp *ControlPlane) Discardable() bool { return cp.lease.Access().Discardable }
+
 // worthDeleting is how many Services kube-apiserver deletes in the CPU time that a new server needs to start.
 const worthDeleting = 300
 
@@ -225,7 +239,7 @@ func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), cleanTimeout)
 	defer cancel()
 	var err error
-	if cp.serial.Load() <= worthDeleting || !cp.lease.Access().Discardable {
+	if cp.serial.Load() <= worthDeleting || !cp.Discardable() {
 		err = cp.removeNamespaces(ctx)
 	}
 	if cp.exclusive {

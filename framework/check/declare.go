@@ -263,7 +263,7 @@ func (d Declaration) declare(turn int, body any, declared *Declaration) {
 			decorators = append(decorators, ginkgo.SpecPriority(-turn))
 		case d.Traffic && slices.Contains(setup.ExpectedToFail, d.Name):
 			decorators = append(decorators, ginkgo.SpecPriority(2))
-		case d.long:
+		case d.long || d.Slow && setup.Slow:
 			decorators = append(decorators, ginkgo.SpecPriority(1))
 		}
 		ginkgo.It(full, append(decorators, func(ctx ginkgo.SpecContext) {

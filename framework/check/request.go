@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -88,7 +87,7 @@ func (cp *ControlPlane) Path(name string) string {
 
 // Create creates the Service, in the check's namespace unless it names one.
 func (cp *ControlPlane) Create(ctx context.Context, svc *corev1.Service, options ...RequestOption) Response {
-	ginkgo.GinkgoHelper()
+	createHelper.mark()
 	return cp.Do(ctx, http.MethodPost, cp.servicePath(svc), "application/json", encode(svc), options...)
 }
 
@@ -168,7 +167,7 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 // sent again where they were given up. The check is unknown if the server cannot be reached or cannot answer, and if others than the API server refuse. Use it for
 // malformed requests and other resources.
 func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) Response {
-	ginkgo.GinkgoHelper()
+	doHelper.mark()
 	a, err := cp.Ask(ctx, method, path, contentType, body, options...)
 	Must(err)
 	return a
@@ -176,12 +175,14 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 
 // Ask is Do whose error says that there is no response, for checks during which a server ends: nobody knows then what became of the request.
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
-	ginkgo.GinkgoHelper()
+	askHelper.mark()
 	if cp.careful && makesLoadBalancer(body, options) {
 		withholdLoadBalancer()
 	}
 	if method != http.MethodGet {
-		needClaimed(featuresOf(contentType, body, options))
+		if features := featuresOf(contentType, body, options); len(features) > 0 {
+			needClaimed(features)
+		}
 	}
 	for {
 		a, err := cp.roundTrip(ctx, method, path, contentType, body, options)
@@ -275,25 +276,50 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 	}
 	defer response.Body.Close()
 	a := Response{Code: response.StatusCode, Header: response.Header, Request: method + " " + target}
-	if a.Body, err = io.ReadAll(response.Body); err != nil {
+	if a.Body, err = readBody(response); err != nil {
 		return Response{}, err
 	}
 	for _, w := range response.Header.Values("Warning") {
 		a.Warnings = append(a.Warnings, warningText(w))
 	}
-	var kind metav1.TypeMeta
-	if json.Unmarshal(a.Body, &kind) == nil {
-		switch kind.Kind {
-		case "Service":
-			a.Service = &corev1.Service{}
-			err = json.Unmarshal(a.Body, a.Service)
-			withoutAdditions(a.Service)
-		case "Status":
-			a.Status = &metav1.Status{}
-			err = json.Unmarshal(a.Body, a.Status)
-		}
-	}
+	err = a.decode()
 	return a, err
+}
+
+// readBody reads a response into a buffer that starts at the announced length.
+func readBody(response *http.Response) ([]byte, error) {
+	body := bytes.NewBuffer(make([]byte, 0, min(max(response.ContentLength, 0), 1<<20)+bytes.MinRead))
+	_, err := body.ReadFrom(response.Body)
+	return body.Bytes(), err
+}
+
+// decode sets Service or Status from the body. API servers write the kind first, which saves parsing the body to find it.
+func (a *Response) decode() error {
+	if rest, ok := bytes.CutPrefix(a.Body, []byte(`{"kind":"`)); ok {
+		kind, _, _ := bytes.Cut(rest, []byte(`"`))
+		if !bytes.Contains(kind, []byte(`\`)) && a.decodeAs(string(kind)) == nil {
+			return nil
+		}
+		a.Service, a.Status = nil, nil
+	}
+	var meta metav1.TypeMeta
+	if json.Unmarshal(a.Body, &meta) != nil {
+		return nil //nolint:nilerr // a body that is not JSON is neither
+	}
+	return a.decodeAs(meta.Kind)
+}
+
+func (a *Response) decodeAs(kind string) (err error) {
+	switch kind {
+	case "Service":
+		a.Service = &corev1.Service{}
+		err = json.Unmarshal(a.Body, a.Service)
+		withoutAdditions(a.Service)
+	case "Status":
+		a.Status = &metav1.Status{}
+		err = json.Unmarshal(a.Body, a.Status)
+	}
+	return err
 }
 
 // targetOf is a path with the parameters of the options.
@@ -322,9 +348,9 @@ func warningText(header string) string {
 }
 
 func encode(svc *corev1.Service) []byte {
-	svc = svc.DeepCopy()
-	svc.APIVersion, svc.Kind = "v1", "Service"
-	data, err := json.Marshal(svc)
+	typed := *svc
+	typed.APIVersion, typed.Kind = "v1", "Service"
+	data, err := json.Marshal(&typed)
 	Must(err)
 	return bytes.Replace(data, []byte(`,"status":{"loadBalancer":{}}`), nil, 1) // says nothing, and is in the way of a reader
 }

@@ -115,6 +115,9 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	if ended() {
 		ginkgo.Skip("the run has ended") // it gives no result: current is nil
 	}
+	if setup.Take != nil && !setup.Take() {
+		return // without a result, too
+	}
 	ctx, end := endingWithRun(node)
 	defer end()
 	current = &running{declared: d, ctx: ctx, stop: end, result: Result{
@@ -278,10 +281,10 @@ func Abort(format string, args ...any) {
 // Must aborts the check if err is set: for the arrangements of a check, which say nothing about the candidate.
 // A *candidate.UnavailableError skips the check instead.
 func Must(err error) {
-	ginkgo.GinkgoHelper()
 	if err == nil {
 		return
 	}
+	ginkgo.GinkgoHelper()
 	if candidate.IsUnavailable(err) {
 		cannot(err)
 	}

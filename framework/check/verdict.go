@@ -163,6 +163,8 @@ type Setup struct {
 	Select func(Declaration) bool
 	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.
 	SelectRange func(d Declaration, serviceCIDR string) bool
+	// Take is asked before each selected check starts, and says whether this process runs it. nil runs all.
+	Take func() bool
 	// Again are names of checks that run a second time; only these run. nil is the first attempt of all.
 	Again []string
 	// Round counts how often the workers were restarted. It keeps the namespaces of each round apart.

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"sync"
 
+	networkingv1 "k8s.io/api/networking/v1"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/allocator"
@@ -55,8 +57,7 @@ type Reference struct {
 
 var _ candidate.Candidate = (*Reference)(nil)
 
-// New makes the reference. Control planes are started when they are asked for; what they share is prepared meanwhile. The error says that the options make no
-// sense.
+// New makes the reference. Control planes are started when they are asked for. The error says that the options make no sense.
 func New(options Options) (*Reference, error) {
 	if options.Version == "" {
 		options.Version = apiserver.DefaultVersion
@@ -83,7 +84,6 @@ func New(options Options) (*Reference, error) {
 	r.capabilities = slices.DeleteFunc(r.capabilities, func(c spec.Capability) bool {
 		return slices.ContainsFunc(options.Absent.Features(), func(f string) bool { return slices.Contains(offeredBy[f], c) })
 	})
-	go apiserver.Prepare()
 	return r, nil
 }
 
@@ -238,7 +238,11 @@ type controlPlane struct {
 	further []*apiserver.Server // on the same storage
 }
 
-func (c *controlPlane) Access() candidate.Access { return accessTo(c.server) }
+func (c *controlPlane) Access() candidate.Access {
+	access := accessTo(c.server)
+	access.Discardable = c.reference != nil // the server ends with the lease
+	return access
+}
 
 func accessTo(s *apiserver.Server) candidate.Access {
 	return candidate.Access{URL: s.URL(), Token: s.Token(), Direct: s}
@@ -256,6 +260,11 @@ func (c *controlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix
 		c.cidrs = serviceCIDRs
 	}
 	return c.server.Restart(ctx, serviceCIDRs...)
+}
+
+// StoreIPAddress implements candidate.IPAddressStore.
+func (c *controlPlane) StoreIPAddress(address *networkingv1.IPAddress) error {
+	return c.server.StoreIPAddress(address)
 }
 
 // AnotherServer implements candidate.ServerOwner.

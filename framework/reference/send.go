@@ -91,6 +91,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 			}
 		}
 		d.now = began // probes are sent at the same time
+		outcomes[i] = make([]candidate.Outcome, 0, max(1, p.Count))
 		for k := range max(1, p.Count) {
 			if k > 0 && p.Interval > 0 {
 				d.pass(p.Interval)
@@ -146,7 +147,12 @@ func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
 	if p.SourcePort != 0 && d.confused(ended) {
 		return candidate.Outcome{Result: candidate.Dropped}
 	}
-	f, o := d.open(p, from, source)
+	var opened flow // on the stack: few flows outlive their shot
+	o, answered := d.open(&opened, p, from, source)
+	var f *flow
+	if answered && (lasting || p.SourcePort != 0) {
+		f = new(opened)
+	}
 	if p.SourcePort != 0 && f != nil {
 		d.ended[ended] = f
 	}
@@ -200,8 +206,8 @@ func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) 
 	return d.carried(f, p), true
 }
 
-// open sends the first packet of a flow; the flow is nil if nobody answers it.
-func (d *dataPlane) open(p *candidate.Probe, from *sender, source netip.AddrPort) (*flow, candidate.Outcome) {
+// open sends the first packet of a flow. It reports whether a backend has it, and then f describes the flow.
+func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
 	node := from.entry
 	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inside, Host: from.pod == nil && from.inside, Unconnected: p.Unconnected}
@@ -217,26 +223,26 @@ func (d *dataPlane) open(p *candidate.Probe, from *sender, source netip.AddrPort
 		}
 	}
 	if decision.Answer != proxy.Pass && d.deniedTo(from, decision.To.Addr(), source.Addr()) {
-		return nil, candidate.Outcome{Result: candidate.Dropped}
+		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	f := &flow{node: node, decision: decision, source: source, at: p.To, starts: node.Starts()}
+	*f = flow{node: node, decision: decision, source: source, at: p.To, starts: node.Starts()}
 	switch decision.Answer {
 	case proxy.Refuse:
-		return nil, candidate.Outcome{Result: candidate.Refused}
+		return candidate.Outcome{Result: candidate.Refused}, false
 	case proxy.Drop:
-		return nil, candidate.Outcome{Result: candidate.Dropped}
+		return candidate.Outcome{Result: candidate.Dropped}, false
 	case proxy.Forward:
 		f.at = decision.To
 		if from.pod != nil && decision.To.Addr() == source.Addr() && !node.Hairpins(decision) {
-			return nil, candidate.Outcome{Result: candidate.Dropped}
+			return candidate.Outcome{Result: candidate.Dropped}, false
 		}
 		f.source = netip.AddrPortFrom(decision.Source, source.Port())
 	case proxy.Pass:
 		if owner := w.hostAt(p.To.Addr()); owner != nil && p.Protocol == corev1.ProtocolTCP && owner.Refuses(int(p.To.Port())) {
-			return nil, candidate.Outcome{Result: candidate.Refused}
+			return candidate.Outcome{Result: candidate.Refused}, false
 		}
 		if o, ok := d.ownPorts(p, from, node); ok {
-			return nil, o
+			return o, false
 		}
 		f.at = headlessPassed.In(w.book).Do(d, p)
 	}
@@ -244,23 +250,23 @@ func (d *dataPlane) open(p *candidate.Probe, from *sender, source netip.AddrPort
 	switch {
 	case backend != nil:
 	case exists || f.at.Addr().IsLoopback():
-		return nil, candidate.Outcome{Result: candidate.Refused}
+		return candidate.Outcome{Result: candidate.Refused}, false
 	case decision.Answer == proxy.Pass && !routes(f.at.Addr()):
-		return nil, candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}
+		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
 	default:
-		return nil, candidate.Outcome{Result: candidate.Dropped}
+		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	if decision.Answer == proxy.Forward && !wayOpen.In(w.book).Do(&way{from: from, entry: node, at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
-		return nil, candidate.Outcome{Result: candidate.Dropped}
+		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	if decision.Answer == proxy.Forward && backend.Outside && !outsideReached.In(w.book).Do(from) {
-		return nil, candidate.Outcome{Result: candidate.Dropped}
+		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	f.backend, f.life = backend, backend.life
 	if decision.Answer == proxy.Forward && !replyFromVIP.In(w.book).Do(source, p.To) {
-		return nil, candidate.Outcome{Result: candidate.Dropped}
+		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	return f, d.carried(f, p)
+	return d.carried(f, p), true
 }
 
 // deniedTo reports whether a Service does not serve the client here, where the endpoint is at to. The client is in the

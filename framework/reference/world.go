@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/dns"
 	"github.com/service-conformance/conformance/framework/reference/kubelet"
 	"github.com/service-conformance/conformance/framework/reference/proxy"
+	"github.com/service-conformance/conformance/internal/workload"
 )
 
 // world is the cluster that all data planes of a reference are leased from. It has a control plane with the endpoint
@@ -182,6 +183,7 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	if w.pods[as.PodName] != nil {
 		return nil, fmt.Errorf("there is a pod %s already", as.PodName)
 	}
+	workload.Pods.Add(1)
 	if as.Outside {
 		p := &pod{Pod: as, host: h}
 		p.Addresses, p.Ports = hostAddresses(outsideHosts+h.index, candidate.OutsideBackend+1), slices.Clone(as.Ports)

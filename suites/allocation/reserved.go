@@ -46,17 +46,17 @@ func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 			inside = append(inside, addr)
 		}
 	}
-	objects := cp.Client().NetworkingV1().IPAddresses()
 	label := map[string]string{candidate.RunLabel: cp.Namespace()}
-	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
-		removeReserved(ctx, cp, metav1.FormatLabelSelector(metav1.SetAsLabelSelector(label)))
-	}, ginkgo.NodeTimeout(slowFillTimeout))
+	if !cp.Discardable() { // deleting them takes longer than starting a new server
+		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
+			removeReserved(ctx, cp, metav1.FormatLabelSelector(metav1.SetAsLabelSelector(label)))
+		}, ginkgo.NodeTimeout(slowFillTimeout))
+	}
 	check.Concurrently(fillClients, func(client int) {
 		for i := client; i < len(inside); i += fillClients {
 			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: inside[i].String(), Labels: label}}
 			foreign()(ip)
-			_, err := candidate.Create(ctx, objects, ip)
-			check.Must(err)
+			check.Must(cp.ArrangeIPAddress(ctx, ip))
 		}
 	})
 	f.reserved = map[netip.Addr]bool{}

@@ -16,8 +16,9 @@ import "math/rand/v2"
 // and no more pairs exist than numbers are taken, or are free, whichever are fewer.
 type pool struct {
 	size, free uint64
-	// dense[n] is the partner of n plus one, or 0: for a size that an array serves well. Otherwise it is nil and
-	dense []uint32
+	// dense holds the partner of each number plus one, or 0, in pages that are made at first use: most pools stay nearly
+	// empty. It is for a size that an array serves well. Otherwise it is nil and
+	dense []*[pageSize]uint32
 	// sparse holds the partners, in both directions.
 	sparse map[uint64]uint64
 }
@@ -25,10 +26,13 @@ type pool struct {
 // maxDense is the largest pool kept in an array: 4 MiB.
 const maxDense = 1 << 20
 
+// pageSize is how many numbers share a page of the array.
+const pageSize = 256
+
 func newPool(size uint64) pool {
 	p := pool{size: size, free: size}
 	if size <= maxDense {
-		p.dense = make([]uint32, size)
+		p.dense = make([]*[pageSize]uint32, size/pageSize+1)
 	} else {
 		p.sparse = map[uint64]uint64{}
 	}
@@ -93,16 +97,29 @@ func (p *pool) release(n uint64) {
 
 func (p *pool) partner(n uint64) (uint64, bool) {
 	if p.dense != nil {
-		other := p.dense[n]
+		page := p.dense[n/pageSize]
+		if page == nil {
+			return 0, false
+		}
+		other := page[n%pageSize]
 		return uint64(other) - 1, other != 0
 	}
 	other, paired := p.sparse[n]
 	return other, paired
 }
 
+// slot is the place of a number in dense.
+func (p *pool) slot(n uint64) *uint32 {
+	page := &p.dense[n/pageSize]
+	if *page == nil {
+		*page = new([pageSize]uint32)
+	}
+	return &(*page)[n%pageSize]
+}
+
 func (p *pool) join(a, b uint64) {
 	if p.dense != nil {
-		p.dense[a], p.dense[b] = uint32(b+1), uint32(a+1)
+		*p.slot(a), *p.slot(b) = uint32(b+1), uint32(a+1)
 		return
 	}
 	p.sparse[a], p.sparse[b] = b, a
@@ -110,7 +127,7 @@ func (p *pool) join(a, b uint64) {
 
 func (p *pool) part(a, b uint64) {
 	if p.dense != nil {
-		p.dense[a], p.dense[b] = 0, 0
+		*p.slot(a), *p.slot(b) = 0, 0
 		return
 	}
 	delete(p.sparse, a)

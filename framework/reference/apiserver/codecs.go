@@ -49,7 +49,7 @@ var codecs = sync.OnceValue(func() *codecSet {
 	c := &codecSet{
 		scheme:      s,
 		json:        serializer(json.SerializerOptions{StreamingCollectionsEncoding: true}),
-		jsonStrict:  serializer(json.SerializerOptions{Strict: true}),
+		jsonStrict:  singlePass{serializer(json.SerializerOptions{Strict: true}), s},
 		jsonPretty:  serializer(json.SerializerOptions{Pretty: true}),
 		protobuf:    protobuf.NewSerializer(s, s),
 		protobufRaw: protobuf.NewRawSerializer(s, s),

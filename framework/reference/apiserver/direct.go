@@ -37,7 +37,6 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	a := &directAnswer{header: http.Header{}, begun: make(chan struct{}), cancel: cancel}
 	a.changed.L = &a.mu
-	unwatch := context.AfterFunc(ctx, a.broken)
 	answer := func() {
 		s.serve(a, request)
 		body.Close()
@@ -46,17 +45,20 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		a.broken() // without effect once it has ended
 		unhook()
-		unwatch()
 	}
 	if mayWatch(r.URL) {
-		go answer()
+		unwatch := context.AfterFunc(ctx, a.broken)
+		go func() {
+			defer unwatch()
+			answer()
+		}()
 		<-a.begun
 	} else {
 		answer() // a goroutine for each request would be a sixth of the work of a run
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.code == 0 {
+	if a.code == 0 || a.lost {
 		cancel()
 		if err := r.Context().Err(); err != nil {
 			return nil, err

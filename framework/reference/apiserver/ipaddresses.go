@@ -106,6 +106,15 @@ func (ipAddressStrategy) deleted(s *Server, obj object) {
 
 func (ipAddressStrategy) warnings(_ *Server, _, _ object, _ string) []string { return nil }
 
+// StoreIPAddress creates an IPAddress by the same rules as a request does, and takes ownership of it. The error is a Status.
+func (s *Server) StoreIPAddress(address *networkingv1.IPAddress) error {
+	s.working.RLock()
+	defer s.working.RUnlock()
+	address.SetGroupVersionKind(ipAddresses.gvk)
+	_, err := s.create(ipAddresses, address, writeOptions{}, write{})
+	return err
+}
+
 // reservation is the address of an IPAddress that is being made by hand.
 type reservation struct {
 	server  *Server

@@ -1,12 +1,12 @@
 package apiserver
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/subtle"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
 	"net/http"
 	"runtime/debug"
@@ -363,7 +363,9 @@ var readBodyTimeout = 30 * time.Second
 func (rq *request) body() ([]byte, error) {
 	wire := http.NewResponseController(rq.w)
 	_ = wire.SetReadDeadline(time.Now().Add(readBodyTimeout)) // without a connection there is nothing to wait for
-	data, err := io.ReadAll(http.MaxBytesReader(rq.w, rq.r.Body, maxBody))
+	b := buffers.Get().(*bytes.Buffer)
+	defer releaseBuffer(b)
+	_, err := b.ReadFrom(http.MaxBytesReader(rq.w, rq.r.Body, maxBody))
 	if err == nil { // else nobody waits for the rest of the body either
 		_ = wire.SetReadDeadline(time.Time{})
 	}
@@ -374,7 +376,7 @@ func (rq *request) body() ([]byte, error) {
 	case err != nil:
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body of the request cannot be read: %v", err))
 	}
-	return data, nil
+	return bytes.Clone(b.Bytes()), nil // no larger than needed: the store keeps the body of a create
 }
 
 // bodyMedia is the media type of the body; JSON when the client does not say.

@@ -33,6 +33,7 @@ import (
 	controller "github.com/service-conformance/conformance/framework/reference/endpoints"
 	"github.com/service-conformance/conformance/framework/reference/service"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/workload"
 )
 
 // DefaultVersion is the Kubernetes version that the server says it is when none is asked for.
@@ -211,6 +212,7 @@ func (s *Server) startLocked() error {
 	if err != nil {
 		return fmt.Errorf("reference API server cannot listen on %s (is the port in use?): %w", address, err)
 	}
+	workload.Servers.Add(1)
 	s.address, s.socket = listener.Addr().String(), listener
 	running, stop := context.WithCancel(context.Background())
 	s.stop = stop
@@ -248,6 +250,7 @@ func (s *Server) stopLocked() error {
 
 // serve handles a request, unless the server that it came to has been stopped.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
+	workload.Requests.Add(1)
 	s.working.RLock()
 	defer s.working.RUnlock()
 	if r.Context().Err() == nil {
