@@ -139,6 +139,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 
 // What the documents show of the reference, and of the catalogue, is run as it stands there.
 func TestDocumentedCommandsWork(t *testing.T) {
+	t.Parallel()
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{}, t.TempDir()
 	for _, d := range documentedCommands(t) {

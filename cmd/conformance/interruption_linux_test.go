@@ -177,6 +177,7 @@ func TestASignalBeforeTheWorkersListenIsNotLost(t *testing.T) {
 
 // TestARunThatServersHoldUpEnds holds back what a check does not give up: a request for its namespace.
 func TestARunThatServersHoldUpEnds(t *testing.T) {
+	t.Parallel()
 	for _, parallel := range []string{"1", "2"} {
 		t.Run(parallel, func(t *testing.T) {
 			held := make(chan struct{})
@@ -322,7 +323,8 @@ func labPrograms(t *testing.T, etcd string) (dir string) {
 
 // TestAKilledRunLeavesNoProcessAndCleanupTheRest kills the process that holds the candidate.
 func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
-	r := startSignalled(t, "run", "--parallel", "4")
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
+	r := startSignalled(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema,allocation", "--parallel", "4")
 	r.awaitLine(" checks, suite ")
 	r.awaitProcesses(5) // the workers
 	r.signal(syscall.SIGKILL)
@@ -330,6 +332,15 @@ func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
 	if code != report.ExitConformant || !strings.Contains(stdout, "folder "+filepath.Join(r.temp(), "conformance-workers-")) {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
+	r.leavesNothing()
+}
+
+// TestAKilledRunOfTheReferenceLeavesNothing kills the parent of workers that have their own reference.
+func TestAKilledRunOfTheReferenceLeavesNothing(t *testing.T) {
+	r := startSignalled(t, "run", "--parallel", "3")
+	r.awaitLine(" checks, suite ")
+	r.awaitProcesses(3)
+	r.signal(syscall.SIGKILL)
 	r.leavesNothing()
 }
 

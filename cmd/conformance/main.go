@@ -27,6 +27,9 @@ func main() {
 	// Libraries log what they return as errors too; a connection that a check breaks is no news to the person who reads the verdicts.
 	klog.SetLogger(logr.Discard())
 	isolation.GuestMain()
+	if runner.IsReplicaWorker() {
+		os.Exit(runner.WorkOnReplica(referenceRecipe.build))
+	}
 	if runner.IsWorker() {
 		os.Exit(runner.Work())
 	}

@@ -110,6 +110,28 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 	}
 }
 
+func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
+	for flag, want := range map[string]int{"--seed=1": report.ExitConformant, "--slow=false": report.ExitUnknown} {
+		stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-node-port-band-offset: has no bands*", flag)
+		if code != want {
+			t.Errorf("%s: exit code %d, want %d\n%s%s", flag, code, want, stdout, stderr)
+		}
+	}
+}
+
+// TestWorkersBuildTheSameReference compares the reports of a reference whose version changes verdicts.
+func TestWorkersBuildTheSameReference(t *testing.T) {
+	var reports [][]byte
+	for _, parallel := range []string{"1", "2"} {
+		dir := t.TempDir()
+		conformance(t, dir, "run", "--suite", "apischema", "--without", "DryRun", "--kubernetes-version", "v1.31.0", "--seed", "7", "--parallel", parallel)
+		reports = append(reports, decided(t, filepath.Join(dir, "conformance-report")))
+	}
+	if !bytes.Equal(reports[0], reports[1]) {
+		t.Errorf("the report of two processes differs from that of one: %s", firstDifference(reports[1], reports[0]))
+	}
+}
+
 // TestWorkersFindARelativeKubeconfig demands that the path is good for processes that run in other folders.
 func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})

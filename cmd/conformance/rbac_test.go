@@ -488,6 +488,7 @@ func documents(t *testing.T, path string) (texts [][]byte) {
 
 // TestRBACGrantsWhatIsSentAndNothingElse compares both directions. A check with a new kind of request, or one that goes, must change the manifest.
 func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
+	t.Parallel()
 	_, account, role, binding := rbacObjects(t)
 	bound := rbacv1.Subject{Kind: "ServiceAccount", Name: account.Name, Namespace: account.Namespace}
 	if binding.RoleRef.Name != role.Name || !slices.Equal(binding.Subjects, []rbacv1.Subject{bound}) {

@@ -67,7 +67,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "focus", Value: &f.Focus, Traits: once | uncertified | repeated, Help: "run only these requirement IDs or check names; globs such as 'alloc-*' are allowed"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement IDs or check names; globs are allowed"},
 			{Name: "quick", Value: &f.quick, Traits: uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
-			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes, such as filling a /16"},
+			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "report-dir", Value: &f.ReportDir, Traits: local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
 			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
 			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},

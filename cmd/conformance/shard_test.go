@@ -175,11 +175,13 @@ func decided(t *testing.T, folder string) []byte {
 // TestARunInShardsIsTheRun judges the reference once undivided and once in three shards, and compares the reports. It
 // does so for a conformant reference, and for a proxy whose fault blocks much that is in other shards.
 func TestARunInShardsIsTheRun(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"conformant": {"run", "--seed", "7"},
 		"faulty":     {"run", "--seed", "7", "--fault", "cluster-ip-not-served", "--suite", "proxy", "--max-wait", "1s"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			dir := t.TempDir()
 			_, _, wantCode := conformance(t, dir, args...)
 			merged, stdout, stderr, code := inShards(t, 3, args...)
@@ -230,10 +232,11 @@ func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 
 // TestMergeWritesNothingUnlessAllShardsFit also demands that a folder with a report that was there before keeps it.
 func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	shard := func(name string, args ...string) {
 		t.Helper()
-		all := append([]string{"run", "--focus", "alloc-upper-band-first", "--report-dir", name}, args...)
+		all := append([]string{"run", "--focus", "alloc-dynamic-assigned", "--report-dir", name}, args...)
 		if stdout, stderr, code := conformance(t, dir, all...); code != report.ExitConformant {
 			t.Fatalf("%v: exit code %d\n%s%s", all, code, stdout, stderr)
 		}

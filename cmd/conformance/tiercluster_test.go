@@ -36,6 +36,7 @@ func TestNoEndingLeavesAnOldResult(t *testing.T) {
 }
 
 func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
+	t.Parallel()
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	os.WriteFile(filepath.Join(dir, "first"), []byte(`{"current-context":"down","contexts":[{"name":"down","context":{"cluster":"down"}}],`+
 		`"clusters":[{"name":"down","cluster":{"server":"http://127.0.0.1:1"}}]}`), 0o600)
@@ -104,6 +105,7 @@ func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
 // TestChecksWithheldFromAClusterInUse runs every check as on a cluster in use. The golden file is the audit: a change
 // to it needs review. UPDATE_GOLDEN=1 rewrites it.
 func TestChecksWithheldFromAClusterInUse(t *testing.T) {
+	t.Parallel()
 	const golden = "testdata/withheld.golden"
 	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables"}).tier()
 	o.AllowDisruptive = false

@@ -13,6 +13,7 @@ import (
 )
 
 func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for name, text := range map[string]string{"junk.yaml": "range: 10.96.0.0/24", "bad.yaml": "serviceCIDR: \"10.96\"\nproxyMode: magic",
 		"a.yaml": "serviceCIDR: 10.96.0.0/24", "b.yaml": "serviceCIDR: 10.97.0.0/24\nproxyMode: ipvs", "nothing.yaml": "serviceCIDR: 10.96.0.0/24\nnetwork: none"} {

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"os"
-	"runtime/debug"
+	"runtime"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
@@ -52,27 +52,43 @@ func (t *referenceTier) features() []string {
 	return spec.Default().FeaturesWithout(lacks.Features()...)
 }
 
+// checksPerProcess is the fewest checks that repay the start of a process.
+const checksPerProcess = 100
+
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
-	collectSeldom()
-	faults, err := namedFaults(t.faults)
+	recipe := referenceRecipe{Faults: t.faults, Without: t.without, Seed: uint64(p.Seed), Version: f.version}
+	c, err := recipe.build()
 	if err != nil {
 		return nil, err
 	}
-	lacks, err := absent.Parse(t.without...)
+	target := &pipeline.Target{Candidate: c, Replica: recipe, ProbeAdmission: true}
+	// What a fault does to one check can reach the next on the same server, and which one that is must not depend on timing.
+	if len(t.faults) == 0 {
+		target.Workers = min(runtime.GOMAXPROCS(0), p.Checks/checksPerProcess)
+	}
+	return target, nil
+}
+
+// referenceRecipe is what each process of a run builds its reference from.
+type referenceRecipe struct {
+	Faults, Without []string
+	Seed            uint64
+	Version         string
+}
+
+func (r referenceRecipe) build() (candidate.Candidate, error) {
+	keepHeapHeadroom()
+	faults, err := namedFaults(r.Faults)
+	if err != nil {
+		return nil, err
+	}
+	lacks, err := absent.Parse(r.Without...)
 	if err != nil {
 		return nil, usage("--without: %w", err)
 	}
-	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Seed: uint64(p.Seed), Version: f.version})
+	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Seed: r.Seed, Version: r.Version})
 	if err != nil {
 		return nil, usage("start the reference: %w", err)
 	}
-	return &pipeline.Target{Candidate: c, ProbeAdmission: true}, nil
-}
-
-// collectSeldom lets memory grow more than Go does by itself. The reference runs in this process, for two seconds: a seventh of them would
-// go into collecting.
-func collectSeldom() {
-	if _, set := os.LookupEnv("GOGC"); !set {
-		debug.SetGCPercent(400)
-	}
+	return c, nil
 }

@@ -41,6 +41,7 @@ func requireNamespaces(t *testing.T) {
 // TestTrafficThatCannotBeSentIsNoPass lets a run ask for traffic where this user may make no namespaces. The run is
 // refused, whatever else it asks for, before anything is built or written.
 func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
+	t.Parallel()
 	requireNamespaces(t)
 	dir := t.TempDir()
 	for _, args := range []string{

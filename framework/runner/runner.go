@@ -64,6 +64,11 @@ type Options struct {
 	Candidate candidate.Candidate
 	// Parallel is the number of worker processes; 1 runs the checks in this process.
 	Parallel int
+	// Replica, if set, says that Candidate lives in this process and that other processes can build their own from this
+	// value (WorkOnReplica). Parallel then counts this process too.
+	Replica any
+	// Leaked receives what the checks left in each replica. It is required with a Replica.
+	Leaked func(candidate.Residue)
 	// Outlives says that the candidate is there when this process has ended, so that interrupted workers clean up.
 	Outlives bool
 	// RunID distinguishes the objects of this run; empty makes one.
@@ -298,15 +303,23 @@ func runSupervised(ctx context.Context, o Options) error {
 
 // runAll runs the selected checks once.
 func runAll(ctx context.Context, o Options) error {
-	if o.Parallel > 1 || o.round > 0 { // Ginkgo runs once per process
+	switch {
+	case o.Parallel > 1 && o.round == 0 && o.Replica != nil:
+		return runReplicated(ctx, o)
+	case o.Parallel > 1 || o.round > 0: // Ginkgo runs once per process
 		return runParallel(ctx, o, nil)
 	}
+	runHere(ctx, &o, nil)
+	return nil
+}
+
+// runHere runs checks in this process: those that take accepts, or all if it is nil.
+func runHere(ctx context.Context, o *Options, take func() bool) {
 	suite, reporter := ginkgo.GinkgoConfiguration()
 	configure(&suite, o.Seed)
 	setup := o.setup(o.Candidate, o.Sink, o.RunID, o.Version)
-	setup.Context, setup.Requests = ctx, o.Requests
+	setup.Context, setup.Requests, setup.Take = ctx, o.Requests, take
 	check.RunConfigured(&harness{}, setup, suite, reporter)
-	return nil
 }
 
 // Bounds on what happens after a run was ended. Workers that have not finished the cleanup end, and then Run returns,

@@ -33,7 +33,8 @@ type execution struct {
 	mu      sync.Mutex
 	results []check.Result
 	ended   []report.EndedProgram
-	lost    error // of saving results
+	leaked  candidate.Residue // in replicas
+	lost    error             // of saving results
 }
 
 // execute runs the checks and builds their report.
@@ -57,6 +58,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o := runner.Options{
 		Selection: p.Selection, Candidate: described{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
 		Parallel: p.workers(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
+		Replica: t.Replica, Leaked: e.addLeaked,
 		Sink: e.record, Supervisor: t.Supervisor, Unexplained: func(err error) { e.componentFailed("a shared component", err) },
 	}
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(check.Declarations(), &run.Candidate)
@@ -82,8 +84,8 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	if run.Interrupted {
 		t.stoppedRun = o.RunID
-	} else {
-		run.Residue = t.close(o.RunID)
+	} else if run.Residue = t.close(o.RunID); run.Residue != nil && t.Replica != nil {
+		*run.Residue = run.Residue.And(e.leaked)
 	}
 	result := report.Build(run, e.results)
 	if err == nil && result.NotRun > 0 && !run.Interrupted {
@@ -154,6 +156,12 @@ func (e *execution) print(text string) {
 		return
 	}
 	e.progress.Println(text)
+}
+
+func (e *execution) addLeaked(r candidate.Residue) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.leaked = e.leaked.And(r)
 }
 
 func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {

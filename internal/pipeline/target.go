@@ -19,6 +19,8 @@ type Target struct {
 
 	// Workers is the default number of worker processes.
 	Workers int
+	// Replica lets each worker build its own copy of an in-process implementation (runner.Options).
+	Replica any
 	// Shared says that other runs, such as other shards, may use the implementation at the same time.
 	Shared bool
 	// Outlives says that the implementation stays when this process exits, so workers must clean up.

@@ -1,0 +1,157 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/processgroup"
+)
+
+// replicaPrefix starts the value of workerVariable for a worker with its own candidate. A replicaOrder follows.
+const replicaPrefix = "replica:"
+
+// replicaOrder tells a worker what to build and what to run.
+type replicaOrder[T any] struct {
+	Replica     T                     `json:"replica"`
+	Selection   Selection             `json:"selection"`
+	RunID       string                `json:"runID"`
+	Version     string                `json:"version"`
+	Seed        int64                 `json:"seed"`
+	Description candidate.Description `json:"description"`
+}
+
+// replicaMessage is a line that such a worker writes. One field is set.
+type replicaMessage struct {
+	Event  *check.Event       `json:"event,omitempty"`
+	Leaked *candidate.Residue `json:"leaked,omitempty"`
+}
+
+// runReplicated shares the checks between this process and workers that each test their own copy of the candidate, so
+// that no request crosses a process boundary. If workers cannot be started, this process runs their share.
+func runReplicated(ctx context.Context, o Options) error {
+	order, err := json.Marshal(replicaOrder[any]{o.Replica, o.Selection, o.RunID, o.Version, o.Seed, o.Candidate.Describe()})
+	if err != nil {
+		return fmt.Errorf("encode the settings for parallel workers: %w", err)
+	}
+	tickets, err := issueTickets()
+	if err != nil {
+		return fmt.Errorf("create a pipe for parallel workers: %w", err)
+	}
+	defer tickets.Close()
+	var workers sync.WaitGroup
+	failures := make([]error, o.Parallel-1)
+	for i := range failures {
+		cmd, messages, err := startReplica(ctx, order, tickets)
+		if err != nil {
+			if ctx.Err() == nil {
+				fmt.Fprintf(os.Stderr, "warning: running %d processes instead of %d: %v\n", i+1, o.Parallel, err)
+			}
+			break
+		}
+		workers.Go(func() {
+			if err := errors.Join(o.receive(messages), cmd.Wait()); err != nil && ctx.Err() == nil {
+				failures[i] = fmt.Errorf("a worker died: %w", err)
+			}
+		})
+	}
+	runHere(ctx, &o, takeByTicket(tickets))
+	workers.Wait()
+	return errors.Join(failures...)
+}
+
+// startReplica starts a worker. It is killed when the context ends: its candidate goes with it, so nothing is left to clean up.
+func startReplica(ctx context.Context, order []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, nil, err
+	}
+	cmd := exec.CommandContext(ctx, self)
+	cmd.Env = append(os.Environ(), workerVariable+"="+replicaPrefix+string(order))
+	cmd.Stdin, cmd.Stderr = tickets, os.Stderr
+	processgroup.Own(cmd)
+	messages, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	return cmd, messages, err
+}
+
+// receive passes on the messages of a worker until it exits.
+func (o *Options) receive(messages io.ReadCloser) error {
+	defer messages.Close() // a worker that cannot write exits
+	for lines := json.NewDecoder(messages); ; {
+		var m replicaMessage
+		switch err := lines.Decode(&m); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case m.Event != nil:
+			o.Sink(*m.Event)
+		case m.Leaked != nil:
+			o.Leaked(*m.Leaked)
+		}
+	}
+}
+
+// IsReplicaWorker reports whether this process is a worker that must call WorkOnReplica instead of Work.
+func IsReplicaWorker() bool { return strings.HasPrefix(os.Getenv(workerVariable), replicaPrefix) }
+
+// WorkOnReplica builds a candidate from the parent's Options.Replica, runs a share of the checks and returns the exit code.
+func WorkOnReplica[T any](build func(T) (candidate.Candidate, error)) int {
+	if err := workOnReplica(build); err != nil {
+		fmt.Fprintln(os.Stderr, "worker:", err)
+		return 70
+	}
+	return 0
+}
+
+func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
+	var order replicaOrder[T]
+	if err := json.Unmarshal([]byte(strings.TrimPrefix(os.Getenv(workerVariable), replicaPrefix)), &order); err != nil {
+		return fmt.Errorf("read the settings: %w", err)
+	}
+	replica, err := build(order.Replica)
+	if err != nil {
+		return err
+	}
+	messages := json.NewEncoder(os.Stdout)
+	os.Stdout = os.Stderr // whatever else prints must not get between the messages
+	ctx, end := context.WithCancelCause(context.Background())
+	defer end(nil)
+	send := func(m replicaMessage) {
+		if err := messages.Encode(m); err != nil {
+			end(err)
+		}
+	}
+	silence()
+	runHere(ctx, &Options{
+		Selection: order.Selection, RunID: order.RunID, Version: order.Version, Seed: order.Seed,
+		Candidate: describedAs{replica, order.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
+	}, takeByTicket(os.Stdin))
+	if accountable, ok := replica.(candidate.Accountable); ok {
+		leaked, err := accountable.CloseAndAccount(ctx, order.RunID)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "worker: cleaning up:", err)
+		}
+		send(replicaMessage{Leaked: &leaked})
+	}
+	return context.Cause(ctx)
+}
+
+// describedAs gives a replica the description of the parent's candidate, which includes what the user has declared.
+type describedAs struct {
+	candidate.Candidate
+	description candidate.Description
+}
+
+func (d describedAs) Describe() candidate.Description { return d.description }
