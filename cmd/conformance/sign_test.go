@@ -13,19 +13,14 @@ import (
 	"github.com/service-conformance/conformance/framework/report/bundle"
 )
 
-// keyPair makes a pair of minisign keys, the secret one encrypted if there is a password, and returns the paths of their files.
-func keyPair(t *testing.T, password string) (secret, public string) {
+// keyPair makes a pair of minisign keys, and returns the paths of their files.
+func keyPair(t *testing.T) (secret, public string) {
 	t.Helper()
 	p, s, err := minisign.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var text []byte
-	if password == "" {
-		text, err = s.MarshalText()
-	} else {
-		text, err = minisign.EncryptKey(password, s)
-	}
+	text, err := s.MarshalText()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +50,8 @@ func signed(t *testing.T, env []string, secret string) (bundleDir, stderr string
 }
 
 func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
-	secret, public := keyPair(t, "")
-	_, other := keyPair(t, "")
+	secret, public := keyPair(t)
+	_, other := keyPair(t)
 	dir, stderr, code := signed(t, nil, secret)
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d: %s", code, stderr)
@@ -105,8 +100,11 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 }
 
 func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
-	plain, public := keyPair(t, "")
-	encrypted, _ := keyPair(t, "open")
+	plain, public := keyPair(t)
+	encrypted, err := filepath.Abs("testdata/encrypted.key") // a key of minisign.EncryptKey takes seconds and a GiB to open
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, c := range map[string]struct {
 		env    []string
 		secret string
