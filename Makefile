@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean
+.PHONY: mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -148,9 +148,23 @@ compat-baseline: compat
 fuzz:
 	./hack/fuzz.sh $(FUZZ_RUNS)
 
-## bench: compare the reference allocator with Kubernetes' own
+## bench: compare the speed of the working tree with the commit BASE, in COUNT alternating runs of BENCH
+BASE  ?= main
+BENCH ?= reference
 bench: build
+	cd bench && go run . compare -base "$(BASE)" -count $(or $(COUNT),5) $(BENCH)
+
+## bench-allocators: compare the reference allocator with Kubernetes' own
+bench-allocators: build
 	cd bench && go run . allocators
+
+## budget: check the requests, servers, pods and allocated bytes of a reference run against bench/budget.json
+budget:
+	CGO_ENABLED=0 go run ./hack/budget bench/budget.json
+
+## budget-update: record the current counts in bench/budget.json
+budget-update:
+	CGO_ENABLED=0 go run ./hack/budget -write bench/budget.json
 
 ## measure: time RUNS (default: all that do not need Docker) and update docs/performance.md
 measure: build

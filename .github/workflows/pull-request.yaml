@@ -30,6 +30,7 @@ jobs:
         env:
           CONFORMANCE_REQUIRE_ALL_TESTS: "1"
       - run: make compat
+      - run: make budget
       - run: make selftest
       - uses: actions/upload-artifact@v5
         if: ${{ !cancelled() }}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"text/tabwriter"
+)
+
+// compare prints the counts beside the budget, and reports whether one exceeds it by more than its tolerance.
+func compare(out io.Writer, used, budget counts) (exceeded bool) {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "group\tquantity\tused\tbudget\ttolerance\t")
+	for _, group := range slices.Sorted(maps.Keys(used)) {
+		for _, q := range quantities {
+			got, allowed := used[group][q.name], budget[group][q.name]
+			tolerance := q.tolerance
+			if group == racing {
+				tolerance = q.racingTolerance
+			}
+			slack, note := allowed*tolerance/100, ""
+			switch {
+			case got > allowed+slack:
+				exceeded, note = true, "OVER BUDGET"
+			case got < allowed-slack:
+				note = "the budget can be lowered"
+			}
+			fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d%%\t%s\n", group, q.name, got, allowed, tolerance, note)
+		}
+	}
+	_ = table.Flush() // the result does not depend on the table
+	return exceeded
+}
