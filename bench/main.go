@@ -1,5 +1,6 @@
 // Command bench measures this project and writes docs/performance.md from what it measured:
 //
+//	bench compare      the working tree beside a base commit, in alternating runs
 //	bench allocators   the reference allocator beside Kubernetes' own; exit code 1 if it is less than five times as fast
 //	bench runs         runs of the program: wall time, processor time, memory
 //	bench servers      a run on real API servers beside a bare client that sends as many requests
@@ -18,7 +19,8 @@ import (
 	"testing"
 )
 
-const usage = `usage: bench allocators [-count N]
+const usage = `usage: bench compare [-base COMMIT] [-count N] [-bin FILE] NAME...
+       bench allocators [-count N]
        bench runs [-count N] [-bin FILE] [NAME...]
        bench servers [-bin FILE]
        bench page
@@ -31,9 +33,9 @@ func main() {
 	err := run(os.Args[1:], os.Stdout)
 	switch {
 	case errors.Is(err, errUsage):
-		fmt.Fprint(os.Stderr, usage)
+		fmt.Fprintf(os.Stderr, "bench: %v\n%s", err, usage)
 		os.Exit(64)
-	case errors.Is(err, errSlow):
+	case errors.Is(err, errSlow), errors.Is(err, errVerdicts):
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	case err != nil:
@@ -51,16 +53,20 @@ func run(args []string, out io.Writer) error {
 	flags.SetOutput(io.Discard)
 	count := flags.Int("count", 5, "")
 	bin := flags.String("bin", filepath.Join("..", "bin", "conformance"), "")
+	base := flags.String("base", "main", "")
 	if err := flags.Parse(args[1:]); err != nil || *count < 1 {
 		return errUsage
 	}
 	named := flags.Args()
+	known := !slices.ContainsFunc(named, func(n string) bool { return find(n) == nil })
 	switch {
 	case args[0] == "allocators" && len(named) == 0:
 		return measureAllocators(*count, out)
-	case args[0] == "runs" && !slices.ContainsFunc(named, func(n string) bool { return find(n) == nil }):
+	case args[0] == "runs" && known:
 		return measureRuns(*bin, *count, named, out)
-	case args[0] == "runs":
+	case args[0] == "compare" && known && len(named) > 0:
+		return compareRuns(*bin, *base, *count, named, out)
+	case args[0] == "runs" || args[0] == "compare":
 		var names []string
 		for _, c := range cases {
 			names = append(names, c.Name)

@@ -79,6 +79,19 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 Each figure describes the commit named with it, not the current code, and figures from different commits
 are not comparable. Run "make measure" to [measure](../bench) again. Repeated runs show the median and range.
 CPU time is that of the whole machine, including containers, except for builds.
+
+## Keeping it fast
+
+| Command | What it does |
+|---|---|
+| ` + "`make bench BASE=main`" + ` | Builds that commit, runs it and the working tree in turns, and prints the ratios of wall time, CPU time and memory. It fails if a verdict differs. ` + "`BENCH`" + ` names the [runs](../bench/runs.go) and ` + "`COUNT`" + ` the number of pairs. |
+| ` + "`make budget`" + ` | Counts each suite's API requests, server starts, pods and allocated bytes in a seeded reference run. It fails if one exceeds [the budget](../bench/budget.json). CI runs it. |
+| ` + "`make budget-update`" + ` | Rewrites the budget, for example after you add a check. |
+| ` + "`make bench-allocators`" + ` | Compares the reference allocator with Kubernetes' own. |
+
+Server starts and pods must not exceed the budget at all. Requests may exceed it by 2%, because some checks poll, and bytes
+by 10%. The [few checks](../hack/budget/measure.go) whose clients race each other have their own budget, and may use twice its
+requests and bytes.
 {{range .}}
 ## {{.Machine}}
 {{with .Runs}}

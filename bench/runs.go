@@ -26,6 +26,8 @@ type Case struct {
 	Judged bool
 	// Build says that it builds the program: Args are those of make. Nothing is compiled before, and the modules are there.
 	Build bool
+	// Containers says that much of its CPU time is spent by processes that are not its children.
+	Containers bool
 }
 
 // cases are in the order of docs/performance.md. Those that need Docker fail without it; name the others.
@@ -35,7 +37,7 @@ var cases = []Case{
 	{Name: "lab-control-plane", What: "allocation and apischema on kube-apiserver", Args: []string{"run", "--tier", "lab", "--suite", "allocation,apischema"}, Judged: true},
 	{Name: "lab-iptables", What: "proxy on kube-proxy, iptables", Args: []string{"run", "--tier", "lab", "--suite", "proxy"}, Judged: true},
 	{Name: "lab-nftables", What: "proxy on kube-proxy, nftables", Args: []string{"run", "--tier", "lab", "--suite", "proxy", "--proxy-mode", "nftables"}, Judged: true},
-	{Name: "kind", What: "all suites on a new kind cluster (/24, iptables), with making and deleting it", Args: []string{"run", "--tier", "kind", "--service-cidr", "10.96.0.0/24"}, Judged: true},
+	{Name: "kind", What: "all suites on a new kind cluster (/24, iptables), with making and deleting it", Args: []string{"run", "--tier", "kind", "--service-cidr", "10.96.0.0/24"}, Judged: true, Containers: true},
 	{Name: "selftest", What: "self-test: all suites for each fault, with ablations", Args: []string{"selftest"}},
 }
 
@@ -122,41 +124,14 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 	defer os.RemoveAll(dir)
 	var wall, processor, memory []float64
 	for i := range count {
-		args := slices.Clone(c.Args)
-		if c.Judged {
-			args = append(args, "--report-dir", dir)
-		}
-		if !c.Build {
-			args = append(args, strings.Fields(os.Getenv("BENCH_FLAGS"))...) // such as --node-image, which is a machine's
-		}
-		cmd := exec.Command(bin, args...)
-		cmd.Dir = dir
-		if c.Build {
-			if cmd, err = buildIn(dir, args); err != nil {
-				return nil, err
-			}
-		}
-		log, err := os.Create(filepath.Join(dir, "said"))
+		took, err := c.once(bin, dir)
 		if err != nil {
 			return nil, err
 		}
-		cmd.Stdout, cmd.Stderr = log, log
-		begin, worked := time.Now(), processorTime()
-		err = cmd.Run()
-		log.Close()
-		var exit *exec.ExitError
-		if errors.As(err, &exit) && exit.ExitCode() > 2 || err != nil && exit == nil {
-			said, _ := os.ReadFile(filepath.Join(dir, "said"))
-			return nil, fmt.Errorf("%w\n%s", err, said)
+		if !c.Build { // it starts no containers
+			took.cpu = took.machineCPU
 		}
-		wall, worked = append(wall, time.Since(begin).Seconds()), processorTime()-worked
-		if c.Build { // it starts no containers
-			worked = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
-		}
-		processor = append(processor, worked)
-		if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-			memory = append(memory, float64(usage.Maxrss)/1024)
-		}
+		wall, processor, memory = append(wall, took.wall), append(processor, took.cpu), append(memory, took.memory)
 		fmt.Fprintf(out, "%s %d/%d: %.1f s, processor %.1f s\n", c.Name, i+1, count, wall[i], processor[i])
 		if c.Judged {
 			if err := m.read(filepath.Join(dir, "report.json")); err != nil {
@@ -164,11 +139,47 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 			}
 		}
 	}
-	m.Wall, m.Processor = spreadOf(wall), spreadOf(processor)
-	if len(memory) > 0 {
-		m.Memory = spreadOf(memory)
-	}
+	m.Wall, m.Processor, m.Memory = spreadOf(wall), spreadOf(processor), spreadOf(memory)
 	return m, nil
+}
+
+// sample is what one run took, in seconds and MiB. cpu is that of the command and its children, machineCPU that of the whole machine.
+type sample struct{ wall, cpu, machineCPU, memory float64 }
+
+// once runs the case in a directory, which also gets its report.
+func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
+	args := slices.Concat(c.Args, more)
+	if c.Judged {
+		args = append(args, "--report-dir", dir)
+	}
+	if !c.Build {
+		args = append(args, strings.Fields(os.Getenv("BENCH_FLAGS"))...) // such as --node-image, which is a machine's
+	}
+	cmd := exec.Command(bin, args...)
+	cmd.Dir = dir
+	if c.Build {
+		if cmd, err = buildIn(dir, args); err != nil {
+			return s, err
+		}
+	}
+	log, err := os.Create(filepath.Join(dir, "said"))
+	if err != nil {
+		return s, err
+	}
+	cmd.Stdout, cmd.Stderr = log, log
+	begin, worked := time.Now(), processorTime()
+	err = cmd.Run()
+	log.Close()
+	var exit *exec.ExitError
+	if errors.As(err, &exit) && exit.ExitCode() > 2 || err != nil && exit == nil {
+		said, _ := os.ReadFile(filepath.Join(dir, "said"))
+		return s, fmt.Errorf("%w\n%s", err, said)
+	}
+	s = sample{wall: time.Since(begin).Seconds(), machineCPU: processorTime() - worked, cpu: (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()}
+	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
+		s.memory = float64(usage.Maxrss) / 1024
+	}
+	return s, nil
 }
 
 // read takes from a report what was judged.
