@@ -138,6 +138,9 @@ func continued(ctx context.Context, net *check.Network, version string) string {
 		if err := apierrors.FromObject(e.Object); e.Type == watch.Error && (apierrors.IsResourceExpired(err) || apierrors.IsGone(err)) {
 			return "has expired"
 		}
+		if e.Type != watch.Error {
+			break // an expired watch delivers no change
+		}
 	}
 	return "continues"
 }

@@ -45,7 +45,7 @@ func slicesNaming(ctx context.Context, net *check.Network, svc *corev1.Service) 
 func lists(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-		g.Expect(addressesIn(found)).To(ConsistOf(addressesOf(net.PrimaryFamily(), pods...)), "endpoints of Service %s", svc.Name)
+		g.Expect(differences(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...))).To(BeEmpty(), "endpoints of Service %s", svc.Name)
 	})
 }
 
