@@ -86,8 +86,11 @@ type Running struct {
 	Network *dataplane.Place `json:"network,omitempty"`
 }
 
-// alive reports whether all servers run.
+// alive reports whether all servers run. In a lab with nodes only the first counts, because checks restart the others.
 func (r *Running) alive() bool {
+	if r.Network != nil && len(r.Servers) > 0 {
+		return r.Servers[0].Alive()
+	}
 	for _, p := range r.Servers {
 		if !p.Alive() {
 			return false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/internal/apiservers"
 	"github.com/service-conformance/conformance/internal/lab"
+	"github.com/service-conformance/conformance/internal/lab/dataplane"
 	"github.com/service-conformance/conformance/internal/lab/fakes"
 	"github.com/service-conformance/conformance/internal/lab/process"
 	"github.com/service-conformance/conformance/internal/lab/programs"
@@ -230,4 +231,16 @@ func TestADamagedStateIsReported(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	fakes.Must(t, os.Remove(path))
+}
+
+func TestALabWithNodesOutlivesItsFirstAPIServer(t *testing.T) {
+	replaced := process.Self()
+	replaced.PID = -1
+	r := &Running{Network: &dataplane.Place{}, Servers: []process.Identity{process.Self(), replaced}}
+	if !r.alive() {
+		t.Error("a restart of the API server ended the lab")
+	}
+	if r.Servers[0] = replaced; r.alive() {
+		t.Error("the lab outlived the process that holds its namespaces")
+	}
 }
