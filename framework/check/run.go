@@ -278,6 +278,15 @@ func Abort(format string, args ...any) {
 	ginkgo.Fail("unknown: " + reason)
 }
 
+// TooSlow is Abort for a machine that was too busy. The check is retried at the end of the run, when it may be less so.
+func TooSlow(format string, args ...any) {
+	ginkgo.GinkgoHelper()
+	if current != nil {
+		current.transient = true
+	}
+	Abort(format, args...)
+}
+
 // Must aborts the check if err is set: for the arrangements of a check, which say nothing about the candidate.
 // A *candidate.UnavailableError skips the check instead.
 func Must(err error) {

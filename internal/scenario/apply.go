@@ -97,10 +97,11 @@ func (p *Placement) move(state State, do func(request) error) (map[int]*apierror
 	for i := range state.Slices {
 		endpointSlices[state.Slices[i].ID] = p.slice(&state.Slices[i])
 	}
-	if err := removeStale(p.slices, func(id int) bool { return endpointSlices[id] == nil }, do); err != nil {
+	// Services go first: for each UDP endpoint that a Service loses, older kube-proxies run conntrack once per address.
+	if err := removeStale(p.services, func(id int) bool { return !updatable(p.services[id], services[id]) }, do); err != nil {
 		return nil, err
 	}
-	if err := removeStale(p.services, func(id int) bool { return !updatable(p.services[id], services[id]) }, do); err != nil {
+	if err := removeStale(p.slices, func(id int) bool { return endpointSlices[id] == nil }, do); err != nil {
 		return nil, err
 	}
 	rejected := map[int]*apierrors.StatusError{}

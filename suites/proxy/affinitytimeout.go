@@ -96,7 +96,7 @@ func shortest(before, after candidate.Outcome) time.Duration {
 func (v *visitors) keep(ctx context.Context, idle, sticky time.Duration) {
 	ginkgo.GinkgoHelper()
 	if !v.keepIfInTime(ctx, idle, sticky) {
-		check.Abort("no client reconnected within %s, although the check waited only %s", sticky, idle)
+		check.TooSlow("no client reconnected within %s, although the check waited only %s", sticky, idle)
 	}
 }
 
@@ -164,7 +164,7 @@ func onAnyMachine(try func(sticky time.Duration) bool) {
 	ginkgo.GinkgoHelper()
 	const usual, patient = 4 * time.Second, 20 * time.Second
 	if !try(usual) && !try(patient) {
-		check.Abort("the machine is too slow: clients did not reconnect within the session affinity timeout of %s", patient)
+		check.TooSlow("the machine is too slow: clients did not reconnect within the session affinity timeout of %s", patient)
 	}
 }
 

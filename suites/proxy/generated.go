@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		id, options := spec.ProxyEveryWay, []any{check.Timeout(generatedTimeout)}
 		switch group.Kind {
 		case coverage.Update:
-			id = group.Dimension().Requirement
+			id, options = group.Dimension().Requirement, append(options, check.Versions(group.Dimension().Versions))
 		case coverage.Provisioned:
 			id, options = spec.ProxyLoadBalancerCreated, []any{check.Timeout(balancersTimeout)}
 		case coverage.Triples:
@@ -104,10 +104,10 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 			findings = append(findings, st.test(ctx, batch, group.Dimension() == nil)...)
 		}
 	}
-	slices.Sort(missing)
+	missing = slices.Compact(slices.Sorted(slices.Values(missing)))
 	check.Record("scenarios", "%d of %d ran; %d probes held after the last change, and %d could not be sent", len(scenarios), len(rows), st.held, st.skipped)
 	if reduced > 0 {
-		check.Record("reduced", "%d scenarios lacked the values that need %v", reduced, slices.Compact(missing))
+		check.Record("reduced", "%d scenarios lacked the values that need %v", reduced, missing)
 	}
 	if len(findings) > 0 {
 		check.FailWith(st.held > 0, st.diagnose(ctx, findings)...)

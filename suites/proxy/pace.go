@@ -190,6 +190,6 @@ func (s *switching) mustHaveWaited(before, after *metrics, gaps []time.Duration,
 		mean = time.Duration(took / syncs * float64(time.Second))
 	}
 	if slices.Min(gaps)-s.cost-mean < wait {
-		check.Abort("the machine is too slow for this check: a sync takes %s on average, and making and observing a change takes at least %s", mean, s.cost)
+		check.TooSlow("the machine is too slow for this check: a sync takes %s on average, and making and observing a change takes at least %s", mean, s.cost)
 	}
 }

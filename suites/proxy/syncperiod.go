@@ -41,7 +41,7 @@ func newInterfered(ctx context.Context, net *check.Network) *interfered {
 	begun := time.Now()
 	settled(ctx, net, pods[0], check.Host(node.Name))
 	if took := time.Since(begun); took > net.Patiently(repairBound/2) {
-		check.Abort("the machine is too slow: an ordinary change took %s to reach %s, but rules must be restored within %s", took, node.Name, net.Patiently(repairBound))
+		check.TooSlow("the machine is too slow: an ordinary change took %s to reach %s, but rules must be restored within %s", took, node.Name, net.Patiently(repairBound))
 	}
 	// Changes that others make bring the rules back too: nothing of them may reach the node, and what has reached it must be programmed.
 	check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.CutOff))

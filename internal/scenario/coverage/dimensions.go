@@ -15,6 +15,8 @@ type Dimension struct {
 	Name string
 	// Requirement is the one that a test of updates belongs to. It is empty if the dimension has no such test.
 	Requirement spec.ID
+	// Versions restricts that test further than the requirement does.
+	Versions string
 	// values are the alternatives to the default.
 	values []value
 	// when says whether the values are valid, given the dimensions before this one.
@@ -197,7 +199,7 @@ var Dimensions = [...]Dimension{
 		{name: "unset", set: func(d *draft) { d.first.Node = scenario.NoNode }, needs: needs(spec.ProxyEndpointWithoutNodeRemote)},
 		{name: "other", set: func(d *draft) { d.first.Node = scenario.OtherNode }, updatesOnly: true},
 	}},
-	{Name: "endpoints.hints", Requirement: spec.ProxyTopologyHintsUsed, when: func(d *draft) bool { return manual(d) && d.Distribution != "" }, values: []value{
+	{Name: "endpoints.hints", Requirement: spec.ProxyTopologyHintsUsed, Versions: ">=1.31", when: func(d *draft) bool { return manual(d) && d.Distribution != "" }, values: []value{
 		{name: "own-zone", set: hints(func(e *scenario.Endpoint, node int) { e.Zones = []int{node} })},
 		{name: "other-zone", set: hints(func(e *scenario.Endpoint, node int) { e.Zones = []int{2 - node/2*2} })},
 		{name: "incomplete", ignored: "own-zone", set: hints(func(e *scenario.Endpoint, node int) {

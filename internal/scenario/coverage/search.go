@@ -13,6 +13,8 @@ const GroupSize = 8
 // provisionedDimensions are updated behind the implementation's own load balancer.
 var provisionedDimensions = []string{"spec.ports.port", "spec.externalTrafficPolicy", "endpoints.addresses", "endpoints.conditions.ready"}
 
+var sampleSizes = map[Kind]int{Pairs: 10000, Triples: 2500}
+
 // Generate searches for a plan and returns the content of plan.txt. The result is the same every time.
 func Generate() string {
 	var b strings.Builder
@@ -32,7 +34,7 @@ func Generate() string {
 		write(Provisioned, name, updateSearch(dimensionIndex(name), true).run(20))
 	}
 	for _, kind := range []Kind{Pairs, Triples} {
-		rows := combinationSearch(kind).run(2500)
+		rows := combinationSearch(kind).run(sampleSizes[kind])
 		groups := (len(rows) + GroupSize - 1) / GroupSize
 		for g := range groups { // early rows have the most probes, so deal them out
 			var dealt []Row
