@@ -39,10 +39,10 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 	fmt.Fprintln(r.Out)
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
+	if r.onKind { // even a cluster that carries no test traffic runs a DNS server
+		preparing.Go(func() { unfence = r.fence(ctx, i, c) })
+	}
 	if !r.single[i] {
-		if r.onKind {
-			preparing.Go(func() { unfence = r.fence(ctx, i, c) })
-		}
 		outside, remove = r.startOutside(ctx, c)
 	}
 	preparing.Wait()
