@@ -15,14 +15,10 @@ import (
 
 // The kinds of rules.
 type (
-	// An asking rule is a question about a Service.
-	asking = func(*corev1.Service) bool
 	// A wanting rule reports whether a Service is to have a load balancer.
 	wanting = func(w *world, svc *corev1.Service) bool
 	// An updating rule brings a load balancer in step with the nodes that it may use, and with its Service.
 	updating = func(b *balancer, nodes []string, svc *corev1.Service)
-	// A nodal rule is a question about a node.
-	nodal = func(*corev1.Node) bool
 	// An asked rule is what a load balancer learns from the health check node port of a node.
 	asked = func(h *host, port int, ipv6 bool) bool
 )

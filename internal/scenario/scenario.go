@@ -111,7 +111,7 @@ const (
 	BackHalf    Selector = "back"
 )
 
-// Selectors match the backends up to UnreadyBackend, whose Pod is not ready.
+// UnreadyBackend is the last backend that selectors match. Its Pod is not ready.
 const UnreadyBackend = 4
 
 // Selects reports whether the selector matches a backend.

@@ -44,8 +44,6 @@ type (
 	changing = func(rq *request, obj, old object) error
 	// A conflicting rule answers a create that the store has refused.
 	conflicting = func(s *Server, res *resource, obj object, err error) (object, error)
-	// A storing rule stores the successor of an object.
-	storing = func(s *Server, res *resource, old *entry, obj object, writes []write) (*entry, error)
 	// A matching rule makes the filter of a request from its selectors.
 	matching = func(rq *request, options *internalversion.ListOptions) (func(object) bool, error)
 	// A selecting rule returns the field selector that a request may have.
@@ -66,8 +64,6 @@ type (
 	marking = func(s *Server, res *resource, e *entry, marked object) (*entry, error)
 	// A committing rule stores what an update leaves, and ends the transaction.
 	committing = func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error)
-	// A removing rule removes an object that nothing holds, and returns what readers have seen last.
-	removing = func(s *Server, res *resource, e *entry) (object, error)
 	// A deleting rule deletes one object of a collection.
 	deleting = func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error)
 )

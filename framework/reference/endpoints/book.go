@@ -18,8 +18,6 @@ type (
 	selecting = func(t *task, pod *corev1.Pod) bool
 	// A conditioning rule sets a condition of the endpoint that a pod is.
 	conditioning = func(svc *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions)
-	// A porting rule fills in a field of the port of an endpoint from a port of the Service.
-	porting = func(svc *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort)
 	// A numbering rule returns the number of a Service port at a pod, 0 if the pod does not have the port.
 	numbering = func(t *task, p *corev1.ServicePort, pod *corev1.Pod) int32
 	// A distributing rule returns the hints of one of the ready endpoints for a value of trafficDistribution.

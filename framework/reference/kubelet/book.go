@@ -12,14 +12,6 @@ import (
 type (
 	// A telling rule says whether a pod is told of a Service.
 	telling = func(pod *candidate.Pod, svc *corev1.Service) bool
-	// A writing rule adds variables of a Service, whose ports there is at least one of.
-	writing = func(r *Rules, v variables, svc *corev1.Service, ports []corev1.ServicePort)
-	// A merging rule adds a variable of the pod itself to those of Services.
-	merging = func(v variables, name, value string)
-	// A naming rule turns a name of the API into that of a variable, or a part of it.
-	naming = func(name string) string
-	// A replacing rule replaces the references in a value of the pod's own variables.
-	replacing = func(r *Rules, value string, own map[string]string, ofServices variables) string
 )
 
 // book is the rules of environment variables. It is read only once it is in use.

@@ -140,9 +140,9 @@ var startFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("reconnected-proxy-keeps-gone", "The proxy keeps the rules for objects deleted while it was disconnected from the API server.",
-		spec.ProxyGapFollowed), keepsGone(func(b *book) *rule.Rule[func(*Node)] { return reconnected.In(b) })},
+		spec.ProxyGapFollowed), keepsGone(reconnected.In)},
 	{rulebook.Fault("expired-watch-keeps-gone", "After its watches expire, the proxy keeps the rules for objects deleted in the meantime.",
-		spec.ProxyGapFollowed), keepsGone(func(b *book) *rule.Rule[func(*Node)] { return listedAnew.In(b) })},
+		spec.ProxyGapFollowed), keepsGone(listedAnew.In)},
 	{rulebook.Fault("reconnected-proxy-deaf", "The proxy stops applying changes after being disconnected from the API server.",
 		spec.ProxyGapFollowed), func(b *book) { // its watch has ended, and it does not notice
 		reconnected.In(b).Replace(func(n *Node) { n.cutOff = true })

@@ -50,11 +50,9 @@ type (
 	deciding = func(svc *corev1.Service) bool
 	sharing  = func(svc *corev1.Service, i int, isNew bool) bool
 	// Rules for the ranges of the cluster.
-	dividing       = func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error)
-	rangeRemoving  = func(a *addresses, name string)
-	rangeTaking    = func(a *addresses, ip netip.Addr) error
-	rangeGiving    = func(a *addresses, family corev1.IPFamily) (netip.Addr, error)
-	rangesInformed = func(a *addresses, i int, ip netip.Addr)
+	dividing      = func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error)
+	rangeRemoving = func(a *addresses, name string)
+	rangeGiving   = func(a *addresses, family corev1.IPFamily) (netip.Addr, error)
 )
 
 // book is the rules of the Service resource. It is read only once it is in use.
