@@ -59,7 +59,8 @@ func (r *Report) focus(id spec.ID) []string {
 	patterns := []string{string(id)}
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Failure != nil && c.Failure.Diagnosed && c.Requirements[0] != id && c.Violates(id) {
-			return append(patterns, c.Check) // one is enough to reproduce it
+			// One is enough to reproduce it. A list of patterns is split at commas only if it has no ": ".
+			return append(patterns, strings.ReplaceAll(c.Check, ": ", ":?"))
 		}
 	}
 	return patterns

@@ -77,6 +77,9 @@ func newReds(c *spec.Catalogue) *reds {
 
 // note takes note of what a check found.
 func (d *reds) note(x *CheckVerdict) {
+	if x.Failure != nil && x.Failure.Diagnosed { // it may hold only for one combination, so it explains no other failure
+		return
+	}
 	clear(d.ownCause)
 	clear(d.standing)
 	for _, id := range x.Requirements {

@@ -51,8 +51,8 @@ func (e *Environment) Place(slot int, s Scenario) *Placement {
 // Stored returns the Services that exist, by ID. The caller must not modify them.
 func (p *Placement) Stored() map[int]*corev1.Service { return p.stored }
 
-// Apply moves the cluster to the state with an index. It returns the error for each Service that the server rejects,
-// by ID. Any other error ends it.
+// Apply moves the cluster to the state with an index. If the server rejects a Service or one of its EndpointSlices,
+// it goes on, and returns that error under the ID of the Service. Any other error ends it.
 func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
 	p.former = maps.Clone(p.stored)
 	return p.move(p.scenario.States[index], func(r request) error { return p.send(ctx, r) })
@@ -105,16 +105,20 @@ func (p *Placement) move(state State, do func(request) error) (map[int]*apierror
 		return nil, err
 	}
 	rejected := map[int]*apierrors.StatusError{}
-	for _, v := range state.Services {
-		err := p.putService(v.ID, services[v.ID], do)
+	unlessRejected := func(service int, err error) error {
 		if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Code < http.StatusInternalServerError {
-			rejected[v.ID] = status
-		} else if err != nil {
+			rejected[service] = status
+			return nil
+		}
+		return err
+	}
+	for _, v := range state.Services {
+		if err := unlessRejected(v.ID, p.putService(v.ID, services[v.ID], do)); err != nil {
 			return nil, err
 		}
 	}
 	for _, l := range state.Slices {
-		if err := put(p.slices, l.ID, endpointSlices[l.ID], false, do); err != nil {
+		if err := unlessRejected(l.Service, put(p.slices, l.ID, endpointSlices[l.ID], false, do)); err != nil {
 			return nil, err
 		}
 	}

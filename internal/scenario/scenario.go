@@ -2,7 +2,7 @@
 // Nodes, pods and addresses are numbers, which an Environment resolves.
 //
 // The generated checks and the differential tests share this model, its applier (Placement) and its shrinker.
-// The zero value of every optional field is the ordinary case, which lets Shrink work without knowing the fields.
+// The zero value of every optional field is the ordinary case, so Shrink needs to know only the few other fields.
 package scenario
 
 import (

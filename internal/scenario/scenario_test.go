@@ -97,7 +97,7 @@ func TestShrinkLeavesOneChangeAndOneProbe(t *testing.T) {
 			len(last.Services[0].Sources) > 0 && len(last.Slices) > 0 && len(last.Slices[0].Endpoints) > 0
 	}
 	for _, width := range []int{1, 8} {
-		s, _ := Shrink(mustParse(t, update), true, width, func(Scenario) bool { return true }, func(candidates []Scenario) (results []*bool) {
+		s, _ := Shrink(mustParse(t, update), true, width, func(_, _ Scenario) bool { return true }, func(candidates []Scenario) (results []*bool) {
 			for _, c := range candidates {
 				results = append(results, map[bool]*bool{true: new(true)}[fails(c)])
 			}

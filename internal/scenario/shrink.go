@@ -1,10 +1,13 @@
 package scenario
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // Shrink returns the smallest variant of a failing scenario that it finds to fail in the same way, and that failure.
@@ -12,34 +15,112 @@ import (
 // try runs up to width scenarios side by side and returns the failure of each, or nil for one that passes.
 // If it returns no results, Shrink stops with what it has. Only variants that admit accepts are tried, and all of them
 // keep the probes and questions of the last state.
-func Shrink[F any](s Scenario, failure F, width int, admit func(Scenario) bool, try func([]Scenario) []*F) (Scenario, F) {
-	for progress := true; progress; {
-		progress = false
-		for edits := removals(s); len(edits) > 0; {
-			// Each candidate builds on the one before it, so that one round can accept several removals.
-			var candidates []Scenario
-			var remaining [][]removal
-			for current := s; len(edits) > 0 && len(candidates) < width; edits = edits[1:] {
-				if smaller, ok := edits[0].apply(current); ok && admit(smaller) {
-					current, candidates, remaining = smaller, append(candidates, smaller), append(remaining, edits[1:])
+func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller Scenario) bool, try func([]Scenario) []*F) (Scenario, F) {
+	// attempt tries up to width edits, each on its own or each on top of the previous one. It returns those that
+	// were left over, and those after which the scenario still failed.
+	attempt := func(edits []edit, cumulative bool) (rest, harmless []edit, ok bool) {
+		var candidates []Scenario
+		var tried []edit
+		for base := s; len(edits) > 0 && len(candidates) < width; edits = edits[1:] {
+			if smaller, valid := edits[0].apply(base); valid && admit(base, smaller) {
+				if candidates, tried = append(candidates, smaller), append(tried, edits[0]); cumulative {
+					base = smaller
 				}
 			}
-			if len(candidates) == 0 {
-				break
+		}
+		if len(candidates) == 0 {
+			return nil, nil, true
+		}
+		failures := try(candidates)
+		for i, f := range failures {
+			if f == nil {
+				continue
 			}
-			failures := try(candidates)
-			if len(failures) == 0 {
+			if cumulative || harmless == nil {
+				s, failure = candidates[i], *f
+			}
+			harmless = append(harmless, tried[i])
+		}
+		return edits, harmless, len(failures) > 0
+	}
+	for pass, progress := 0, true; progress; pass++ {
+		edits := removals(s)
+		if progress = false; pass < 2 { // no longer, because a removal can undo a simplification
+			edits = slices.Concat(simplifications, edits)
+		}
+		for len(edits) > 0 {
+			rest, harmless, ok := attempt(edits, false)
+			if ok && len(harmless) > 1 {
+				_, _, ok = attempt(harmless[1:], true)
+			}
+			if !ok {
 				return s, failure
 			}
-			for i, f := range failures {
-				if edits = remaining[i]; f == nil {
-					break
-				}
-				s, failure, progress = candidates[i], *f, true
-			}
+			edits, progress = rest, progress || harmless != nil
 		}
 	}
 	return s, failure
+}
+
+// edit returns a scenario, or its JSON form, with something taken out.
+type edit func(Scenario) any
+
+// simplifications reset the properties whose ordinary value is not the zero value.
+var simplifications = []edit{
+	inEveryState(func(s *State) {
+		for _, l := range s.Slices {
+			for i := range l.Endpoints {
+				e := &l.Endpoints[i]
+				e.Ready, e.Serving, e.Terminating = cmp.Or(e.Ready, new(true)), cmp.Or(e.Serving, new(true)), cmp.Or(e.Terminating, new(false))
+			}
+		}
+	}),
+	inEveryState(func(s *State) {
+		for i := range s.Probes {
+			s.Probes[i].From, s.Probes[i].To, s.Probes[i].At = FromPod, ToClusterIP, 0
+		}
+	}),
+	inEveryState(func(s *State) {
+		for i := range s.Probes {
+			s.Probes[i].From = FromPod
+		}
+	}),
+	inEveryState(func(s *State) {
+		for _, v := range s.Services {
+			for i := range v.Ports {
+				v.Ports[i].Protocol = corev1.ProtocolTCP
+			}
+		}
+		for _, l := range s.Slices {
+			for i := range l.Ports {
+				l.Ports[i].Protocol = corev1.ProtocolTCP
+			}
+		}
+	}),
+	inEveryState(func(s *State) {
+		if slices.ContainsFunc(s.Slices, func(l Slice) bool { return l.Family == 4 }) {
+			s.Slices = slices.DeleteFunc(s.Slices, func(l Slice) bool { return l.Family == 6 })
+		}
+		for i := range s.Slices {
+			s.Slices[i].Family = 4
+		}
+		for i := range s.Services {
+			s.Services[i].Families = "4"
+		}
+		for i := range s.Probes {
+			s.Probes[i].Family = 4
+		}
+	}),
+}
+
+func inEveryState(change func(*State)) edit {
+	return func(s Scenario) any {
+		s = Clone(s)
+		for i := range s.States {
+			change(&s.States[i])
+		}
+		return s
+	}
 }
 
 // removal deletes a key or an element from the JSON form of a scenario. A path consists of keys, indexes and everyState.
@@ -48,7 +129,8 @@ type removal []any
 type everyState struct{}
 
 // removals lists the largest first: earlier states, then the same part of every state, then parts of single states.
-func removals(s Scenario) (all []removal) {
+func removals(s Scenario) (edits []edit) {
+	var all []removal
 	states := tree(s)["states"].([]any)
 	for i := len(states) - 2; i >= 0; i-- {
 		all = append(all, removal{"states", i})
@@ -66,7 +148,10 @@ func removals(s Scenario) (all []removal) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b removal) int { return len(a) - len(b) })
-	return append(all, single...)
+	for _, r := range append(all, single...) {
+		edits = append(edits, func(s Scenario) any { return r.from(tree(s)) })
+	}
+	return edits
 }
 
 // paths lists everything below a node. Later elements come first, so that removing one does not shift the others.
@@ -94,8 +179,8 @@ func paths(node any) (all []removal) {
 
 // apply returns false unless the result is valid, differs from s, keeps the tests of the last state, and has no more
 // changes from state to state.
-func (r removal) apply(s Scenario) (Scenario, bool) {
-	edited, _ := json.Marshal(r.from(tree(s))) // scenarios always encode
+func (e edit) apply(s Scenario) (Scenario, bool) {
+	edited, _ := json.Marshal(e(s)) // scenarios always encode
 	smaller, err := Parse(edited)
 	if err != nil || tests(smaller) != tests(s) || changes(smaller) > changes(s) {
 		return s, false

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -87,13 +88,16 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 	rows, err := group.Rows()
 	check.Must(err)
 	var scenarios []scenario.Scenario
-	var missing []spec.ID
 	reduced := 0
 	for i := range rows {
-		lacks := slices.DeleteFunc(rows[i].Needs(), func(id spec.ID) bool { return st.supports(id) })
-		missing, reduced = append(missing, lacks...), reduced+min(len(lacks), 1)
+		if !st.supports(rows[i].Needs()...) {
+			reduced++
+		}
 		if s, ok := rows[i].Scenario(func(needs []spec.ID) bool { return st.supports(needs...) }); ok {
 			scenarios = append(scenarios, s)
+			for _, feature := range featuresOf(s) {
+				st.net.Claims(feature) // records the use
+			}
 		}
 	}
 	var findings []finding
@@ -104,13 +108,17 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 			findings = append(findings, st.test(ctx, batch, group.Dimension() == nil)...)
 		}
 	}
-	missing = slices.Compact(slices.Sorted(slices.Values(missing)))
+	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
 	check.Record("scenarios", "%d of %d ran; %d probes held after the last change, and %d could not be sent", len(scenarios), len(rows), st.held, st.skipped)
-	if reduced > 0 {
-		check.Record("reduced", "%d scenarios lacked the values that need %v", reduced, missing)
+	if len(missing) > 0 {
+		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
 	if len(findings) > 0 {
-		check.FailWith(st.held > 0, st.diagnose(ctx, findings)...)
+		var updated spec.ID
+		if d := group.Dimension(); d != nil {
+			updated = d.Requirement
+		}
+		check.FailWith(st.held > 0, st.diagnose(ctx, findings, updated)...)
 	}
 	if st.held > 0 {
 		return

@@ -13,35 +13,37 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/scenario"
 	"github.com/service-conformance/conformance/internal/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/scenario/oracle"
 )
 
 // A check diagnoses at most maxFindings kinds of failure, and starts no further round of shrinking after shrinkFor.
 const (
 	maxFindings = 3
-	shrinkFor   = 45 * time.Second
+	shrinkFor   = time.Minute
 )
 
-// diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names a more basic one.
-func (st *stage) diagnose(ctx context.Context, all []finding) (diagnosed []check.Finding) {
+// diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
+// updated is the requirement of the field that the scenarios update, if there is one.
+func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
 	ginkgo.GinkgoHelper()
 	deadline := time.Now().Add(st.net.Patiently(shrinkFor))
+	if st.net.Has(spec.VirtualClock) {
+		deadline = deadline.Add(generatedTimeout) // nothing waits there, and the result should not depend on the load
+	}
 	if i := slices.IndexFunc(all, func(f finding) bool { return f.control }); i >= 0 {
 		all, deadline = all[i:i+1], time.Time{} // a plain Service fails, which explains the rest
 	}
 	if st.env.AwaitIngress != nil {
 		deadline = time.Time{} // each attempt would provision a load balancer
 	}
-	rank := map[spec.Level]int{spec.Should: 1, spec.May: 2}
-	slices.SortStableFunc(all, func(a, b finding) int {
-		return rank[spec.Default().Get(a.requirement).Level] - rank[spec.Default().Get(b.requirement).Level]
-	})
+	slices.SortStableFunc(all, func(a, b finding) int { return b.weight() - a.weight() })
 	var tried []spec.ID
 	for _, f := range all {
 		if slices.Contains(tried, f.requirement) || len(diagnosed) == maxFindings {
 			continue
 		}
 		tried = append(tried, f.requirement)
-		f = st.shrink(ctx, f, deadline)
+		f = st.shrink(ctx, f, updated, deadline)
 		if !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
 			last := f.scenario.States[len(f.scenario.States)-1]
 			probe := fmt.Sprintf("# then connect %s", last.Probes[0])
@@ -54,49 +56,57 @@ func (st *stage) diagnose(ctx context.Context, all []finding) (diagnosed []check
 	return diagnosed
 }
 
-func (st *stage) shrink(ctx context.Context, f finding, deadline time.Time) finding {
+func (f *finding) weight() int {
+	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
+}
+
+// shrink keeps the level of the requirement. It observes without controls, so it must not change the verdict of a run.
+func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	premise := func(s scenario.Scenario) (spec.ID, bool) {
 		last := len(s.States) - 1
 		out, specified := st.cluster.Expect(s, last, s.States[last].Probes[0])
 		return out.Premise, specified && st.supports(out.Requirements()...)
 	}
-	original, _ := premise(f.scenario)
 	// Removing a field can itself be a special case, such as an unset condition, which would take the blame.
-	admit := func(s scenario.Scenario) bool {
-		id, ok := premise(s)
-		return ok && (id == "" || id == original)
+	admit := func(current, smaller scenario.Scenario) bool {
+		before, _ := premise(current)
+		after, ok := premise(smaller)
+		return ok && (after == "" || after == before)
 	}
+	minimal := true
 	_, f = scenario.Shrink(f.scenario, f, st.width(), admit, func(candidates []scenario.Scenario) (results []*finding) {
-		if time.Now().After(deadline) {
+		if minimal = time.Now().Before(deadline); !minimal {
 			return nil
 		}
 		var batch []*member
 		for _, s := range candidates {
 			batch = append(batch, st.member(s, false))
 		}
-		synced := true
 		st.play(ctx, batch, false, func(what string, cases []check.Case) (observations []check.Observation) {
 			for range 2 { // controllers may need the second turn
-				synced = synced && st.sync(ctx)
+				minimal = minimal && st.sync(ctx)
 				if observations = st.net.Glance(ctx, what, cases...); !slices.ContainsFunc(observations, func(o check.Observation) bool { return o.Failure != "" }) {
 					break
 				}
 			}
 			return observations
 		})
-		if !synced {
+		if !minimal {
 			return nil
 		}
 		for _, m := range batch {
 			var result *finding
-			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) {
+			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) && m.findings[0].weight() == f.weight() {
 				result = &m.findings[0]
 			}
 			results = append(results, result)
 		}
 		return results
 	})
+	if narrower := oracle.Narrow(f.scenario, f.requirement, updated); minimal && st.supports(narrower) {
+		f.requirement = narrower
+	}
 	return f
 }
 

@@ -173,17 +173,15 @@ const shrinkWidth = 8
 // Shrink returns the smallest scenario that it finds with a difference of the same class, even if the context ends.
 // It uses the first slots, so nothing else may be compared meanwhile.
 func (p *Pair) Shrink(ctx context.Context, s scenario.Scenario, d Difference) (_ scenario.Scenario, _ Difference, err error) {
-	s, d = scenario.Shrink(s.Focus(d.State, d.Test), d, shrinkWidth, func(scenario.Scenario) bool { return true }, func(candidates []scenario.Scenario) []*Difference {
+	s, d = scenario.Shrink(s.Focus(d.State, d.Test), d, shrinkWidth, func(_, _ scenario.Scenario) bool { return true }, func(candidates []scenario.Scenario) []*Difference {
 		results, errs := make([]*Difference, len(candidates)), make([]error, len(candidates))
 		var running sync.WaitGroup
 		for i, smaller := range candidates {
 			running.Go(func() {
-				found, err := p.Compare(ctx, i, smaller)
+				var found []Difference
+				found, errs[i] = p.Compare(ctx, i, smaller)
 				if k := slices.IndexFunc(found, func(f Difference) bool { return f.Kind == d.Kind && f.Tolerated == "" }); k >= 0 {
 					results[i] = &found[k]
-				}
-				if !apierrors.IsInvalid(err) { // a smaller EndpointSlice need not be valid
-					errs[i] = err
 				}
 			})
 		}

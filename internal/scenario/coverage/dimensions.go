@@ -141,7 +141,7 @@ var Dimensions = [...]Dimension{
 		{name: "another", set: ingress(3), updatesOnly: true},
 		{name: "two", set: ingress(3, 2)},
 	}},
-	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeVIP, when: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []value{
+	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeProxy, when: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []value{
 		{name: "VIP", set: ipMode(corev1.LoadBalancerIPModeVIP), ignored: "Proxy", needs: needs(spec.ProxyLoadBalancerIPModeVIP)},
 		{name: "Proxy", set: ipMode(corev1.LoadBalancerIPModeProxy), needs: needs(spec.ProxyLoadBalancerIPModeProxy)},
 	}},

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 // Answer is the result of one request.
@@ -34,7 +35,7 @@ func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.
 			broken = cmp.Or(broken, o.served)
 		case a.Backend < 0:
 		case !o.Backends.Has(a.Backend):
-			return cmp.Or(o.Premise, o.excluded[a.Backend])
+			return o.blame(o.excluded[a.Backend])
 		case a.Port != o.Port:
 			broken = spec.ProxyTargetPortNumber
 		case o.KeepsSource && !a.SourceKept:
@@ -47,15 +48,56 @@ func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.
 	if o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || o.Each && complete && seen != o.Backends {
 		broken = cmp.Or(broken, o.spread)
 	}
-	if broken == "" {
-		return ""
+	return o.blame(broken)
+}
+
+// blame returns the premise in place of a broken requirement, unless that would make a MUST out of a SHOULD.
+func (o *Outcome) blame(broken spec.ID) spec.ID {
+	if broken == "" || o.Premise == "" || isMust(o.Premise) && !isMust(broken) {
+		return broken
 	}
-	return cmp.Or(o.Premise, broken)
+	return o.Premise
+}
+
+func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
+
+// Narrow returns a more specific requirement for a Service that was merely unreachable, or reached too few backends.
+// The scenario must be minimal, so that the failure needs every setting that is left. updated is the requirement of
+// the field that it updates, if that is known.
+func Narrow(s scenario.Scenario, broken, updated spec.ID) spec.ID {
+	last := &s.States[len(s.States)-1]
+	p := last.Probes[0]
+	v := last.Service(p.Service)
+	if v == nil || !slices.Contains([]spec.ID{reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected}, broken) {
+		return broken
+	}
+	for _, c := range []struct {
+		needed      bool
+		requirement spec.ID
+	}{
+		{len(s.States) > 1 && updated != "" && isMust(updated), updated},
+		{len(v.Sources) > 0, spec.ProxyLoadBalancerSourceRanges},
+		{v.Affinity, spec.ProxyAffinityClientIP},
+		{p.To == scenario.ToHealth, broken},
+		{v.ExternalLocal && p.To == scenario.ToClusterIP, spec.ProxyExternalPolicyScope},
+		{v.ExternalLocal, spec.ProxyExternalLocalNodeEndpoints},
+		{v.InternalLocal && p.To != scenario.ToClusterIP, spec.ProxyInternalPolicyScope},
+		{v.InternalLocal, spec.ProxyInternalLocalNodeEndpoints},
+		{v.Families != "4", spec.ProxyDualStackAddresses},
+		{len(v.Ports) > 1, spec.ProxyPortsIndependent},
+		{p.To != scenario.ToClusterIP, reachable[p.To]},
+		{v.Type != "", spec.ProxyVIPForEveryType},
+	} {
+		if c.needed {
+			return c.requirement
+		}
+	}
+	return broken
 }
 
 // Requirements lists all that Violation can return, and all that the outcome rests on.
 func (o *Outcome) Requirements() []spec.ID {
-	ids := append([]spec.ID{o.Premise, o.served, o.spread, o.source}, o.excluded[:]...)
+	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source}, o.excluded[:]...)
 	if o.Port != 0 {
 		ids = append(ids, spec.ProxyTargetPortNumber)
 	}

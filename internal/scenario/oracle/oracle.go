@@ -53,11 +53,13 @@ type Outcome struct {
 	Behavior
 	// SameBackend means that the backend must be the one that answered this probe in the previous state.
 	SameBackend bool
-	// Premise is a requirement that the whole outcome rests on, if there is one. Any violation breaks that one.
+	// Premise is a requirement that the whole outcome rests on, if there is one. It takes the blame for a violation.
 	Premise spec.ID
 
 	// served is broken by a missing answer, spread by the wrong distribution, and source by the wrong client address.
 	served, spread, source spec.ID
+	// needs is a requirement that must apply too, but that no violation names.
+	needs spec.ID
 	// excluded has, for each backend that may not answer, the requirement that rules it out.
 	excluded [scenario.Backends]spec.ID
 }
@@ -171,7 +173,7 @@ func addressOf(v *scenario.Service, p scenario.Probe) (address, bool) {
 	if v == nil || p.Port >= len(v.Ports) {
 		return address{}, false
 	}
-	a := address{to: p.To, family: p.Family, port: v.Ports[p.Port], external: -1}
+	a := address{to: p.To, family: p.Family, port: numbered(v, p.Port), external: -1}
 	switch {
 	case p.To == scenario.ToExternal && p.At < len(v.External):
 		a.external = v.External[p.At]
@@ -182,12 +184,20 @@ func addressOf(v *scenario.Service, p scenario.Probe) (address, bool) {
 	return a, ok && v.Provisioned == (p.From == scenario.FromBalancer)
 }
 
+// numbered returns a port. If it has no number, it gets a stand-in for the default, which depends on its index.
+func numbered(v *scenario.Service, index int) scenario.Port {
+	port := v.Ports[index]
+	port.Number = cmp.Or(port.Number, -int32(index+1))
+	return port
+}
+
 // on returns the port of a Service that has the address.
 func (a *address) on(v *scenario.Service) (scenario.Port, bool) {
 	if v == nil || !v.HasClusterIP() || !a.inFamilyOf(v) || !a.belongsTo(v) {
 		return scenario.Port{}, false
 	}
-	for _, port := range v.Ports {
+	for i := range v.Ports {
+		port := numbered(v, i)
 		same := port.Number == a.port.Number
 		if a.to == scenario.ToNodePort { // the API server keeps a node port with the port's name
 			same = port.Name == a.port.Name && (port.NodePort == a.port.NodePort || port.NodePort == 0)

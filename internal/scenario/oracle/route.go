@@ -31,7 +31,9 @@ var reachable = map[scenario.To]spec.ID{
 func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 	v, p := r.service, r.probe
 	r.served, r.spread, r.Each = reachable[p.To], spec.ProxyEveryEndpointSelected, true
-	if port.Protocol == corev1.ProtocolUDP && p.To != scenario.ToHealth {
+	if port.Protocol == corev1.ProtocolUDP && p.To == scenario.ToHealth {
+		r.needs = spec.ProxyUDPForwarded
+	} else if port.Protocol == corev1.ProtocolUDP {
 		r.served = spec.ProxyUDPForwarded
 	}
 	if !r.collect(state, port) {
@@ -58,7 +60,7 @@ func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 		r.keepUsable(spec.ProxyTerminatingClusterUsed)
 		r.Each, r.Premise = false, spec.ProxyLoadBalancerCreated
 		if local {
-			r.Premise = spec.ProxyLoadBalancerLocal
+			r.Premise, r.needs = spec.ProxyLoadBalancerLocal, spec.ProxyHealthCheckLocalEndpoints
 		}
 	case local:
 		if !r.keepLocal() {

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
+	t.Parallel()
+	for fault, want := range map[string]struct {
+		broken spec.ID
+		// needed is in the commands that reproduce it, and patches is the number of updates among them.
+		needed  string
+		patches int
+	}{
+		"source-ranges-added-ignored": {spec.ProxyLoadBalancerSourceRanges, `-p '{"spec":{"loadBalancerSourceRanges":`, 1},
+		"source-ranges-of-ipv4-only":  {spec.ProxyLoadBalancerSourceRanges, `"addressType":"IPv6"`, 0},
+		"node-port-outlives-type":     {spec.ProxyAddressWithdrawn, "former nodePort", 1},
+	} {
+		dir := t.TempDir()
+		stdout, stderr, code := conformance(t, dir, "run", "--fault", fault, "--focus", "*generated: update of spec.*", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil || code != report.ExitNonConformant {
+			t.Fatalf("%s: %v, exit code %d\n%s%s", fault, err, code, stdout, stderr)
+		}
+		if len(r.Roots) != 1 || r.Roots[0].Requirement != want.broken {
+			t.Errorf("%s: %s", fault, r.RootsLine())
+		}
+		for _, c := range r.Checks {
+			if c.Failure == nil {
+				continue
+			}
+			commands := strings.Join(c.Failure.Reproduce, "\n")
+			patches := strings.Count(commands, "kubectl patch") - strings.Count(commands, "--subresource=status")
+			if !strings.Contains(commands, want.needed) || patches != want.patches || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
+				t.Errorf("%s: %s:\n%s", fault, c.Check, commands)
+			}
+			if c.Requirements[0] != want.broken && !strings.Contains(stdout, "--focus '"+string(want.broken)+",") {
+				t.Errorf("%s: the rerun command selects no check that diagnosed it:\n%s", fault, stdout)
+			}
+		}
+	}
+}
+
+func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
+	files, err := bundle.Open(certified(t, "diagnosed"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	suite, err := suiteOfProgram()
+	if err != nil {
+		t.Fatal(err)
+	}
+	violated := []spec.ID{spec.ProxyHairpin, spec.ProxyExternalLocalDrops}
+	build := func(diagnosed bool, expected ...spec.ID) *report.Report {
+		r, err := report.Decode(files[report.JSONFile])
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := report.Run{SuiteVersion: r.SuiteVersion, Candidate: r.Candidate, Started: r.Started, Seed: r.Seed, Planned: len(r.Checks), Selection: r.Selection, Submitter: r.Submitter}
+		for _, id := range expected {
+			run.Expectations.Deviations = append(run.Expectations.Deviations, report.Expectation{Requirement: id, Check: "*: generated: *", Reason: "Known."})
+		}
+		var results []check.Result
+		for _, c := range r.Checks {
+			if strings.HasSuffix(c.Check, "generated: pairs 1") {
+				c.Result.Verdict, c.Requirements = check.NonConformant, slices.Concat(c.Requirements, violated)
+				c.Failure = &check.Failure{Message: "two failures", Location: "suites/x.go:1", Violated: violated, Diagnosed: diagnosed}
+			}
+			results = append(results, c.Result)
+		}
+		return report.Build(run, results)
+	}
+	if code := build(true, violated[0]).ExitCode(); code != report.ExitNonConformant {
+		t.Errorf("one expected failure hid the other: exit code %d", code)
+	}
+	if code := build(true, violated...).ExitCode(); code != report.ExitConformant {
+		t.Errorf("both failures are expected: exit code %d", code)
+	}
+	for diagnosed, valid := range map[bool]bool{true: true, false: false} {
+		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(diagnosed)), suite); (len(findings) == 0) != valid {
+			t.Errorf("diagnosed=%t: findings %q", diagnosed, findings)
+		}
+	}
+}
