@@ -58,6 +58,20 @@ func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*api
 	return p.move(p.scenario.States[index], func(r request) error { return p.send(ctx, r) })
 }
 
+// StatusOverwritten reports whether something else has set the load balancer IPs of a Service that is not Provisioned.
+func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error) {
+	written := p.services[id]
+	if written == nil || p.state.Service(id).Provisioned {
+		return false, nil
+	}
+	now, err := p.env.API.CoreV1().Services(p.env.Namespace).Get(ctx, written.Name, metav1.GetOptions{})
+	if err != nil {
+		return false, err
+	}
+	sameIP := func(a, b corev1.LoadBalancerIngress) bool { return a.IP == b.IP }
+	return !slices.EqualFunc(now.Status.LoadBalancer.Ingress, written.Status.LoadBalancer.Ingress, sameIP), nil
+}
+
 // Remove deletes all objects.
 func (p *Placement) Remove(ctx context.Context) error {
 	_, err := p.move(State{}, func(r request) error { return p.send(ctx, r) })

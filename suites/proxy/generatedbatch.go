@@ -95,7 +95,7 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 			trials, cases := st.trials(batch, active, index, flows, counts)
 			if len(cases) > 0 {
 				for i, o := range observe(what, cases) {
-					st.record(&trials[i], o, index, counts)
+					st.record(ctx, &trials[i], o, index, counts)
 				}
 			}
 		}
@@ -145,12 +145,18 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 	return trials, cases
 }
 
-func (st *stage) record(t *trial, o check.Observation, index int, counts bool) {
+func (st *stage) record(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
+	ginkgo.GinkgoHelper()
 	switch {
 	case o.Failure != "":
 		requirement := t.violation(o.Outcomes, false)
 		if requirement == "" {
 			requirement = t.violation(o.Outcomes, true)
+		}
+		overwritten, err := t.placement.StatusOverwritten(ctx, t.probe.Service)
+		if check.Must(err); overwritten && t.probe.To == scenario.ToIngress { // not the proxy's fault
+			requirement = spec.ProxyLoadBalancerClassIgnored
+			o.Failure += "\nsomething replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass"
 		}
 		t.stopped, t.findings = true, append(t.findings, finding{t.Focus(index, t.probe), requirement, o.Failure, t.control})
 		return
