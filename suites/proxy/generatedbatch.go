@@ -93,7 +93,7 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 		// A UDP flow that starts before its Service is programmed is a different subject, so flows come second.
 		for _, flows := range []bool{false, true} {
 			trials, cases := st.trials(batch, active, index, flows, counts)
-			if len(cases) > 0 {
+			if len(cases) > 0 || !flows { // an observer may have to wait for a state that has no probes
 				for i, o := range observe(what, cases) {
 					st.record(ctx, &trials[i], o, index, counts)
 				}
