@@ -123,6 +123,9 @@ func (st *stage) sync(ctx context.Context) bool {
 // featuresOf lists the optional features that a scenario uses.
 func featuresOf(s scenario.Scenario) (features []string) {
 	for _, state := range s.States {
+		if slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return p.To == scenario.ToHealth }) {
+			features = append(features, spec.FeatureHealthCheckNodePort)
+		}
 		for _, v := range state.Services {
 			for feature, used := range map[string]bool{
 				spec.FeatureNodePort: v.Type == corev1.ServiceTypeNodePort, spec.FeatureLoadBalancer: v.IsLoadBalancer(),
