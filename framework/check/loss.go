@@ -73,7 +73,13 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	lost := len(outcomes) - len(rest)
-	if c.Want.Silent || lost == 0 || len(rest) == 0 || lost > max(1, len(outcomes)/lostOf) {
+	unaccepted := 0 // a connection that was accepted and then timed out may have reached a backend that is short of CPU
+	for _, o := range outcomes {
+		if o.Result == candidate.Dropped && !o.Stranger {
+			unaccepted++
+		}
+	}
+	if c.Want.Silent || lost == 0 || len(rest) == 0 || unaccepted > max(1, len(outcomes)/lostOf) {
 		return false
 	}
 	if still, ok := c.Want.again(); ok {
