@@ -73,6 +73,9 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	lost := len(outcomes) - len(rest)
+	if len(rest) == 0 && lost > 0 && c.Payload > 0 && !c.Want.Silent {
+		return true // on a busy machine, a large payload can exceed the default timeout every time
+	}
 	unaccepted := 0 // a connection that was accepted and then timed out may have reached a backend that is short of CPU
 	for _, o := range outcomes {
 		if o.Result == candidate.Dropped && !o.Stranger {

@@ -17,3 +17,13 @@ func TestConnectionsToASlowBackendAreRetriedHoweverMany(t *testing.T) {
 		}
 	}
 }
+
+func TestPayloadsThatAllTimedOutAreRetried(t *testing.T) {
+	want := AnsweredBy(candidate.Pod{PodName: candidate.PodName{Name: "app"}})
+	timedOut := slices.Repeat([]candidate.Outcome{{Result: candidate.Dropped}}, 2)
+	for payload, retried := range map[int]bool{0: false, 1 << 20: true} {
+		if got := fewLost(&Case{Want: want, Payload: payload}, timedOut); got != retried {
+			t.Errorf("payload of %d bytes: retried=%t", payload, got)
+		}
+	}
+}
