@@ -1,6 +1,7 @@
 package clusterrun
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -81,9 +82,12 @@ func TestClustersWithOneNodeSpendNoTimeOnTraffic(t *testing.T) {
 func FuzzRecordFilter(f *testing.F) {
 	f.Add("one\ntwo", uint(3))
 	f.Add(recordMark+"no record", uint(20))
+	f.Add(recordMark+`{"truncated":`, uint(20))
 	f.Fuzz(func(t *testing.T, text string, cut uint) {
-		if strings.Contains(text, recordMark) && strings.ContainsAny(text, "{l") {
-			t.Skip("it may hold a record, or null")
+		for line := range strings.Lines(text) {
+			if data, marked := strings.CutPrefix(line, recordMark); marked && json.Unmarshal([]byte(data), &record{}) == nil {
+				t.Skip("the text contains a record")
+			}
 		}
 		var stream, out strings.Builder
 		Relay{&stream}.Planned(7)
