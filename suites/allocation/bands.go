@@ -92,7 +92,7 @@ func beRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, sprea
 	addrs := sample(ctx, cp, n)
 	check.Deciding(func() {
 		for _, addr := range addrs {
-			Expect(cp.CIDR().Contains(addr)).To(BeTrue(), "the address %s lies in %s", addr, cp.CIDR())
+			Expect(cp.CIDR().Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cp.CIDR())
 		}
 	}, spec.AllocDynamicInRange)
 	check.Deciding(func() {
@@ -205,7 +205,7 @@ func sample(ctx context.Context, cp *check.ControlPlane, n int) []netip.Addr {
 		Expect(a).To(check.BeAccepted())
 		addrs[i] = clusterIP(a)
 	}
-	check.RecordAddresses("sample", fmt.Sprintf("%d dynamic addresses, the first of them %v", n, addrs[:min(n, 8)]), cp.CIDR(), addrs, 0)
+	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", n, addrs[:min(n, 8)]), cp.CIDR(), addrs, 0)
 	return addrs
 }
 
@@ -218,7 +218,7 @@ func beSpread(cidr netip.Prefix, addrs []netip.Addr) {
 		from := check.AddressPlus(b.DynamicFirst, new(big.Int).Mul(quarter, big.NewInt(i)))
 		to := check.AddressPlus(from, quarter)
 		in := func(addr netip.Addr) bool { return !addr.Less(from) && (i == 3 || addr.Less(to)) }
-		Expect(slices.ContainsFunc(addrs, in)).To(BeTrue(), "one of %d dynamic addresses lies in quarter %d of the upper band, from %s", len(addrs), i+1, from)
+		Expect(slices.ContainsFunc(addrs, in)).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
 	}
 }
 
@@ -226,6 +226,6 @@ func beSpread(cidr netip.Prefix, addrs []netip.Addr) {
 func beInNoOrder(addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	descending := func(a, b netip.Addr) int { return b.Compare(a) }
-	Expect(slices.IsSortedFunc(addrs, netip.Addr.Compare)).To(BeFalse(), "%d dynamic addresses were handed out in ascending order: %v", len(addrs), addrs)
-	Expect(slices.IsSortedFunc(addrs, descending)).To(BeFalse(), "%d dynamic addresses were handed out in descending order: %v", len(addrs), addrs)
+	Expect(slices.IsSortedFunc(addrs, netip.Addr.Compare)).To(BeFalse(), "%d addresses were dynamically allocated in ascending order: %v", len(addrs), addrs)
+	Expect(slices.IsSortedFunc(addrs, descending)).To(BeFalse(), "%d addresses were dynamically allocated in descending order: %v", len(addrs), addrs)
 }

@@ -56,7 +56,7 @@ func createOnChosen(ctx context.Context, cp *check.ControlPlane, cidr netip.Pref
 	if !slices.ContainsFunc(tried, func(ip netip.Addr) bool { return !used[ip] }) {
 		check.Abort("all %d randomly chosen addresses in %s are in use; the Service CIDR is too full for this check", attempts, cidr)
 	}
-	ginkgo.Fail(fmt.Sprintf("none of %d addresses of %s chosen at random could be named: %s", attempts, cidr, last))
+	ginkgo.Fail(fmt.Sprintf("requests for %d randomly chosen cluster IPs in %s were all rejected; last response: %s", attempts, cidr, last))
 	return nil
 }
 

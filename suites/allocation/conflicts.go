@@ -179,7 +179,7 @@ func oneWon(answers []check.Response, refused OmegaMatcher) *corev1.Service {
 		}
 	}
 	created := winners(answers)
-	Expect(created).To(HaveLen(1), "Services that %d clients created at a time", racers)
+	Expect(created).To(HaveLen(1), "Services created by %d concurrent clients", racers)
 	return created[0]
 }
 
@@ -199,10 +199,10 @@ var onAllocation = []string{"allocat", "address", "clusterip", "cluster ip", " i
 // speakOfAllocation demands that a refusal says that it is about the allocation of an address.
 func speakOfAllocation(a check.Response) {
 	ginkgo.GinkgoHelper()
-	Expect(a.Accepted()).To(BeFalse(), "a create was accepted that cannot be given an address: %s", a)
-	Expect(a.Status).NotTo(BeNil(), "a refusal comes with a Status: %s", a)
+	Expect(a.Accepted()).To(BeFalse(), "a Service was created although its cluster IP cannot be allocated: %s", a)
+	Expect(a.Status).NotTo(BeNil(), "the error response must be a Status object: %s", a)
 	said := " " + strings.ToLower(a.Status.Message) + " "
-	Expect(slices.ContainsFunc(onAllocation, func(word string) bool { return strings.Contains(said, word) })).To(BeTrue(), "the message speaks of an address: %q", a.Status.Message)
+	Expect(slices.ContainsFunc(onAllocation, func(word string) bool { return strings.Contains(said, word) })).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
 }
 
 // nextAdded returns the next Service that a watch sees for the first time, while it is being created or later.
@@ -244,7 +244,7 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 		Expect(a).To(check.BeAccepted())
 		ip := a.Service.Spec.ClusterIP
 		other, taken := owner[ip]
-		Expect(taken).To(BeFalse(), "%s belongs to %s/%s and was given to %s/%s", ip, other.namespace, other.name, k.namespace, k.name)
+		Expect(taken).To(BeFalse(), "%s belongs to %s/%s and was also allocated to %s/%s", ip, other.namespace, other.name, k.namespace, k.name)
 		holds[k], owner[ip] = ip, k
 	}
 	var keys []key
@@ -263,7 +263,7 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 			if cp.CIDR().IsValid() && random.IntN(3) == 0 { // an address that is free to be named
 				named := createOnChosen(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
 				ip := named.Spec.ClusterIP
-				Expect(owner).NotTo(HaveKey(ip), "addresses that Services had when %s was given to %s/%s", ip, named.Namespace, named.Name)
+				Expect(owner).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
 				k := key{named.Namespace, named.Name}
 				holds[k], owner[ip] = ip, k
 				keys = append(keys, k)

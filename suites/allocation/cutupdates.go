@@ -62,19 +62,19 @@ func (u updated) isOfOne(ctx context.Context, cp *check.ControlPlane) {
 			cut++
 		}
 		next := w.next(cp)
-		check.Converge(ctx, fmt.Sprintf("%s is the Service's, or free", u.what), named, func(g Gomega) {
+		check.Converge(ctx, fmt.Sprintf("%s is either assigned to that Service or free", u.what), named, func(g Gomega) {
 			now := cp.Get(ctx, before.Name)
 			g.Expect(now).To(check.BeAccepted())
 			if w.isHeldBy(now.Service) {
 				stored++
 				return
 			}
-			g.Expect(cp.Create(ctx, next)).To(check.BeAccepted(), "%s, which the update of %s had asked for, whose client went away after %s", u.what, before.Name, patience)
+			g.Expect(cp.Create(ctx, next)).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.what, before.Name, patience)
 		})
 		cp.Do(ctx, http.MethodDelete, cp.Path(next.Name), "", nil)
 		Expect(cp.Delete(ctx, before.Name)).To(check.BeAccepted())
 	}
-	check.Record("updates", "%d, of which %d were made, and the client of %d went away", sent, stored, cut)
+	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, cut)
 }
 
 // isHeldBy reports whether a Service has what an update asked for.

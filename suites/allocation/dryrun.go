@@ -19,7 +19,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			ip := freeAddress(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
 			Expect(cp.Create(ctx, svc, check.DryRun())).To(check.BeAccepted())
-			Expect(cp.Get(ctx, "tried").Code).To(Equal(404), "the code of reading a Service that was created dry")
+			Expect(cp.Get(ctx, "tried").Code).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		})
 

@@ -145,7 +145,7 @@ func leaveFree(ctx context.Context, cp *check.ControlPlane, family corev1.IPFami
 		if !next.Accepted() && cp.AddressesInUse(ctx, cidr)[netip.MustParseAddr(free)] {
 			continue // another Service happens to have the address
 		}
-		Expect(next).To(check.BeAccepted(), "%s was named in a create that was refused because of its other address", free)
+		Expect(next).To(check.BeAccepted(), "%s must be free: the create that requested it was rejected because of its other cluster IP", free)
 	}
 }
 

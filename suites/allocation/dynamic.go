@@ -19,18 +19,18 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			created := cp.Create(ctx, check.Service("a"))
 			Expect(created).To(check.BeAccepted())
 			ip := created.Service.Spec.ClusterIP
-			Expect(clusterIP(created).IsValid()).To(BeTrue(), "the answer to the create has an address: %s", created)
+			Expect(clusterIP(created).IsValid()).To(BeTrue(), "the create response has a cluster IP: %s", created)
 			Expect(created.Service.Spec.ClusterIPs).To(HaveExactElements(ip))
 			read := cp.Get(ctx, "a")
 			Expect(read).To(check.BeAccepted())
-			Expect(read.Service.Spec.ClusterIP).To(Equal(ip), "the address that a reader sees")
+			Expect(read.Service.Spec.ClusterIP).To(Equal(ip), "spec.clusterIP as stored")
 
 			headless := cp.Create(ctx, check.Service("headless", check.Headless()))
 			Expect(headless).To(check.BeAccepted())
 			Expect(headless.Service.Spec.ClusterIP).To(Equal(corev1.ClusterIPNone))
 			alias := cp.Create(ctx, check.Service("alias", check.ExternalName("example.org")))
 			Expect(alias).To(check.BeAccepted())
-			Expect(alias.Service.Spec.ClusterIP).To(BeEmpty(), "the address of a Service of type ExternalName")
+			Expect(alias.Service.Spec.ClusterIP).To(BeEmpty(), "spec.clusterIP of an ExternalName Service")
 		})
 
 	check.It(spec.AllocDynamicAssigned, "gives an address to type ClusterIP, named or not",
@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, t := range []corev1.ServiceType{"", corev1.ServiceTypeClusterIP} {
 				a := cp.Create(ctx, check.Service(cp.Name("typed"), check.OfType(t)))
 				Expect(a).To(check.BeAccepted(), "type %q", t)
-				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %q has an address: %s", t, a)
+				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
 			}
 		})
 
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 				if !a.Accepted() { // that there is the type is another requirement
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
-				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %s has an address: %s", t, a)
+				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
 			})
 	}
 
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			body := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"empty"},"spec":{"clusterIP":"","selector":{"app":"empty"},"ports":[{"port":80}]}}`
 			a := cp.Do(ctx, "POST", cp.Path(""), "application/json", []byte(body))
 			Expect(a).To(check.BeAccepted())
-			Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service that was sent with clusterIP \"\" has an address: %s", a)
+			Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
 		})
 
 	check.It(spec.AllocDynamicInRange, "picks addresses of the range",
@@ -66,7 +66,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			cidr := primaryRange(cp)
 			for range 8 {
 				addr := clusterIP(cp.Create(ctx, check.Service(cp.Name("dynamic"))))
-				Expect(cidr.Contains(addr)).To(BeTrue(), "the address %s lies in %s", addr, cidr)
+				Expect(cidr.Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
 			}
 		})
 
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, a := range answers {
 				Expect(a).To(check.BeAccepted())
 				addr := clusterIP(a)
-				Expect(owner[addr]).To(BeEmpty(), "%s was given to %s already", addr, owner[addr])
+				Expect(owner[addr]).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
 				owner[addr] = a.Service.Name
 			}
 		})

@@ -135,7 +135,7 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 		check.Deciding(func() {
 			name(end)
 			name(end.Next())
-			Expect(end.Less(clusterIP(cp.Create(ctx, check.Service("dynamic"))))).To(BeTrue(), "a dynamic address lies above the static band")
+			Expect(end.Less(clusterIP(cp.Create(ctx, check.Service("dynamic"))))).To(BeTrue(), "a dynamically allocated cluster IP is above the static band")
 		}, e.end)
 	}
 	check.Deciding(func() {
@@ -150,13 +150,13 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 // haveSize demands the number of addresses that is stated of a full range.
 func (f *fill) haveSize(n numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(len(f.all())+len(f.before)+len(f.reserved)).To(Equal(n.usable), "addresses that %s had to give, %s", f.cidr, f.takenBefore())
+	Expect(len(f.all())+len(f.before)+len(f.reserved)).To(Equal(n.usable), "usable addresses in %s (%s)", f.cidr, f.takenBefore())
 }
 
 // haveEnd demands the last address that is stated.
 func (f *fill) haveEnd(n numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(slices.MaxFunc(f.all(), netip.Addr.Compare)).To(Equal(netip.MustParseAddr(n.rangeEnd)), "the last address of %s", f.cidr)
+	Expect(slices.MaxFunc(f.all(), netip.Addr.Compare)).To(Equal(netip.MustParseAddr(n.rangeEnd)), "the highest address allocated from %s", f.cidr)
 }
 
 // haveBands demands the bands that are stated, if there are any.
@@ -169,11 +169,11 @@ func (f *fill) haveBands(n numbers) {
 	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }
 	dynamic := slices.IndexFunc(all, inStatic)
 	for addr := range f.before {
-		Expect(inStatic(addr)).To(BeTrue(), "%s, in use before, lies in the static band", addr)
+		Expect(inStatic(addr)).To(BeTrue(), "%s, which was already in use, is in the static band", addr)
 	}
-	Expect(dynamic+len(f.reserved)).To(Equal(n.dynamic), "dynamic addresses before the first one up to %s, the end of the static band", end)
-	Expect(slices.MinFunc(all[:dynamic], netip.Addr.Compare)).To(Equal(end.Next()), "the first address of the dynamic band")
-	Expect(len(all)-dynamic+len(f.before)).To(Equal(n.offset), "addresses of the static band")
+	Expect(dynamic+len(f.reserved)).To(Equal(n.dynamic), "addresses allocated or reserved before the first allocation from the static band, which ends at %s", end)
+	Expect(slices.MinFunc(all[:dynamic], netip.Addr.Compare)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
+	Expect(len(all)-dynamic+len(f.before)).To(Equal(n.offset), "addresses in the static band")
 }
 
 // beAboveStaticBand demands that no dynamic address lies in the static band. The sample would have one if dynamic
@@ -189,11 +189,11 @@ func beAboveStaticBand(ctx context.Context, cp *check.ControlPlane, staticEnd ne
 	}
 	addrs := sample(ctx, cp, n)
 	for _, addr := range addrs {
-		Expect(staticEnd.Less(addr)).To(BeTrue(), "%s, which was handed out, lies above the static band, which ends at %s", addr, staticEnd)
+		Expect(staticEnd.Less(addr)).To(BeTrue(), "dynamically allocated address %s is above the static band, which ends at %s", addr, staticEnd)
 	}
 	if excess > 0 {
 		limit := check.AddressPlus(staticEnd, big.NewInt(int64(excess)))
 		below := func(addr netip.Addr) bool { return addr.Compare(limit) <= 0 }
-		Expect(slices.ContainsFunc(addrs, below)).To(BeTrue(), "one of %d dynamic addresses lies between %s, the end of the static band, and %s, the end of one without an upper bound", n, staticEnd, limit)
+		Expect(slices.ContainsFunc(addrs, below)).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the static band ends, and %s, where it would end if its size were not capped", n, staticEnd, limit)
 	}
 }

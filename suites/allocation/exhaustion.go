@@ -24,8 +24,8 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			for range 2 {
 				Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 			}
-			Expect(cp.Get(ctx, "late").Code).To(Equal(404), "the code of reading the refused Service")
-			Expect(cp.List(ctx)).To(HaveLen(len(full)), "Services after the refusal")
+			Expect(cp.Get(ctx, "late").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			Expect(cp.List(ctx)).To(HaveLen(len(full)), "Services after the rejected create")
 
 			Expect(cp.Delete(ctx, full[0].Name)).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the only free address", reuse, func(g Gomega) {
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)).To(check.BeExhausted())
 			after := cp.Get(ctx, "alias")
 			Expect(after.Service.Spec.Type).To(Equal(corev1.ServiceTypeExternalName))
-			Expect(after.Service.ResourceVersion).To(Equal(alias.ResourceVersion), "the version of the Service that was not updated")
+			Expect(after.Service.ResourceVersion).To(Equal(alias.ResourceVersion), "metadata.resourceVersion after the rejected update")
 		})
 
 	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes Services that have an address", check.Exclusive(), check.OnServiceCIDR(small),
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			for addr := b.DynamicFirst; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 				cp.Arrange(ctx, check.Service(cp.Name("upper"), check.Unserved(), check.WithClusterIP(addr.String())))
 			}
-			Expect(clusterIP(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "with no address of the upper band free")
+			Expect(clusterIP(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "when the upper band is full")
 			Expect(cp.Delete(ctx, "upper-1")).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the upper band", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("again"))

@@ -67,7 +67,7 @@ func fillRange(ctx context.Context, cp *check.ControlPlane) *fill {
 	}
 	f.beAlone(ctx, cp)
 	f.respectReserved()
-	words := fmt.Sprintf("%d, the last %d of them in this order: %v", len(f.bulk)+len(f.rest), min(len(f.rest), 2*orderedTail), f.rest[max(0, len(f.rest)-2*orderedTail):])
+	words := fmt.Sprintf("%d in total; the last %d, in order: %v", len(f.bulk)+len(f.rest), min(len(f.rest), 2*orderedTail), f.rest[max(0, len(f.rest)-2*orderedTail):])
 	if f.refusal.Code != 0 {
 		words += "; then " + f.refusal.String()
 	}
@@ -134,7 +134,7 @@ func (f *fill) all() []netip.Addr { return slices.Concat(f.bulk, f.rest) }
 func (f *fill) beInRange() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.all() {
-		Expect(f.cidr.Contains(addr)).To(BeTrue(), "the address %s, which was handed out, lies in %s", addr, f.cidr)
+		Expect(f.cidr.Contains(addr)).To(BeTrue(), "allocated address %s is in Service CIDR %s", addr, f.cidr)
 	}
 }
 
@@ -150,7 +150,7 @@ func (f *fill) beUsable() {
 func (f *fill) beFree() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.all() {
-		Expect(f.before[addr]).To(BeFalse(), "%s was handed out although it was in use before", addr)
+		Expect(f.before[addr]).To(BeFalse(), "%s was allocated although it was already in use", addr)
 	}
 }
 
@@ -169,7 +169,7 @@ func (f *fill) beUpperFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.freeIn(check.Upper)
 	for i, addr := range f.all()[:min(upper, len(f.all()))] {
-		Expect(addr).To(check.BeInBand(check.Upper, f.cidr), "after %d of %d addresses of the upper band", i, upper)
+		Expect(addr).To(check.BeInBand(check.Upper, f.cidr), "after allocating %d of the %d free addresses in the upper band", i, upper)
 	}
 }
 
@@ -178,7 +178,7 @@ func (f *fill) beLowerAfterUpper() {
 	ginkgo.GinkgoHelper()
 	upper := f.freeIn(check.Upper)
 	for _, addr := range f.all()[min(upper, len(f.all())):] {
-		Expect(addr).To(check.BeInBand(check.Lower, f.cidr), "after all %d addresses of the upper band", upper)
+		Expect(addr).To(check.BeInBand(check.Lower, f.cidr), "after allocating all %d free addresses in the upper band", upper)
 	}
 }
 
@@ -208,11 +208,11 @@ func (f *fill) beCompleteIn(band check.Band) {
 	ginkgo.GinkgoHelper()
 	in := f.bands.InStatic
 	if band == check.Upper {
-		Expect(f.early.Code).To(BeZero(), "a create was refused while addresses of the upper band of %s were free: %s", f.cidr, f.early)
+		Expect(f.early.Code).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.early)
 		in = f.bands.InDynamic
 	}
 	handed := slices.DeleteFunc(f.all(), func(addr netip.Addr) bool { return !in(addr) })
-	Expect(handed).To(HaveLen(f.freeIn(band)), "addresses handed out of the %s band of %s, which has %s to give, %s", band, f.cidr, f.bands.Usable, f.takenBefore())
+	Expect(handed).To(HaveLen(f.freeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
 }
 
 // beComplete demands the same of both bands.

@@ -84,12 +84,12 @@ func (s *story) beExplained(ctx context.Context, id spec.ID) {
 	for _, ip := range s.takenAgain(ctx) {
 		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // whether it is free after all is another requirement
 	}
-	check.Record("answers", "%s", s.tally())
-	check.Record("history", "%d requests of %d clients in %.1f s, %.0f a second", len(s.history.Operations), storyClients, s.took.Seconds(), float64(s.sent)/s.took.Seconds())
+	check.Record("responses", "%s", s.tally())
+	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), storyClients, s.took.Seconds(), float64(s.sent)/s.took.Seconds())
 	began := time.Now()
 	check.Deciding(func() { s.decide(s.withoutUpdates()) }, id)
 	check.Deciding(func() { s.decide(&s.history) }, spec.AllocUpdateFreesWhenStored)
-	check.Record("decided in", "%.1f s", time.Since(began).Seconds())
+	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
 }
 
 // decide demands that a history has an explanation.
@@ -138,7 +138,7 @@ func deletes(o *history.Operation, name string) bool {
 // tellUnexplained is what a reader sees: the requests in the order in which they began, each with its answer.
 func tellUnexplained(u *history.Unexplained) string {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "expected an order of all requests that explains every answer\nobserved that %s. These requests have no order that explains their answers:", u.Why)
+	fmt.Fprintf(b, "expected a sequential order of all requests that explains every response\nobserved that %s. No order of these requests explains their responses:", u.Why)
 	for i := range u.Operations {
 		fmt.Fprintf(b, "\n%d. %s", i+1, tellOperation(&u.Operations[i], u.Register))
 	}
@@ -146,7 +146,7 @@ func tellUnexplained(u *history.Unexplained) string {
 }
 
 func tellOperation(o *history.Operation, register string) string {
-	end := "no answer"
+	end := "no response"
 	if o.End != history.Never {
 		end = fmt.Sprintf("to %s", moment(o.End))
 	}
@@ -165,7 +165,7 @@ func (s *story) tellHolders(u *history.Unexplained) string {
 		return ""
 	}
 	b := &strings.Builder{}
-	b.WriteString("\nThese requests gave it to them, and took it from them:")
+	b.WriteString("\nThese requests allocated it to those Services or released it:")
 	for i := range s.history.Operations {
 		o := &s.history.Operations[i]
 		if slices.ContainsFunc(o.Effects, func(e history.Effect) bool {
@@ -200,7 +200,7 @@ func (s *story) tally() string {
 			}
 		}
 	}
-	return fmt.Sprintf("%d were given, %d of them of the lower band by choice of the server, %d refused as in use, nothing was free %d times, and a server died during %d requests",
+	return fmt.Sprintf("%d allocations (%d of them dynamic, from the lower band), %d requests rejected for a value in use, %d rejected because the range was full, %d interrupted by an API server restart",
 		given, s.lower.Load(), conflicts, s.full.Load(), s.died.Load())
 }
 

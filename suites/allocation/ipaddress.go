@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			for _, svc := range []*corev1.Service{cp.Arrange(ctx, check.Service("dynamic")), createOnChosen(ctx, cp, primaryRange(cp))} {
 				referTo(ctx, cp, svc, svc.Spec.ClusterIP)
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
-				check.Converge(ctx, "end of the IPAddress", reuse, func(g Gomega) {
+				check.Converge(ctx, "deletion of the IPAddress", reuse, func(g Gomega) {
 					g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil).Code).To(Equal(404))
 				})
 			}
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 			Expect(cp.Do(ctx, "DELETE", ipAddresses+"/10.96.0.4", "", nil)).To(check.BeAccepted())
-			check.Converge(ctx, "use of an address that is no longer reserved", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation of an address that is no longer reserved", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late"))
 				g.Expect(a).To(check.BeAccepted())
 				g.Expect(a.Service.Spec.ClusterIP).To(Equal("10.96.0.4"))
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef.Resource = "" },
 			} {
 				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign(), incomplete), check.DryRun())
-				Expect(a).To(check.BeInvalid(), "the body %s", ipAddress(name, foreign(), incomplete))
+				Expect(a).To(check.BeInvalid(), "request body %s", ipAddress(name, foreign(), incomplete))
 			}
 			reserve(ctx, cp, name, foreign())
 			a := cp.Do(ctx, "PATCH", ipAddresses+"/"+name, "application/merge-patch+json", []byte(`{"spec":{"parentRef":{"name":"other"}}}`))
@@ -105,7 +105,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			claimed, reserved := unlike(svc, 3), unlike(svc, 4)
 			reserve(ctx, cp, claimed, managedFor(svc, managerOf(ctx, cp, svc)))
 			reserve(ctx, cp, reserved, foreign())
-			check.Converge(ctx, "end of an IPAddress that no Service has", repaired, func(g Gomega) {
+			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repaired, func(g Gomega) {
 				g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+claimed, "", nil).Code).To(Equal(404))
 			})
 			becomesFree(ctx, cp, claimed, "")
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			ip := freeAddress(ctx, cp)
 			manager := managerOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
 			reserve(ctx, cp, ip, managedFor(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
-			check.Converge(ctx, "end of an IPAddress without a Service", 2*time.Minute, func(g Gomega) {
+			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
 				g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+ip, "", nil).Code).To(Equal(404))
 			})
 			becomesFree(ctx, cp, ip, "")
@@ -129,7 +129,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			Expect(cp.Do(ctx, "DELETE", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
 			cp.Restart(ctx)
-			check.Converge(ctx, "return of the IPAddress", repaired, func(g Gomega) {
+			check.Converge(ctx, "re-creation of the IPAddress", repaired, func(g Gomega) {
 				g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
 			})
 			referTo(ctx, cp, svc, svc.Spec.ClusterIP)

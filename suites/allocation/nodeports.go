@@ -35,7 +35,7 @@ func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 		}
 	}
 	if len(taken) == 0 {
-		check.Abort("no Service is allocated a node port within the node port range")
+		check.Abort("no node port could be allocated from the node port range")
 	}
 	return taken
 }
@@ -48,7 +48,7 @@ func lostPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) in
 		return 0
 	}
 	if len(missing) > 0 {
-		check.Record("node ports that no Service has and nobody can name", "%v", missing)
+		check.Record("leaked node ports (not used by any Service, but cannot be allocated)", "%v", missing)
 	}
 	return len(missing)
 }
@@ -68,13 +68,13 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			upper := slices.Sorted(slices.Values(nodePorts(cp.Arrange(ctx, check.Service("upper", manyPorts(48))))))
 			lost := lostPorts(ctx, cp, portsFrom(30016, 48), upper) // as many of the lower band are among the first 48 then
 			check.Deciding(func() {
-				Expect(upper[lost:]).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 node ports that were handed out")
+				Expect(upper[lost:]).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
 			}, spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				a := cp.Create(ctx, check.Service("lower", manyPorts(16-lost)))
 				Expect(a).To(check.BeAccepted())
 				lower := slices.Concat(upper[:lost], nodePorts(a.Service))
-				Expect(slices.Sorted(slices.Values(lower))).To(Equal(portsFrom(30000, 16)), "the next 16 node ports that were handed out")
+				Expect(slices.Sorted(slices.Values(lower))).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
 			}, spec.AllocNodePortLowerBandAfterUpper)
 			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
 		})
@@ -82,16 +82,16 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortRandom, "hands out node ports in no order", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := nodePorts(cp.Arrange(ctx, check.Service("a", manyPorts(check.OrderedBy()))))
-			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were handed out in ascending order: %v", ports)
+			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
 			slices.Reverse(ports)
-			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were handed out in descending order, seen from the last: %v", ports)
+			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
 		})
 
 	check.It(spec.AllocNodePortBandOffset, "keeps the 86 lowest ports of the default range out of a sample that would have one if there were no bands", check.NodePorts(defaultPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			n := check.TrialsUntil(86.0 / 2768)
 			ports := nodePorts(cp.Arrange(ctx, check.Service("sample", manyPorts(n))))
-			Expect(slices.Min(ports)).To(BeNumerically(">=", 30086), "the lowest of %d dynamic node ports", n)
+			Expect(slices.Min(ports)).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
 		})
 
 	check.It(spec.AllocNodePortBandOffset, "keeps exactly the 86 lowest ports of the default range for the end", check.NodePorts(defaultPorts), check.Slow(), check.Timeout(slowFillTimeout),
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 				Expect(a).To(check.BeAccepted())
 				Expect(nodePorts(a.Service)).To(Equal([]int{port}))
 			}
-			Expect(fillPorts(ctx, cp)).NotTo(ContainElements(30000, 30015, 30016, 30063), "node ports handed out besides those that were named")
+			Expect(fillPorts(ctx, cp)).NotTo(ContainElements(30000, 30015, 30016, 30063), "dynamically allocated node ports must not include the explicitly requested ones")
 		})
 
 	check.It(spec.AllocNodePortExhaustedRefused, "refuses a create when no node port is free, stores nothing, and goes on when one is", check.NodePorts(fewPorts),
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			last := cp.Arrange(ctx, check.Service("last", manyPorts(1)))
 			fillPorts(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted())
-			Expect(cp.Get(ctx, "late").Code).To(Equal(404), "the code of reading the refused Service")
+			Expect(cp.Get(ctx, "late").Code).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Delete(ctx, "last")).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the only free node port", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late", manyPorts(1)))
@@ -189,7 +189,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 				Expect(a).To(check.BeAccepted())
 				port := nodePorts(a.Service)[0]
 				Expect(port).To(And(BeNumerically(">=", first), BeNumerically("<=", last)))
-				Expect(seen).NotTo(ContainElement(port), "node ports given out before")
+				Expect(seen).NotTo(ContainElement(port), "node ports already allocated")
 				seen = append(seen, port)
 			}
 		})
@@ -200,7 +200,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))
-	Expect(slices.Compact(slices.Clone(sorted))).To(HaveLen(len(ports)), "different node ports that were handed out")
+	Expect(slices.Compact(slices.Clone(sorted))).To(HaveLen(len(ports)), "distinct node ports allocated")
 	other := slices.DeleteFunc(sorted, func(port int) bool { return slices.Contains(upper, port) })
 	var free []int
 	for _, port := range upper {
@@ -208,7 +208,7 @@ func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []
 			free = append(free, port)
 		}
 	}
-	Expect(free).To(BeEmpty(), "node ports of the upper band that were free when %v were handed out", other)
+	Expect(free).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
 }
 
 // manyPorts makes the Service one of type NodePort with n ports, none of which names its node port.
@@ -258,6 +258,6 @@ func createOnChosenPort(ctx context.Context, cp *check.ControlPlane) *corev1.Ser
 			return a.Service
 		}
 	}
-	ginkgo.Fail(fmt.Sprintf("none of %d node ports of %d-%d chosen at random could be named: %s", attempts, first, last, a))
+	ginkgo.Fail(fmt.Sprintf("requests for %d randomly chosen node ports in %d-%d were all rejected; last response: %s", attempts, first, last, a))
 	return nil
 }

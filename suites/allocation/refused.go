@@ -18,9 +18,9 @@ var refusals = []struct {
 }{
 	{"a node port that is out of range", onNodePort(80)},
 	{"an invalid port", check.WithPorts(check.Port("", corev1.ProtocolTCP, 70000, 0))},
-	{"an unknown session affinity", check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = "Never" })},
+	{"an unsupported sessionAffinity value", check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = "Never" })},
 	{"an invalid name", check.With(func(s *corev1.Service) { s.Name = "-" + s.Name })},
-	{"a name that exists", check.With(func(s *corev1.Service) { s.Name = "exists" })},
+	{"a name that is already in use", check.With(func(s *corev1.Service) { s.Name = "exists" })},
 	{"a namespace that does not exist", check.InNamespace("conformance-no-such-namespace")},
 }
 
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.shape))).NotTo(check.BeAccepted(), r.name)
 					return cp.Create(ctx, check.Service(cp.Name("next"), check.WithClusterIP(ip)))
 				})
-				Expect(a).To(check.BeAccepted(), "after a refusal because of %s", r.name)
+				Expect(a).To(check.BeAccepted(), "after a create was rejected because of %s", r.name)
 			}
 		})
 
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			for _, r := range refusals {
 				Expect(cp.Create(ctx, check.Service(cp.Name("refused"), r.shape))).NotTo(check.BeAccepted(), r.name)
 			}
-			check.Converge(ctx, "use of the five addresses", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation of all five addresses", reuse, func(g Gomega) {
 				for len(cp.List(ctx)) < 5 {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("next")))).To(check.BeAccepted())
 				}
@@ -54,11 +54,11 @@ var _ = ginkgo.Describe("refused creates", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Create(ctx, check.Service("duplicate", check.WithClusterIP(ip)))).To(check.BeRefused())
-			Expect(cp.Get(ctx, "duplicate").Code).To(Equal(404), "the code of reading a Service that was refused")
-			Expect(cp.Get(ctx, "taken").Service.Spec.ClusterIP).To(Equal(ip), "the address that the other Service has")
+			Expect(cp.Get(ctx, "duplicate").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			Expect(cp.Get(ctx, "taken").Service.Spec.ClusterIP).To(Equal(ip), "the cluster IP of the existing Service")
 			beyond := check.BandsOf(primaryRange(cp)).Network
 			Expect(cp.Create(ctx, check.Service("beyond", check.WithClusterIP(beyond.String())))).To(check.BeRefused())
-			Expect(cp.Get(ctx, "beyond").Code).To(Equal(404), "the code of reading a Service that was refused for its address")
+			Expect(cp.Get(ctx, "beyond").Code).To(Equal(404), "the status code of a GET for the Service rejected for requesting the network address")
 		})
 
 	check.It(spec.AllocRefusedCreateLeaksNothing, "leave an address in use to the Service that has it",

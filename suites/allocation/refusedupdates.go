@@ -46,19 +46,19 @@ type refusing struct {
 
 // ways are those of a server that refuses before, while or after it allocates.
 var ways = []refusing{
-	{what: "another allocator has nothing for it", taken: true, send: byMergePatch},
-	{what: "a field is invalid", fields: `"sessionAffinity":"Never",`, send: byMergePatch},
-	{what: "its resourceVersion is an old one", metadata: `"resourceVersion":"1"`, send: byMergePatch},
-	{what: "its UID is another one", metadata: `"uid":"8c1b7e52-0000-4000-8000-000000000000"`, send: byMergePatch},
-	{what: "it replaces an old version", metadata: `"resourceVersion":"1"`, send: byReplacement},
-	{what: "it replaces the Service, and a field is invalid", fields: `"sessionAffinity":"Never",`, send: byReplacement},
-	{what: "it replaces the Service, and another allocator has nothing for it", taken: true, send: byReplacement},
-	{what: "it is applied, and others own the fields", send: byApply},
-	{what: "it is applied by force, and a field is invalid", fields: `"sessionAffinity":"Never",`, send: byForce},
-	{what: "it is applied by force, and another allocator has nothing for it", taken: true, send: byForce},
-	{what: "it is a write of the status", send: byStatus, stays: true},
-	{what: "it is a dry run", send: byDryRun, stays: true},
-	{what: "it is a dry run that another allocator has nothing for", taken: true, send: byDryRun},
+	{what: "a merge patch that requests a node port in use", taken: true, send: byMergePatch},
+	{what: "a merge patch with an invalid field", fields: `"sessionAffinity":"Never",`, send: byMergePatch},
+	{what: "a merge patch with a stale resourceVersion", metadata: `"resourceVersion":"1"`, send: byMergePatch},
+	{what: "a merge patch with a mismatched uid", metadata: `"uid":"8c1b7e52-0000-4000-8000-000000000000"`, send: byMergePatch},
+	{what: "a PUT with a stale resourceVersion", metadata: `"resourceVersion":"1"`, send: byReplacement},
+	{what: "a PUT with an invalid field", fields: `"sessionAffinity":"Never",`, send: byReplacement},
+	{what: "a PUT that requests a node port in use", taken: true, send: byReplacement},
+	{what: "a server-side apply that conflicts with another field manager", send: byApply},
+	{what: "a forced server-side apply with an invalid field", fields: `"sessionAffinity":"Never",`, send: byForce},
+	{what: "a forced server-side apply that requests a node port in use", taken: true, send: byForce},
+	{what: "a patch to the status subresource", send: byStatus, stays: true},
+	{what: "a dry run", send: byDryRun, stays: true},
+	{what: "a dry run that requests a node port in use", taken: true, send: byDryRun},
 }
 
 func body(metadata, fields string) string {
@@ -189,10 +189,10 @@ func (u updated) leavesFree(ctx context.Context, cp *check.ControlPlane) {
 		}
 		now := cp.Get(ctx, before.Name)
 		Expect(now).To(check.BeAccepted())
-		Expect(now.Service.Spec).To(Equal(before.Spec), "the Service after an update of which %s", way.what)
+		Expect(now.Service.Spec).To(Equal(before.Spec), "the Service spec after %s", way.what)
 		next := w.next(cp)
-		check.Converge(ctx, fmt.Sprintf("what was asked for is free where %s", way.what), named, func(g Gomega) {
-			g.Expect(cp.Create(ctx, next)).To(check.BeAccepted(), "%s, where %s", u.what, way.what)
+		check.Converge(ctx, fmt.Sprintf("the requested cluster IP or node port is free after %s", way.what), named, func(g Gomega) {
+			g.Expect(cp.Create(ctx, next)).To(check.BeAccepted(), "%s must be free after %s", u.what, way.what)
 		})
 		Expect(cp.Delete(ctx, next.Name)).To(check.BeAccepted())
 	}

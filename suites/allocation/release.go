@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("release", func() {
 
 			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
-			Expect(cp.Get(ctx, svc.Name).Code).To(Equal(404), "the code of reading the Service without finalizers")
+			Expect(cp.Get(ctx, svc.Name).Code).To(Equal(404), "the status code of a GET for the Service after its finalizers were removed")
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
 		})
 
@@ -119,9 +119,9 @@ var _ = ginkgo.Describe("release", func() {
 			if cp.Get(ctx, svc.Name).Code != http.StatusNotFound { // no document says that such a write may do that
 				Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 			}
-			Expect(cp.Get(ctx, svc.Name).Code).To(Equal(http.StatusNotFound), "the code of reading the Service without finalizers")
+			Expect(cp.Get(ctx, svc.Name).Code).To(Equal(http.StatusNotFound), "the status code of a GET for the Service after its finalizers were removed")
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
-			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeAccepted(), "node port %d was given back", port)
+			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeAccepted(), "node port %d must have been released", port)
 		})
 })
 
@@ -144,7 +144,7 @@ func becomesFree(ctx context.Context, cp *check.ControlPlane, ip string, object 
 		if again = !a.Accepted() && cp.TakenAgain(ctx, ip, object); again {
 			return
 		}
-		g.Expect(a).To(check.BeAccepted(), "%s was given back", ip)
+		g.Expect(a).To(check.BeAccepted(), "%s must have been released", ip)
 	})
 	if again {
 		cp.StaysFree(ctx, ip)

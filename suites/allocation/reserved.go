@@ -63,7 +63,7 @@ func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 	for _, addr := range inside {
 		f.reserved[addr] = true
 	}
-	check.Record("reserved", "%d addresses inside the upper band of %s, by IPAddress objects; %d at each end and %d between them stayed free", len(inside), f.cidr, freeEdge, freeInside)
+	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeEdge, freeInside)
 }
 
 // removeReserved deletes the IPAddress objects that the selector selects.
@@ -77,7 +77,7 @@ func removeReserved(ctx context.Context, cp *check.ControlPlane, selector string
 		}
 		a := cp.Do(ctx, "DELETE", fmt.Sprintf("%s?labelSelector=%s&limit=%d", ipAddresses, url.QueryEscape(selector), reservedPage), "", nil)
 		if !a.Accepted() {
-			check.Abort("delete reservations: %s", a)
+			check.Abort("cannot delete the IPAddress objects that reserve addresses: %s", a)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (f *fill) respectReserved() {
 // takenBefore tells of a message what was not there to be handed out.
 func (f *fill) takenBefore() string {
 	if len(f.reserved) == 0 {
-		return fmt.Sprintf("%d of them in use before", len(f.before))
+		return fmt.Sprintf("%d of them already in use", len(f.before))
 	}
-	return fmt.Sprintf("%d of them in use before and %d reserved", len(f.before), len(f.reserved))
+	return fmt.Sprintf("%d of them already in use and %d reserved", len(f.before), len(f.reserved))
 }

@@ -103,7 +103,7 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 			refused := apierrors.IsInvalid(err) || apierrors.IsInternalError(err) && !begun.Load()
 			switch {
 			case refused && !check.HasNoResponse(err):
-				Expect(err).NotTo(HaveOccurred(), "a Service with a dynamic address")
+				Expect(err).NotTo(HaveOccurred(), "creating a Service with a dynamically allocated cluster IP")
 			case err != nil && !begun.Load() && !check.Transient(err):
 				check.Must(err) // nothing has happened to the server yet, and the next answer will be the same
 			case err != nil:

@@ -45,10 +45,10 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			addrs := comeAndGo(ctx, cp, n, sampleClients, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
 				func(svc *corev1.Service) []netip.Addr { return []netip.Addr{clusterIP(check.Response{Service: svc})} })
 			different := distinct(addrs)
-			check.RecordAddresses("sample", fmt.Sprintf("%d dynamic addresses, %d different ones, the first of them %v", len(addrs), len(different), addrs[:min(len(addrs), 8)]), cidr, different, 0)
+			check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses (%d distinct), starting with %v", len(addrs), len(different), addrs[:min(len(addrs), 8)]), cidr, different, 0)
 			check.Deciding(func() {
 				for _, addr := range addrs {
-					Expect(cidr.Contains(addr)).To(BeTrue(), "the address %s lies in %s", addr, cidr)
+					Expect(cidr.Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
 				}
 			}, spec.AllocDynamicInRange)
 			check.Deciding(func() {
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				check.DoesNotBind("the node-port range %d-%d has no bands", first, last)
 			}
 			room := func() freeNumbers {
-				free := freeNumbers{what: fmt.Sprintf("node-port range %d-%d", first, last), lower: lower, upper: last - first + 1 - lower}
+				free := freeNumbers{what: fmt.Sprintf("node port range %d-%d", first, last), lower: lower, upper: last - first + 1 - lower}
 				for port := range cp.NodePortsInUse(ctx) {
 					switch i := int(port) - first; {
 					case i < 0 || int(port) > last:
@@ -102,14 +102,14 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				if slices.ContainsFunc(ports, inLower) {
 					room().haveRoom()
 				}
-				Expect(slices.Min(ports)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamic node ports, while %d were free in the lower band and %d in the upper one",
+				Expect(slices.Min(ports)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 					len(ports), free.lower, free.upper)
 			}, spec.AllocNodePortUpperBandFirst)
 			check.Deciding(func() {
 				head := slices.Clone(ports[:check.OrderedBy()])
-				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were handed out in ascending order: %v", head)
+				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were allocated in ascending order: %v", head)
 				slices.Reverse(head)
-				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were handed out in descending order, seen from the last: %v", head)
+				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", head)
 			}, spec.AllocNodePortRandom)
 		})
 
@@ -209,7 +209,7 @@ func freeAddresses(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 	if !b.Usable.IsInt64() {
 		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "Service CIDR %s is too large to verify its bands by sampling", cidr)
 	}
-	free := freeNumbers{what: "range " + cidr.String(), lower: b.Offset, upper: int(b.DynamicCount().Int64())}
+	free := freeNumbers{what: "Service CIDR " + cidr.String(), lower: b.Offset, upper: int(b.DynamicCount().Int64())}
 	for addr := range cp.AddressesInUse(ctx, cidr) {
 		switch {
 		case b.InStatic(addr):

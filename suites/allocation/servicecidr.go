@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				want = append(want, p.String())
 			}
 			Expect(cidr.Spec.CIDRs).To(Equal(want))
-			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the condition Ready is true in %v", cidr.Status.Conditions)
+			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
 	check.It(spec.AllocServiceCIDRDefaultRestored, "comes back when it is deleted", check.Exclusive(), check.OnServiceCIDR(deleted),
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			old, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			removeDefault(ctx, cidrs)
-			check.Converge(ctx, "the default ServiceCIDR", defaultRestored, func(g Gomega) {
+			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultRestored, func(g Gomega) {
 				cidr, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 				g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 				g.Expect(cidr.Spec.CIDRs).To(Equal(old.Spec.CIDRs))
@@ -58,14 +58,14 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			a := cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/kubernetes", "application/merge-patch+json", []byte(fmt.Sprintf(`{"spec":{"cidrs":[%q,%q]}}`, wider[0], wider[1])))
 			if a.Accepted() {
 				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeDefault(ctx, cidrs) }) // the one that comes in its place is as configured
-				check.Converge(ctx, "what becomes of the changed ServiceCIDR", defaultRestored, func(g Gomega) {
+				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultRestored, func(g Gomega) {
 					now, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 					g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 					ready := meta.IsStatusConditionTrue(now.Status.Conditions, networkingv1.ServiceCIDRConditionReady)
-					g.Expect(ready && !slices.Equal(now.Spec.CIDRs, was.Spec.CIDRs)).To(BeFalse(), "it is ready with the CIDRs %v, and the API server has %v", now.Spec.CIDRs, was.Spec.CIDRs)
+					g.Expect(ready && !slices.Equal(now.Spec.CIDRs, was.Spec.CIDRs)).To(BeFalse(), "the ServiceCIDR is Ready with spec.cidrs %v, but the API server is configured with %v", now.Spec.CIDRs, was.Spec.CIDRs)
 				})
 			}
-			Expect(cp.Create(ctx, check.Service("later"))).To(check.BeAccepted(), "a Service after a change of the default ServiceCIDR")
+			Expect(cp.Create(ctx, check.Service("later"))).To(check.BeAccepted(), "creating a Service after an attempt to modify the default ServiceCIDR")
 		})
 
 	check.It(spec.AllocNoRangeNoAddress, "refuses a Service while the only ServiceCIDR is being deleted, but one without an address", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(deleted),
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
 			givenBack := map[netip.Addr]bool{} // whether such an address stays free is a requirement of its own
 			check.Deciding(func() {
-				check.Converge(ctx, "end of allocation from the range", reuse, func(g Gomega) {
+				check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", reuse, func(g Gomega) {
 					name := cp.Name("without-range")
 					a := cp.Create(ctx, check.Service(name))
 					if a.Accepted() {
@@ -90,12 +90,12 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 						g.Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 					}
 					g.Expect(a).To(check.BeExhausted())
-					g.Expect(cp.Get(ctx, name).Code).To(Equal(404), "the refused Service exists")
+					g.Expect(cp.Get(ctx, name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
 				})
 				Expect(cp.Create(ctx, check.Service("headless", check.WithClusterIP("None")))).To(check.BeAccepted())
 				_, err = cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 				Expect(check.Responded(err)).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
-				check.Converge(ctx, "allocation from the default ServiceCIDR that has come back", defaultRestored, func(g Gomega) {
+				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultRestored, func(g Gomega) {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("later")))).To(check.BeAccepted())
 				})
 			}, spec.AllocNoRangeNoAddress)
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				for addr := b.First; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 					if !used[addr] && !givenBack[addr] {
 						a := cp.Create(ctx, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
-						Expect(a).To(check.BeAccepted(), "%s, which no Service has after creates were refused", addr)
+						Expect(a).To(check.BeAccepted(), "%s must be free: no Service uses it after the rejected creates", addr)
 					}
 				}
 			}, spec.AllocRefusedCreateLeaksNothing)
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			exhaust(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("dynamic"))).To(check.BeExhausted())
 			second := netip.MustParsePrefix("10.97.0.0/28")
-			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP("10.97.0.7")))).To(check.BeRefused(), "before the range is added")
+			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP("10.97.0.7")))).To(check.BeRefused(), "before the ServiceCIDR is added")
 			cp.AddServiceCIDR(ctx, second.String())
 			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic"))
 			Expect(clusterIP(dynamic)).To(check.BeInRange(second))
@@ -128,13 +128,13 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			second := netip.MustParsePrefix("10.97.0.0/27")
 			b := check.BandsOf(second)
 			cp.AddServiceCIDR(ctx, second.String())
-			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address of the range")
+			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
 			hand := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
 					a := cp.Create(ctx, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
-					Expect(clusterIP(a)).To(check.BeInBand(band, second), "address %d of the range", i+1)
+					Expect(clusterIP(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
 				}
 			}
 			hand(check.Upper, 1, b.DynamicCount().Int64())
@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.2/31")
 			cp.AddServiceCIDR(ctx, "10.97.0.7/32")
 			cp.AddServiceCIDR(ctx, "10.97.0.8/30")
-			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String()).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address of the /30 that was added last")
+			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String()).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
 			Expect(clusterIP(cp.Create(ctx, check.Service("second"))).String()).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
@@ -194,7 +194,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			for range 4 {
 				a := cp.Create(ctx, check.Service(cp.Name("dynamic"), check.WithFamilies("IPv6")))
 				Expect(a).To(check.BeAccepted())
-				Expect(netip.MustParsePrefix("fd00:20::/60").Contains(clusterIP(a)) || cp.CIDRs()[1].Contains(clusterIP(a))).To(BeTrue(), "%s lies in one of the ranges", clusterIP(a))
+				Expect(netip.MustParsePrefix("fd00:20::/60").Contains(clusterIP(a)) || cp.CIDRs()[1].Contains(clusterIP(a))).To(BeTrue(), "%s is in one of the IPv6 Service CIDRs", clusterIP(a))
 			}
 		})
 
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			readyServiceCIDR(ctx, cp, name)
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
-			check.Converge(ctx, "end of allocation from the range", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("late")))
 				if a.Accepted() {
 					g.Expect(cp.Delete(ctx, a.Service.Name)).To(check.BeAccepted())
@@ -217,7 +217,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(check.Responded(err)).NotTo(HaveOccurred(), "the ServiceCIDR that a Service depends on")
 			Expect(cidr.DeletionTimestamp).NotTo(BeNil())
 			Expect(cp.Delete(ctx, "holder")).To(check.BeAccepted())
-			check.Converge(ctx, "end of the ServiceCIDR", cidrEnds, func(g Gomega) {
+			check.Converge(ctx, "deletion of the ServiceCIDR", cidrEnds, func(g Gomega) {
 				g.Expect(cp.Do(ctx, "GET", check.ServiceCIDRs+"/"+name, "", nil).Code).To(Equal(404))
 			})
 		})
@@ -244,7 +244,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			createOnceAdded(ctx, cp, check.Service("holder", check.WithClusterIP("10.97.0.7")))
 			readyServiceCIDR(ctx, cp, name)
 			Expect(check.Responded(cp.Client().NetworkingV1().ServiceCIDRs().Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
-			check.Converge(ctx, "end of allocation from the range", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("late"), check.WithClusterIP("10.97.0.8")))
 				if a.Accepted() {
 					g.Expect(cp.Delete(ctx, a.Service.Name)).To(check.BeAccepted())
@@ -266,16 +266,16 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			dynamic := cp.Arrange(ctx, check.Service("dynamic"))
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
-			check.Converge(ctx, "end of the ServiceCIDR without its finalizers", reuse, func(g Gomega) {
+			check.Converge(ctx, "deletion of the ServiceCIDR after its finalizers are removed", reuse, func(g Gomega) {
 				_, err := cidrs.Patch(ctx, name, types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 				g.Expect(check.Responded(err)).To(Satisfy(apierrors.IsNotFound))
 			})
 			kept := []*corev1.Service{static, dynamic}
 			for _, svc := range kept {
-				Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"labels":{"range":"gone"}}}`)).To(check.BeAccepted(), "a change of a label of Service %s", svc.Name)
+				Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"labels":{"range":"gone"}}}`)).To(check.BeAccepted(), "a label change on Service %s", svc.Name)
 				now := cp.Get(ctx, svc.Name)
 				Expect(now).To(check.BeAccepted())
-				Expect(now.Service.Spec.ClusterIPs).To(Equal(svc.Spec.ClusterIPs), "the cluster IPs of Service %s, whose range is gone", svc.Name)
+				Expect(now.Service.Spec.ClusterIPs).To(Equal(svc.Spec.ClusterIPs), "the cluster IPs of Service %s after its ServiceCIDR was deleted", svc.Name)
 			}
 			cp.AddServiceCIDR(ctx, second.String())
 			used := map[netip.Addr]bool{clusterIP(check.Response{Service: static}): true, clusterIP(check.Response{Service: dynamic}): true}
@@ -297,11 +297,11 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				{"10.97.0.0/24", "10.98.0.0/24"}, {"10.97.0.0/24", "fd00::/112", "10.98.0.0/24"},
 			} {
 				a := cp.Do(ctx, "POST", check.ServiceCIDRs, "application/json", check.ServiceCIDR(cp.Namespace(), cidrs...), check.DryRun())
-				Expect(a).To(check.BeInvalid(), "CIDRs %q", cidrs)
+				Expect(a).To(check.BeInvalid(), "spec.cidrs %q", cidrs)
 			}
 			for _, cidrs := range [][]string{{"10.97.0.0/24"}, {"fd00::/112"}, {"10.97.0.0/24", "fd00::/112"}} {
 				a := cp.Do(ctx, "POST", check.ServiceCIDRs, "application/json", check.ServiceCIDR(cp.Namespace(), cidrs...), check.DryRun())
-				Expect(a).To(check.BeAccepted(), "CIDRs %q", cidrs)
+				Expect(a).To(check.BeAccepted(), "spec.cidrs %q", cidrs)
 			}
 		})
 
@@ -312,10 +312,10 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				return cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/"+name, "application/merge-patch+json", []byte(`{"spec":{"cidrs":[`+cidrs+`]}}`))
 			}
 			for _, cidrs := range []string{`"10.98.0.0/28"`, `"10.98.0.0/28","fd00::/112"`, `"fd00::/112","10.97.0.0/28"`, `"10.97.0.0/28","10.98.0.0/28"`} {
-				Expect(patch(cidrs)).To(check.BeInvalid(), "CIDRs %s instead of 10.97.0.0/28", cidrs)
+				Expect(patch(cidrs)).To(check.BeInvalid(), "changing spec.cidrs from 10.97.0.0/28 to %s", cidrs)
 			}
 			Expect(patch(`"10.97.0.0/28","fd00::/112"`)).To(check.BeAccepted())
-			Expect(patch(`"10.97.0.0/28"`)).To(check.BeInvalid(), "one of two CIDRs is taken away")
+			Expect(patch(`"10.97.0.0/28"`)).To(check.BeInvalid(), "removing one of the two entries in spec.cidrs")
 		})
 })
 
@@ -336,7 +336,7 @@ func readyServiceCIDR(ctx context.Context, cp *check.ControlPlane, name string) 
 	check.Converge(ctx, "readiness of the ServiceCIDR", reuse, func(g Gomega) {
 		cidr, err := cp.Client().NetworkingV1().ServiceCIDRs().Get(ctx, name, metav1.GetOptions{})
 		g.Expect(check.Responded(err)).NotTo(HaveOccurred())
-		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the condition Ready is true in %v", cidr.Status.Conditions)
+		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 	})
 }
 
@@ -344,7 +344,7 @@ func readyServiceCIDR(ctx context.Context, cp *check.ControlPlane, name string) 
 func createOnceAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
 	var a check.Response
-	check.Converge(ctx, "use of the range that was added", reuse, func(g Gomega) {
+	check.Converge(ctx, "allocation from the added ServiceCIDR", reuse, func(g Gomega) {
 		a = cp.Create(ctx, svc)
 		g.Expect(a).To(check.BeAccepted())
 	})

@@ -112,14 +112,14 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 		if next.Accepted() {
 			decided++
 			name, third := create("third", r.next(cp, which))
-			Expect(third).NotTo(check.BeAccepted(), "%d clients took %s (%s) away from %s, %s got it meanwhile and has it, and %s names it as well",
+			Expect(third).NotTo(check.BeAccepted(), "%d concurrent updates released %s (%s) of %s; it was then allocated to %s, which still uses it, so the request for it by %s must be rejected",
 				updaters, r.what, which, owner, names[1], name)
 		}
 		for _, name := range slices.Backward(names) {
 			Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 		}
 	}
-	check.Record("rounds", "%d of %d, in which another Service got %s", decided, tried, r.what)
+	check.Record("rounds", "in %d of %d, another Service was allocated %s", decided, tried, r.what)
 	if decided == 0 {
 		check.Abort("no competing client was allocated %s in any of %d rounds", r.what, tried)
 	}

@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 					cp := servers[i%2]
 					answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
 				})
-				Expect(winners(answers)).To(HaveLen(1), "Services that have %s", ip)
+				Expect(winners(answers)).To(HaveLen(1), "Services created with cluster IP %s", ip)
 			}
 		})
 
@@ -55,11 +55,11 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			owner := map[string]string{}
 			for _, svc := range winners(answers) {
 				ip := svc.Spec.ClusterIP
-				Expect(ip).NotTo(BeEmpty(), "the address of %s", svc.Name)
+				Expect(ip).NotTo(BeEmpty(), "the cluster IP of %s", svc.Name)
 				Expect(owner[ip]).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
 				owner[ip] = svc.Name
 			}
-			check.Record("Services with an address", "%d, of %d that clients of both servers created at a time", len(owner), free)
+			check.Record("Services with a cluster IP", "%d of %d concurrent creates across both API servers", len(owner), free)
 		})
 
 	check.It(spec.AllocRecordMigrates, "refuse each other's addresses where one keeps a bitmap and the other IPAddress objects, and those from before a restart",
@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			for ip := range owner {
 				refuseTaken(ctx, first, ip)
 			}
-			check.Record("Services created while the second server started", "%d", len(services))
+			check.Record("Services created while the second API server was starting", "%d", len(services))
 		})
 })
 

@@ -187,7 +187,7 @@ const servicePrefix = "Service "
 const together = " and "
 
 // impossible is an effect that no order explains: the answer says something that is never so.
-func impossible(register string) history.Effect { return history.See(register, "what cannot be") }
+func impossible(register string) history.Effect { return history.See(register, "an impossible state") }
 
 // stateOf is the value of the register of a Service that holds something.
 func (s *story) stateOf(holds []string) string {

@@ -67,7 +67,7 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 			check.Must(err)
 		}
 		c.died.Add(1)
-		o.End, o.Answer = history.Never, "the server died"
+		o.End, o.Answer = history.Never, "the API server was down"
 		return a, o, true
 	}
 	o.Answer = c.answerOf(a)

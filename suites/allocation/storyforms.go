@@ -135,7 +135,7 @@ func addressesHeld(svc *corev1.Service) []string {
 	case len(svc.Spec.ClusterIPs) > 0:
 		return slices.Clone(svc.Spec.ClusterIPs)
 	case svc.Spec.ClusterIP == "":
-		return []string{"without an address"}
+		return []string{"no cluster IP"}
 	}
 	return []string{svc.Spec.ClusterIP}
 }
@@ -162,7 +162,7 @@ func oneAddress(cp *check.ControlPlane) *plot {
 		weight: 11, pools: []*pool{addresses}, named: addresses,
 		set: func(_ []string, wanted string) string { return withAddress(wanted, "") },
 	}
-	p := &plot{forms: []*form{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "an alias", crowd: 12, further: true}
+	p := &plot{forms: []*form{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "type ExternalName", crowd: 12, further: true}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := asAlias()
 		alias.next, address.next = []*form{address}, []*form{alias}
@@ -205,7 +205,7 @@ func twoFamilies(cp *check.ControlPlane) *plot {
 	first, second := cp.PrimaryFamily(), cp.OtherFamily()
 	oneFirst, oneSecond := single(first, small), single(second, vast)
 	firstOfTwo, secondOfTwo := dual(small, []*pool{small, vast}, first, second), dual(nil, []*pool{vast, small}, second, first)
-	p := &plot{forms: []*form{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, vast}, holds: addressesHeld, without: "an alias", crowd: 16}
+	p := &plot{forms: []*form{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, vast}, holds: addressesHeld, without: "type ExternalName", crowd: 16}
 	oneFirst.next, firstOfTwo.next = []*form{firstOfTwo}, []*form{oneFirst}
 	oneSecond.next, secondOfTwo.next = []*form{secondOfTwo}, []*form{oneSecond}
 	if cp.Claims(spec.FeatureExternalName) {
@@ -241,7 +241,7 @@ func oneNodePort(cp *check.ControlPlane) *plot {
 	}}
 	inside := &form{weight: 1, set: func([]string, string) string { return `"type":"ClusterIP","ports":[{"port":80}]` }}
 	open.next, inside.next = []*form{inside, open}, []*form{open}
-	return &plot{forms: []*form{open, inside}, pools: []*pool{ports}, without: "without a node port", crowd: 20, holds: func(svc *corev1.Service) (held []string) {
+	return &plot{forms: []*form{open, inside}, pools: []*pool{ports}, without: "no node port", crowd: 20, holds: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {
 			if p.NodePort != 0 {
 				held = append(held, fmt.Sprint(portPrefix, p.NodePort))
@@ -259,7 +259,7 @@ func (p *plot) initially(ctx context.Context, cp *check.ControlPlane) map[string
 	check.Must(err)
 	for i := range all.Items {
 		for _, register := range p.holds(&all.Items[i]) {
-			held[register] = "somebody else"
+			held[register] = "a pre-existing Service"
 		}
 	}
 	return held

@@ -61,7 +61,7 @@ func (s *story) recordObjects(ip string) {
 	var said []string
 	for _, o := range s.objects {
 		if o.ip.Name == ip {
-			parent := "nobody"
+			parent := "no parent"
 			if o.ip.Spec.ParentRef != nil {
 				parent = o.ip.Spec.ParentRef.Name
 			}
@@ -92,7 +92,7 @@ func (s *story) takenAgain(ctx context.Context) (again []string) {
 	if len(left) == 0 {
 		return nil
 	}
-	check.Record("addresses that no Service has", "%d at the end", len(left))
+	check.Record("orphaned IPAddress objects", "%d at the end", len(left))
 	look := func() (again []string, all bool) {
 		s.mu.Lock()
 		defer s.mu.Unlock()

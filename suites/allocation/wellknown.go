@@ -64,15 +64,15 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeRefused())
-			Expect(cp.Get(ctx, "kube-dns").Code).To(Equal(404), "the code of reading the refused Service")
+			Expect(cp.Get(ctx, "kube-dns").Code).To(Equal(404), "the status code of a GET for the rejected Service")
 		})
 
 	check.It(spec.AllocDNSAddressDynamic, "hands out the tenth address once the upper band is exhausted, and not before", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			f := fillRange(ctx, cp)
 			at := slices.Index(f.all(), netip.MustParseAddr(tenthAddress(cp)))
-			Expect(at).NotTo(Equal(-1), "the tenth address was not handed out at all")
-			Expect(at).To(BeNumerically(">=", f.freeIn(check.Upper)), "addresses handed out before the tenth one")
+			Expect(at).NotTo(Equal(-1), "the tenth address was never allocated")
+			Expect(at).To(BeNumerically(">=", f.freeIn(check.Upper)), "addresses allocated before the tenth address of the Service CIDR")
 		})
 
 	check.It(spec.AllocWellKnownStays, "keeps the address through updates with and without it",
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 				update(svc)
 				a := cp.Update(ctx, svc)
 				Expect(a).To(check.BeAccepted(), "update %d", i)
-				Expect(a.Service.Spec.ClusterIP).To(Equal(ip), "the address after update %d", i)
+				Expect(a.Service.Spec.ClusterIP).To(Equal(ip), "the cluster IP after update %d", i)
 				svc = a.Service
 			}
 			refuseTaken(ctx, cp, ip)

@@ -60,7 +60,7 @@ func clusterIPClaim(ctx context.Context, cp *check.ControlPlane, family corev1.I
 // clusterIPFree demands that nobody holds the address: another Service can have it, or somebody else's has it by now.
 func clusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	check.Converge(ctx, "use of "+ip, othersPass, func(g Gomega) {
+	check.Converge(ctx, "availability of "+ip, othersPass, func(g Gomega) {
 		g.Expect(clusterIPObstacle(ctx, cp, ip)).To(BeEmpty(), "%s should be free", ip)
 	})
 }
@@ -237,10 +237,10 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		check.It(spec.APIClusterIPKept, "stays "+c.what+" if an update leaves it out", func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a", c.option))
 			for what, update := range map[string]func() check.Response{
-				"a PUT without cluster IPs":  func() check.Response { return cp.Update(ctx, check.Service("a")) },
-				"a patch that removes both":  func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null,"clusterIPs":null}}`) },
-				"a patch that removes one":   func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null}}`) },
-				"a patch that sets it to ''": func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":""}}`) },
+				"a PUT without cluster IPs":                     func() check.Response { return cp.Update(ctx, check.Service("a")) },
+				"a patch that removes clusterIP and clusterIPs": func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null,"clusterIPs":null}}`) },
+				"a patch that removes clusterIP":                func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null}}`) },
+				"a patch that sets clusterIP to ''":             func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":""}}`) },
 			} {
 				a := update()
 				Expect(a).To(check.BeAccepted(), what)

@@ -81,11 +81,11 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		other := check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()
 		for what, set := range map[string]func(*corev1.ServiceSpec){
-			"another address":                            func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
-			"clusterIP None with an IP in clusterIPs":    func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = corev1.ClusterIPNone, []string{ip} },
-			"an IP in clusterIP with None in clusterIPs": func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = ip, []string{corev1.ClusterIPNone} },
-			"no clusterIP":                               func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{ip} },
-			"None in clusterIPs without clusterIP":       func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{corev1.ClusterIPNone} },
+			"different addresses in clusterIP and clusterIPs": func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
+			"clusterIP None with an IP in clusterIPs":         func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = corev1.ClusterIPNone, []string{ip} },
+			"an IP in clusterIP with None in clusterIPs":      func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = ip, []string{corev1.ClusterIPNone} },
+			"no clusterIP":                         func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{ip} },
+			"None in clusterIPs without clusterIP": func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{corev1.ClusterIPNone} },
 		} {
 			name := cp.Name("a")
 			svc := check.Service(name, func(s *corev1.Service) { set(&s.Spec) })
@@ -189,8 +189,8 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsPolicy, "has one entry unless the policy allows two", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), clusterIPUnused(ctx, cp, cp.OtherFamily())}
 		for what, option := range map[string]check.ServiceOption{
-			"no policy":   func(*corev1.Service) {},
-			"SingleStack": check.WithPolicy(corev1.IPFamilyPolicySingleStack),
+			"no ipFamilyPolicy": func(*corev1.Service) {},
+			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
 		} {
 			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIPs(ips...), option))).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 			typeNotStored(ctx, cp, "a")

@@ -82,14 +82,14 @@ var _ = ginkgo.Describe("the health check node port", func() {
 	check.It(spec.APIHealthCheckNodePortOutOfRange, "makes the creation fail if it is out of range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
 			svc := check.Service(cp.Name("outside"), healthChecked(port))
-			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "health check node port %d", port)
+			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "healthCheckNodePort %d", port)
 			typeNotStored(ctx, cp, svc.Name)
 		}
 	})
 
 	check.It(spec.APIHealthCheckNodePortClientError, "is told if it is out of range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
-			Expect(cp.Create(ctx, check.Service(cp.Name("outside"), healthChecked(port)))).To(check.BeRefused(), "health check node port %d", port)
+			Expect(cp.Create(ctx, check.Service(cp.Name("outside"), healthChecked(port)))).To(check.BeRefused(), "healthCheckNodePort %d", port)
 		}
 	})
 
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		}
 		for _, port := range taken {
 			svc := check.Service(cp.Name("second"), healthChecked(port))
-			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "health check node port %d", port)
+			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "healthCheckNodePort %d", port)
 			typeNotStored(ctx, cp, svc.Name)
 		}
 	})
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			port := cp.FreeNodePorts(ctx, 1)[0]
 			cp.Arrange(ctx, check.Service("checked", healthChecked(port)))
 			Expect(cp.MergePatch(ctx, "checked", change.patch)).To(check.BeAccepted())
-			nodePortFree(ctx, cp, port, "the Service needs no health check node port")
+			nodePortFree(ctx, cp, port, "the Service no longer needs a healthCheckNodePort")
 		})
 	}
 
@@ -141,7 +141,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		cp.Arrange(ctx, check.Service("checked", healthChecked(port)))
 		Expect(cp.Delete(ctx, "checked")).To(check.BeAccepted())
-		nodePortFree(ctx, cp, port, "its Service is deleted")
+		nodePortFree(ctx, cp, port, "its Service was deleted")
 	})
 
 	check.It(spec.APIHealthCheckNodePortImmutable, "cannot be changed", func(ctx context.Context, cp *check.ControlPlane) {

@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		check.It(spec.APIIPFamiliesChosen, "is the family that the client names "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, family := range []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()} {
 				a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithFamilies(family)))
-				Expect(a).To(check.BeAccepted(), "family %s", family)
+				Expect(a).To(check.BeAccepted(), "ipFamilies [%s]", family)
 				clusterIPsDemandFamilies(a.Service, family)
 			}
 		})
@@ -78,7 +78,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			for _, families := range [][]corev1.IPFamily{{p, o}, {o, p}} {
 				for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 					a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithFamilies(families...), check.WithPolicy(policy)))
-					Expect(a).To(check.BeAccepted(), "families %v, policy %s", families, policy)
+					Expect(a).To(check.BeAccepted(), "ipFamilies %v, ipFamilyPolicy %s", families, policy)
 					clusterIPsDemandFamilies(a.Service, families...)
 				}
 			}
@@ -90,10 +90,10 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			prefer := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
 			for what, options := range map[string][]check.ServiceOption{
-				"one family":                   {check.WithFamilies(o)},
-				"headless, with a selector":    {check.WithFamilies(o), check.Headless()},
-				"both, PreferDualStack":        {check.WithFamilies(p, o), prefer},
-				"other first, PreferDualStack": {check.WithFamilies(o, p), prefer},
+				"one family":                                 {check.WithFamilies(o)},
+				"headless, with a selector":                  {check.WithFamilies(o), check.Headless()},
+				"both families, PreferDualStack":             {check.WithFamilies(p, o), prefer},
+				"unconfigured family first, PreferDualStack": {check.WithFamilies(o, p), prefer},
 			} {
 				name := cp.Name("a")
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid(ipFamiliesFields...), what)
@@ -103,8 +103,8 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 
 	check.It(spec.APIIPFamiliesPolicy, "has one entry unless the policy allows two", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for what, option := range map[string]check.ServiceOption{
-			"no policy":   func(*corev1.Service) {},
-			"SingleStack": check.WithPolicy(corev1.IPFamilyPolicySingleStack),
+			"no ipFamilyPolicy": func(*corev1.Service) {},
+			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
 		} {
 			svc := check.Service("a", check.WithFamilies(cp.PrimaryFamily(), cp.OtherFamily()), option)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 	check.It(spec.APIIPFamiliesValues, "is refused with anything but IPv4 and IPv6", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, family := range []corev1.IPFamily{"IPv5", "ipv4", "IPV6", "inet", ""} {
 			name := cp.Name("a")
-			Expect(cp.Create(ctx, check.Service(name, check.WithFamilies(family)))).To(check.BeInvalid(ipFamiliesFields...), "family %q", family)
+			Expect(cp.Create(ctx, check.Service(name, check.WithFamilies(family)))).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies [%q]", family)
 			typeNotStored(ctx, cp, name)
 		}
 	})
@@ -130,7 +130,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		for _, families := range [][]corev1.IPFamily{{p, o, p}, {p, o, o}} {
 			svc := check.Service("a", check.WithFamilies(families...), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
-			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...), "families %v", families)
+			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies %v", families)
 			typeNotStored(ctx, cp, "a")
 		}
 	})

@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			corev1.IPFamilyPolicySingleStack, corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack,
 		} {
 			a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy)))
-			Expect(a).To(check.BeAccepted(), "policy %s", policy)
+			Expect(a).To(check.BeAccepted(), "ipFamilyPolicy %s", policy)
 			ipFamilyPolicyDemand(a.Service, policy)
 		}
 	})
@@ -66,7 +66,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	check.It(spec.APIIPFamilyPolicyValues, "is refused if it is none of the three", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.IPFamilyPolicy{"Bogus", "singlestack", "DualStack", "PreferDualstack", ""} {
 			name := cp.Name("a")
-			Expect(cp.Create(ctx, check.Service(name, check.WithPolicy(policy)))).To(check.BeInvalid("spec.ipFamilyPolicy"), "policy %q", policy)
+			Expect(cp.Create(ctx, check.Service(name, check.WithPolicy(policy)))).To(check.BeInvalid("spec.ipFamilyPolicy"), "ipFamilyPolicy %q", policy)
 			typeNotStored(ctx, cp, name)
 		}
 	})

@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("a list", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, token := range []string{"nonsense", "e30"} {
 				a := cp.Do(ctx, http.MethodGet, objectCollection(cp), "", nil, check.Query("limit", "1"), check.Query("continue", token))
-				Expect(a).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "token %q", token)
+				Expect(a).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "continue token %q", token)
 			}
 		})
 })

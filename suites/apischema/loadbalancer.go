@@ -42,7 +42,7 @@ func balancerRangesRefused(ctx context.Context, cp *check.ControlPlane, values .
 	for _, value := range values {
 		a := cp.Create(ctx, check.Service(cp.Name("ranges"), typeLoadBalancer(), balancerRanges(value)))
 		// kube-apiserver spells the field with a capital L, and older versions do not name the entry.
-		Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges"), "source range %q", value)
+		Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges"), "loadBalancerSourceRanges entry %q", value)
 	}
 }
 
@@ -171,7 +171,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		for _, class := range []string{`"service-conformance.example/other"`, `null`} {
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":`+class+`}}`)
-			Expect(a).To(check.BeInvalid(balancerClassPath), "to %s", class)
+			Expect(a).To(check.BeInvalid(balancerClassPath), "changing loadBalancerClass to %s", class)
 		}
 		typeUnchanged(ctx, cp, svc)
 	})

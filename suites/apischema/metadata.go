@@ -300,7 +300,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			changed.ResourceVersion = "abc"
 			Expect(cp.Update(ctx, changed)).To(check.BeRefused(), "an update")
 			Expect(cp.MergePatch(ctx, "version", `{"metadata":{"resourceVersion":"abc"}}`)).To(check.BeRefused(), "a patch")
-			Expect(cp.Do(ctx, http.MethodGet, cp.Path("version"), "", nil, check.Query("resourceVersion", "abc"))).To(check.BeRefused(), "a get")
+			Expect(cp.Do(ctx, http.MethodGet, cp.Path("version"), "", nil, check.Query("resourceVersion", "abc"))).To(check.BeRefused(), "a GET request")
 		})
 
 	check.It(spec.APIConcurrentPatches, "loses none of many patches",

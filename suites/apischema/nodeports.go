@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 					Expect([]int32{a.Service.Spec.Ports[1].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal([]int32{free[1-i], named}), "the dynamically allocated node port and the requested one")
 					a.Service.Spec.Ports = a.Service.Spec.Ports[:1]
 					a = cp.Update(ctx, a.Service)
-					Expect(a).To(check.BeAccepted(), "the ports are removed")
+					Expect(a).To(check.BeAccepted(), "an update that removes the added ports")
 					svc = a.Service
 				}
 			}

@@ -61,9 +61,9 @@ var _ = ginkgo.Describe("session affinity", func() {
 	})
 
 	check.It(spec.APISessionAffinityConfig, "has a configuration that is kept", func(ctx context.Context, cp *check.ControlPlane) {
-		affinityLasts(cp.Create(ctx, check.Service("sticky", affinityFor(600))), 600, "created with 600 s")
-		affinityLasts(cp.Get(ctx, "sticky"), 600, "stored with 600 s")
-		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":700}}}}`), 700, "changed to 700 s")
+		affinityLasts(cp.Create(ctx, check.Service("sticky", affinityFor(600))), 600, "created with timeoutSeconds 600")
+		affinityLasts(cp.Get(ctx, "sticky"), 600, "stored with timeoutSeconds 600")
+		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":700}}}}`), 700, "timeoutSeconds changed to 700")
 	})
 
 	check.It(spec.APISessionAffinityConfigNone, "has no configuration if there is none", func(ctx context.Context, cp *check.ControlPlane) {
@@ -87,15 +87,15 @@ var _ = ginkgo.Describe("session affinity", func() {
 
 var _ = ginkgo.Describe("the timeout of session affinity", func() {
 	check.It(spec.APISessionAffinityTimeoutPositive, "is at least one second", func(ctx context.Context, cp *check.ControlPlane) {
-		affinityLasts(cp.Create(ctx, check.Service("second", affinityFor(1))), 1, "1 s")
+		affinityLasts(cp.Create(ctx, check.Service("second", affinityFor(1))), 1, "timeoutSeconds 1")
 		for _, seconds := range []int32{0, -1} {
 			a := cp.Create(ctx, check.Service(cp.Name("short"), affinityFor(seconds)))
-			Expect(a).To(check.BeInvalid(affinityTimeoutPath), "%d s", seconds)
+			Expect(a).To(check.BeInvalid(affinityTimeoutPath), "timeoutSeconds %d", seconds)
 		}
 	})
 
 	check.It(spec.APISessionAffinityTimeoutMaximum, "may be one day", func(ctx context.Context, cp *check.ControlPlane) {
-		affinityLasts(cp.Create(ctx, check.Service("day", affinityFor(86400))), 86400, "one day")
+		affinityLasts(cp.Create(ctx, check.Service("day", affinityFor(86400))), 86400, "timeoutSeconds 86400 (one day)")
 	})
 
 	check.It(spec.APISessionAffinityTimeoutMaximum, "may be no longer than one day", func(ctx context.Context, cp *check.ControlPlane) {
@@ -113,8 +113,8 @@ var _ = ginkgo.Describe("the timeout of session affinity", func() {
 
 	check.It(spec.APISessionAffinityTimeoutDefault, "is three hours if an update removes it", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
-		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":null}}`), 10800, "configuration removed")
+		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":null}}`), 10800, "after removing sessionAffinityConfig")
 		cp.Arrange(ctx, check.Service("fickle"))
-		affinityLasts(cp.MergePatch(ctx, "fickle", `{"spec":{"sessionAffinity":"ClientIP"}}`), 10800, "affinity enabled")
+		affinityLasts(cp.MergePatch(ctx, "fickle", `{"spec":{"sessionAffinity":"ClientIP"}}`), 10800, "after setting sessionAffinity to ClientIP")
 	})
 })

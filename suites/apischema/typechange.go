@@ -231,14 +231,14 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				name := cp.Name("a")
 				cp.Arrange(ctx, check.Service(name, check.WithPorts(check.Port("web", corev1.ProtocolTCP, 80, 8080), check.Port("admin", corev1.ProtocolTCP, 81, 8081))))
 				if to == corev1.ServiceTypeLoadBalancer {
-					Expect(cp.Patch(ctx, name, patch, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+typeClass+`"}}`)).To(check.BeAccepted(), "to %s by %s", to, patch)
+					Expect(cp.Patch(ctx, name, patch, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+typeClass+`"}}`)).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
 				} else {
-					Expect(cp.Patch(ctx, name, patch, fmt.Sprintf(`{"spec":{"type":%q}}`, to))).To(check.BeAccepted(), "to %s by %s", to, patch)
+					Expect(cp.Patch(ctx, name, patch, fmt.Sprintf(`{"spec":{"type":%q}}`, to))).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
 				}
 				ports := typeStored(ctx, cp, name).Spec.Ports
-				Expect(ports).To(HaveLen(2), "to %s by %s", to, patch)
+				Expect(ports).To(HaveLen(2), "after changing to type %s with %s", to, patch)
 				for _, p := range ports {
-					Expect(p.NodePort).NotTo(BeZero(), "the node port of port %s, to %s by %s", p.Name, to, patch)
+					Expect(p.NodePort).NotTo(BeZero(), "the node port of port %s after changing to type %s with %s", p.Name, to, patch)
 				}
 			}
 		}

@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			w.next(watch.Deleted, "before")
 			seen = w.next(watch.Deleted, "watched")
 			Expect(seen.UID).To(Equal(created.UID))
-			Expect(seen.Labels).To(HaveKey("a"), "the last state")
+			Expect(seen.Labels).To(HaveKey("a"), "the event must contain the last state of the deleted Service")
 		})
 
 	check.It(spec.APIWatchFromVersion, "delivers exactly the changes after a resourceVersion",
