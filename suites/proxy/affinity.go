@@ -323,13 +323,13 @@ func loseBackend(ctx context.Context, net *check.Network, svc *corev1.Service, p
 			stayers, kept = append(stayers, c), append(kept, chosen[i])
 		}
 	}
-	check.Record("clients of the lost pod", "%d of %d", len(movers), len(clients))
+	check.Record("clients pinned to the removed or unready pod", "%d of %d", len(movers), len(clients))
 	check.Deciding(func() {
 		moved := fromEach(movers, onNode(net, 0, svc), corev1.ProtocolTCP)
 		to := settle(ctx, net, what, moved, left...)
-		stay(ctx, net, "its clients have moved to another pod", moved, to)
+		stay(ctx, net, "the clients of the removed or unready pod have moved to another pod", moved, to)
 	}, spec.ProxyAffinityBackendLost)
 	check.Deciding(func() {
-		stay(ctx, net, "other clients have lost their pod", fromEach(stayers, onNode(net, 0, svc), corev1.ProtocolTCP), kept)
+		stay(ctx, net, "the pod that other clients were pinned to is removed or unready", fromEach(stayers, onNode(net, 0, svc), corev1.ProtocolTCP), kept)
 	}, spec.ProxyAffinityClientIP)
 }

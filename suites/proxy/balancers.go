@@ -146,7 +146,7 @@ func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, othe
 		}
 	}
 	if len(others) < 2 {
-		check.LeaveUnjudged("a cluster with more nodes", "fewer than two nodes are used by load balancers")
+		check.LeaveUnjudged("a cluster with more nodes", "fewer than two nodes are eligible as load balancer backends")
 	}
 	return others[0], others[1:]
 }

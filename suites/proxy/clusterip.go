@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			settled(ctx, net, pods[0], hosts(net)...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node))
 			check.Must(net.OwnNodes().Interfere(ctx, node, candidate.FlushRules))
-			net.ExpectNow(ctx, "one node has no rules", others...)
+			net.ExpectNow(ctx, "the proxy on another node is stopped and its rules are flushed", others...)
 		})
 
 	check.It(spec.ProxyClusterIPAcrossNamespaces, "works in every namespace, also where a Service has the same name",

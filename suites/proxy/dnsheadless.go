@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.SetReady(ctx, pods[0], false)
 			net.ExpectRecords(ctx, "a pod becomes unready", resolving(net, svc, pods[1], pods[2], unready))
 			net.Terminate(ctx, unready)
-			net.ExpectRecords(ctx, "a pod terminates", resolving(net, svc, pods[1:]...))
+			net.ExpectRecords(ctx, "a pod starts terminating", resolving(net, svc, pods[1:]...))
 			net.Remove(ctx, pods[2])
 			net.ExpectRecords(ctx, "a pod is deleted", resolving(net, svc, pods[1]))
 			net.SetReady(ctx, pods[1], false)

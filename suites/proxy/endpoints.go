@@ -22,7 +22,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 	n := len(pods) * len(ports)
 	by := check.AnsweredBy(pods...)
 	return check.Want{
-		Text:  fmt.Sprintf("%s, each on each of the ports %v", by.Text, ports),
+		Text:  fmt.Sprintf("%s, with every pod reached on each of the ports %v", by.Text, ports),
 		Still: &by,
 		Shots: check.TrialsUntil(1/float64(n)) + 2*n, // more by ln n / -ln(1-1/n) for the union bound
 		Met: func(os []candidate.Outcome) bool {

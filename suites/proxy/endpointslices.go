@@ -32,7 +32,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.Expect(ctx, "an EndpointSlice is emptied", among(pods[2])...)
 			three.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, three)
-			net.Expect(ctx, "an EndpointSlice gets more endpoints", among(pods...)...)
+			net.Expect(ctx, "endpoints are added to an EndpointSlice", among(pods...)...)
 		})
 
 	check.It(spec.ProxyEndpointSlicesJoined, "keep an endpoint in use that moves between them", check.KeepsTimeline(),
@@ -160,7 +160,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.CreateSlice(ctx, portless)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			at := append(clients, check.Host(net.Node(1)))
-			net.Expect(ctx, "EndpointSlices of every kind are created", append(
+			net.Expect(ctx, "a usable EndpointSlice is created alongside unusable ones (addressType FQDN, the other IP family, no port numbers, no ports)", append(
 				toClusterIP(svc, onlyBy(4, pods[0]), at...), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)

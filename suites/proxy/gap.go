@@ -162,7 +162,7 @@ var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
 			slice.Endpoints = net.Slice(changes, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Unexpose(ctx, goes.Name)
-			net.Expect(ctx, "the API server is back", slices.Concat(
+			net.Expect(ctx, "the API server is available again", slices.Concat(
 				toClusterIP(stays, each, inside...), toClusterIP(comes, each, inside...), toClusterIP(changes, onlyBy(2, pods[1]), inside...),
 				once(toClusterIP(goes, check.NotBy(pods...), inside...)))...)
 		})

@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 					eachWay(check.ServiceAddress(free, exposedPort), first, clients[0], clients[1]),
 					eachWay(check.ServiceAddress(bound, exposedPort), second, clients[0], clients[1])...)
 			}
-			net.Expect(ctx, "a Service with affinity and one without are created", paths(random, same)...)
+			net.Expect(ctx, "two Services are created, one with session affinity and one without", paths(random, same)...)
 			net.Change(ctx, free.Name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
 			net.Change(ctx, bound.Name, `{"spec":{"sessionAffinity":"None"}}`)
 			net.Expect(ctx, "session affinity is enabled on the first Service and disabled on the second", paths(same, random)...)

@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the removal of an endpoint", func() {
 				slice.Endpoints = net.Slice(svc, left).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 			}, func(o candidate.Outcome) bool { return o.Pod != left.PodName })
-			check.Record("an endpoint is removed", "connections missed the remaining endpoint for %s", took.Round(time.Millisecond))
+			check.Record("an endpoint is removed", "connections were not all routed to the remaining endpoint for %s", took.Round(time.Millisecond))
 			if ended {
 				fastest = min(fastest, took)
 			}

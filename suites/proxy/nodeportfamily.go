@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			}
 			for i, shots := range net.Send(ctx, unused...) {
 				if shots[0].Result != candidate.Refused {
-					check.LeaveUnjudged("nodes that refuse connections to closed ports", "a connection to %s was %s", unused[i].To, shots[0].Result)
+					check.LeaveUnjudged("nodes that refuse connections to closed ports", "a connection to closed port %s was not refused (result: %s)", unused[i].To, shots[0].Result)
 				}
 			}
 			svc := net.Expose(ctx, exposed("app", onNodePorts(), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))

@@ -108,7 +108,7 @@ func arrivedOf(ctx context.Context, net *check.Network, changes []*watched) []*a
 		}
 		if late := at.Sub(w.start); late > w.within {
 			ginkgo.Fail(fmt.Sprintf(
-				"the endpoint of Service %s was replaced, but %s later the host of %s still does not use the new one (%s)", w.svc.Name, late, w.node, now.Result))
+				"the endpoint of Service %s was replaced, but %s later connections from node %s still do not reach the new endpoint (%s)", w.svc.Name, late, w.node, now.Result))
 		}
 		if now.Result == candidate.Answered { // else it has not shown that the change had not arrived
 			w.last = now

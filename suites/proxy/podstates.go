@@ -70,7 +70,7 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 		ginkgo.GinkgoHelper()
 		for _, svc := range services {
 			lists(ctx, net, svc, what, left...)
-			converge(ctx, net, what+", Endpoints", func(g Gomega) {
+			converge(ctx, net, what+" (Endpoints object)", func(g Gomega) {
 				g.Expect(addressesOfObject(ctx, net, svc)).To(ConsistOf(addressesOf(net.PrimaryFamily(), left...)), "addresses of the Endpoints object %s", svc.Name)
 			})
 		}
@@ -153,11 +153,11 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 				var cases []check.Case
 				for i, svc := range services {
 					if svc == nil { // the goroutine has failed the check
-						check.Abort("a Service was not created")
+						check.Abort("a Service could not be created")
 					}
 					generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 						for _, p := range pods {
-							g.Expect(readiness(found, addressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "ready conditions of pod %s in the endpoints of Service %s", p.Name, svc.Name)
+							g.Expect(readiness(found, addressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
 						}
 					})
 					if !oddPods[i].shares && !oddPods[i].mayServe { // which of two entries of an address counts is another requirement
@@ -166,7 +166,7 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 				}
 				net.Expect(ctx, what, cases...)
 			}
-			listed(fmt.Sprintf("%d Services have two pods that serve and one that cannot", len(services)))
+			listed(fmt.Sprintf("%d Services each select two serving pods and one pod that cannot serve", len(services)))
 			pods = append(pods, ownBackends(ctx, net, labels, net.Node(2))...)
 			listed("each of the Services gets another pod")
 		})

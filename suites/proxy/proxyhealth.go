@@ -28,7 +28,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 				check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, content))
 			}
 			patch(drainTaint)
-			net.Expect(ctx, "the node is about to be removed", append(healthOf(net, node, http.StatusServiceUnavailable, http.StatusOK), s.call(node.Name))...)
+			net.Expect(ctx, "the node is marked for removal", append(healthOf(net, node, http.StatusServiceUnavailable, http.StatusOK), s.call(node.Name))...)
 			patch(`{"spec":{"taints":null}}`)
 			net.Expect(ctx, "the node is no longer marked for removal", append(healthy, s.call(node.Name))...)
 		})

@@ -49,7 +49,7 @@ func metricsOf(ctx context.Context, net *check.Network, node string) *metrics {
 		ginkgo.Fail(fmt.Sprintf("the proxy on %s does not serve its metrics: %s", node, o.Result))
 	}
 	samples, err := parseMetrics(o.HTTP.Body)
-	Expect(err).NotTo(HaveOccurred(), "the metrics of %s", node)
+	Expect(err).NotTo(HaveOccurred(), "parsing the metrics of the proxy on %s", node)
 	return &metrics{samples: samples, asked: o.Start, answered: o.Start.Add(o.Duration)}
 }
 
@@ -64,7 +64,7 @@ func parseMetrics(text string) ([]sample, error) {
 		s := sample{labels: map[string]string{}}
 		end := strings.IndexAny(line, "{ ")
 		if end < 0 {
-			return nil, fmt.Errorf("line %q of the metrics has no value", line)
+			return nil, fmt.Errorf("metrics line %q has no value", line)
 		}
 		s.name = line[:end]
 		rest := line[end:]
@@ -76,21 +76,21 @@ func parseMetrics(text string) ([]sample, error) {
 			}
 			value, err := strconv.QuotedPrefix(after)
 			if !found || err != nil {
-				return nil, fmt.Errorf("line %q of the metrics has a label without a value", line)
+				return nil, fmt.Errorf("metrics line %q has a label without a value", line)
 			}
 			rest = after[len(value):]
 			if value, err = strconv.Unquote(value); err != nil {
-				return nil, fmt.Errorf("line %q of the metrics: label %s: %w", line, label, err)
+				return nil, fmt.Errorf("metrics line %q: label %s: %w", line, label, err)
 			}
 			s.labels[strings.TrimSpace(label)] = value
 		}
 		fields := strings.Fields(strings.TrimPrefix(rest, "}"))
 		if len(fields) == 0 {
-			return nil, fmt.Errorf("line %q of the metrics has no value", line)
+			return nil, fmt.Errorf("metrics line %q has no value", line)
 		}
 		var err error
 		if s.value, err = strconv.ParseFloat(fields[0], 64); err != nil {
-			return nil, fmt.Errorf("line %q of the metrics: %w", line, err)
+			return nil, fmt.Errorf("metrics line %q: %w", line, err)
 		}
 		samples = append(samples, s)
 	}

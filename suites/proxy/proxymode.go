@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
 				pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 				svc := net.Expose(ctx, exposed("app", onNodePorts()))
-				net.Expect(ctx, "a node in mode "+mode+" is added", slices.Concat(
+				net.Expect(ctx, "a node with proxy mode "+mode+" is added", slices.Concat(
 					[]check.Case{runsIn(node.Name, mode)},
 					eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
 					nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))...)

@@ -14,7 +14,7 @@ import (
 // runsIn is the question to the proxy of a node which mode it runs in, and the demand that it is this one.
 func runsIn(node, mode string) check.Case {
 	return check.Case{From: check.Host(node), To: onLoopback(candidate.ProxyMetricsPort), Path: "/proxyMode", Want: check.Want{
-		Text: "the mode " + mode, Shots: 1,
+		Text: "proxy mode " + mode, Shots: 1,
 		Met: func(os []candidate.Outcome) bool {
 			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return o.HTTP == nil || strings.TrimSpace(o.HTTP.Body) != mode })
 		},

@@ -154,9 +154,9 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			churn(ctx, net, s, 3)
 			for _, node := range net.Nodes() {
 				m := metricsOf(ctx, net, node.Name)
-				Expect(m.total(syncDuration+"_count")).NotTo(BeZero(), "syncs of %s", node.Name)
-				Expect(m.total(restoreFailures)).To(BeZero(), "failed restores of %s", node.Name)
-				Expect(m.total(partialRestoreFailures)).To(BeZero(), "failed partial restores of %s", node.Name)
+				Expect(m.total(syncDuration+"_count")).NotTo(BeZero(), "syncs by the proxy on %s", node.Name)
+				Expect(m.total(restoreFailures)).To(BeZero(), "failed restores by the proxy on %s", node.Name)
+				Expect(m.total(partialRestoreFailures)).To(BeZero(), "failed partial restores by the proxy on %s", node.Name)
 			}
 		})
 })

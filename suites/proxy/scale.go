@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("many Services", func() {
 			all := func(change func(i int)) {
 				byWriters(many, change)
 				if lists[many-1] == nil { // the goroutine has failed the check
-					check.Abort("a Service was not created")
+					check.Abort("a Service could not be created")
 				}
 			}
 			everywhere := func(pods []candidate.Pod) []check.Case {

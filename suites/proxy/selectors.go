@@ -68,8 +68,8 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		lists(ctx, net, svc, "the Service is created", both...)
 		// The last pod shows that the controllers have seen those before it.
 		both = append(both, labelled(ctx, net, map[string]string{"app": "shop", "tier": "front"}))
-		lists(ctx, net, svc, "a pod with all labels is started", both...)
-		net.Expect(ctx, "a pod with all labels is started",
+		lists(ctx, net, svc, "a pod that matches every label of the selector is started", both...)
+		net.Expect(ctx, "a pod that matches every label of the selector is started",
 			check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(both...)})
 	})
 
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		relabel(ctx, net, pods[1], `{"app":null}`)
 		lists(ctx, net, svc, "a label of a pod is removed")
 		relabel(ctx, net, pods[0], `{"app":"app"}`)
-		lists(ctx, net, svc, "a pod gets the label", pods[0])
+		lists(ctx, net, svc, "a pod is relabeled to match the selector", pods[0])
 	})
 
 	check.It(spec.ProxySelectorAllLabels, "may change", func(ctx context.Context, net *check.Network) {
@@ -172,7 +172,7 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 			found[s.Name] = s.ResourceVersion
 		}
 		Expect(found).To(Equal(map[string]string{unmanaged.Name: unmanaged.ResourceVersion, managed.Name: managed.ResourceVersion}),
-			"the EndpointSlices of the Service, with their resource versions")
+			"EndpointSlices of the Service, with their resourceVersion")
 		Expect(slicesNaming(ctx, net, none)).To(BeEmpty(), "EndpointSlices of a Service for which none were created manually")
 		hasNoEndpointsObject(ctx, net, svc)
 	})

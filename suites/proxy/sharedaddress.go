@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("two Services on different ports of one external IP", fu
 			ofSecond := func(want check.Want) []check.Case {
 				return eachWay(netip.AddrPortFrom(shared, secondPort), want, append(outsiders(net), net.ClientPod(ctx, net.Node(2)))...)
 			}
-			net.Expect(ctx, "one Service has policy Local and affinity", slices.Concat(
+			net.Expect(ctx, "one Service has externalTrafficPolicy Local and session affinity", slices.Concat(
 				eachWay(exposedAt(shared), onlyBy(2, one[0]), check.Outside(net.Node(0))),
 				eachWay(exposedAt(shared), onlyBy(2, one[1]), check.Outside(net.Node(1))),
 				ofSecond(check.AnsweredByEach(two...)))...)
@@ -186,11 +186,11 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 			served := func(svc *corev1.Service) []check.Case {
 				return toClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...)
 			}
-			net.Expect(ctx, "the Service gets an ingress address of another family", append(served(svc), eachWay(exposedAt(ingress), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
+			net.Expect(ctx, "the Service gets a load balancer IP of the other IP family", append(served(svc), eachWay(exposedAt(ingress), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
 			later := net.Expose(ctx, exposed("later", selecting("app")))
 			net.Expect(ctx, "another Service is created", served(later)...)
 			announce(ctx, net, svc, otherFamilyThan(ingress))
-			net.Expect(ctx, "no other ingress address is left", append(served(svc), once(eachWay(exposedAt(ingress), check.NotBy(pods...), outsiders(net)...))...)...)
+			net.Expect(ctx, "only the load balancer IP of the other IP family remains", append(served(svc), once(eachWay(exposedAt(ingress), check.NotBy(pods...), outsiders(net)...))...)...)
 		})
 })
 
@@ -206,12 +206,12 @@ var _ = ginkgo.Describe("an external IP of another family", func() {
 					toClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...),
 					toNodePorts(net, svc, check.AnsweredByEach(pods...), check.Outside(net.Node(1))))
 			}
-			net.Expect(ctx, "a Service with an external IP of another family is created",
+			net.Expect(ctx, "a Service with an external IP of the other IP family is created",
 				append(paths(svc), eachWay(exposedAt(external), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
 			later := net.Expose(ctx, exposed("later", selecting("app"), onNodePorts()))
 			net.Expect(ctx, "another Service is created", paths(later)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":["`+other.String()+`"]}}`)
-			net.Expect(ctx, "no other external IP is left", append(paths(svc),
+			net.Expect(ctx, "only the external IP of the other IP family remains", append(paths(svc),
 				once(eachWay(exposedAt(external), check.NotBy(pods...), outsiders(net)...))...)...)
 		})
 })

@@ -22,13 +22,13 @@ var _ = ginkgo.Describe("the label for headless Services", func() {
 		generated(ctx, net, headless, "a headless Service is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(addressesIn(found)).To(HaveLen(1))
 			for _, s := range found {
-				g.Expect(s.Labels).To(HaveKeyWithValue(corev1.IsHeadlessService, ""), "labels of the slice")
+				g.Expect(s.Labels).To(HaveKeyWithValue(corev1.IsHeadlessService, ""), "labels of the EndpointSlice")
 			}
 		})
 		generated(ctx, net, plain, "a Service that has both a cluster IP and the headless label is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(addressesIn(found)).To(HaveLen(1))
 			for _, s := range found {
-				g.Expect(s.Labels).NotTo(HaveKey(corev1.IsHeadlessService), "labels of the slice")
+				g.Expect(s.Labels).NotTo(HaveKey(corev1.IsHeadlessService), "labels of the EndpointSlice")
 			}
 		})
 	})

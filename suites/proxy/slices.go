@@ -207,7 +207,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		for i, number := range []string{"http 8080/TCP", "http 9090/TCP"} {
 			e, slice := endpointOf(slicesNaming(ctx, net, svc), pods[i])
 			Expect(e).NotTo(BeNil(), "pod %s is not an endpoint", pods[i].Name)
-			Expect(portsOf([]discoveryv1.EndpointSlice{*slice})).To(ConsistOf(number), "pod %s", pods[i].Name)
+			Expect(portsOf([]discoveryv1.EndpointSlice{*slice})).To(ConsistOf(number), "EndpointSlice ports for pod %s", pods[i].Name)
 		}
 	})
 })
@@ -271,9 +271,9 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			}
 			net.Expect(ctx, what, cases...)
 		}
-		reached("two of three pods expose one port, and one exposes the other", []candidate.Pod{both, web}, []candidate.Pod{both}, both, web, other)
+		reached("a Service with two named target ports selects three pods: one defines both ports, one only the first, and one neither", []candidate.Pod{both, web}, []candidate.Pod{both}, both, web, other)
 		admin := having(1, map[string]int{"admin": 9091})
-		reached("a pod with one of the ports is added", []candidate.Pod{both, web}, []candidate.Pod{both, admin}, both, web, other, admin)
+		reached("a pod that defines only the second port is added", []candidate.Pod{both, web}, []candidate.Pod{both, admin}, both, web, other, admin)
 		net.Remove(ctx, both)
 		reached("the pod with both ports is removed", []candidate.Pod{web}, []candidate.Pod{admin}, web, other, admin)
 	})
@@ -291,7 +291,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 					if got != want[i] {
 						net.PodsLive(ctx)
 					}
-					g.Expect(got).To(Equal(want[i]), "pod %s", pods[i].Name)
+					g.Expect(got).To(Equal(want[i]), "endpoint conditions of pod %s", pods[i].Name)
 				}
 			})
 		}
@@ -301,10 +301,10 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 		net.SetReady(ctx, pods[1], false)
 		conditions("a pod fails its readiness probe", running, failing, running, running)
 		net.Terminate(ctx, pods[2])
-		conditions("a pod is deleted and terminates", running, failing, draining, running)
+		conditions("a pod is deleted and starts terminating", running, failing, draining, running)
 		net.SetReady(ctx, pods[3], false)
 		net.Terminate(ctx, pods[3])
-		conditions("a pod that is not ready terminates", running, failing, draining, finished)
+		conditions("a pod that is not ready starts terminating", running, failing, draining, finished)
 		net.SetReady(ctx, pods[1], true)
 		conditions("a pod is ready again", running, running, draining, finished)
 	})
@@ -318,9 +318,9 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := endpointOf(found, pod)
 				g.Expect(e).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
-				g.Expect(state(e.Conditions.Ready)).To(Equal(condition), "ready condition of the endpoint of Service %s", svc.Name)
+				g.Expect(state(e.Conditions.Ready)).To(Equal(condition), "conditions.ready of the endpoint of Service %s", svc.Name)
 			})
-			converge(ctx, net, what+", Endpoints", func(g Gomega) {
+			converge(ctx, net, what+" (Endpoints object)", func(g Gomega) {
 				addresses, others := objectAddresses(endpointsObject(ctx, net, svc))
 				g.Expect(addresses).To(Equal(ready), "addresses of the Endpoints object %s", svc.Name)
 				g.Expect(others).To(Equal(notReady), "notReadyAddresses of the Endpoints object %s", svc.Name)
@@ -373,9 +373,9 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 					for _, s := range found {
 						byType[s.AddressType] = append(byType[s.AddressType], addressesIn([]discoveryv1.EndpointSlice{s})...)
 					}
-					g.Expect(byType).To(HaveLen(len(families)), "address types of the slices of Service %s: %v", name, byType)
+					g.Expect(byType).To(HaveLen(len(families)), "addressType values of the EndpointSlices of Service %s: %v", name, byType)
 					for _, f := range families {
-						g.Expect(byType[discoveryv1.AddressType(f)]).To(ConsistOf(addressesOf(f, pods...)), "%s slices of Service %s", f, name)
+						g.Expect(byType[discoveryv1.AddressType(f)]).To(ConsistOf(addressesOf(f, pods...)), "addresses in the %s EndpointSlices of Service %s", f, name)
 					}
 				})
 			}
@@ -388,7 +388,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 		generated(ctx, net, svc, "a Service with 101 pods is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(differences(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...))).To(BeEmpty(), "endpoints")
 			for _, s := range found {
-				g.Expect(len(s.Endpoints)).To(BeNumerically("<=", 100), "endpoints of slice %s", s.Name)
+				g.Expect(len(s.Endpoints)).To(BeNumerically("<=", 100), "number of endpoints in EndpointSlice %s", s.Name)
 			}
 		})
 	})
@@ -401,8 +401,8 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 			check.Must(err)
 			_, slice := endpointOf(list.Items, pod)
 			g.Expect(slice).NotTo(BeNil(), "no EndpointSlice lists the pod")
-			g.Expect(slice.Labels).To(HaveKeyWithValue(discoveryv1.LabelServiceName, svc.Name), "labels of the slice")
-			g.Expect(slice.Labels).To(HaveKeyWithValue(discoveryv1.LabelManagedBy, Not(BeEmpty())), "labels of the slice")
+			g.Expect(slice.Labels).To(HaveKeyWithValue(discoveryv1.LabelServiceName, svc.Name), "labels of the EndpointSlice")
+			g.Expect(slice.Labels).To(HaveKeyWithValue(discoveryv1.LabelManagedBy, Not(BeEmpty())), "labels of the EndpointSlice")
 			owners := []string{}
 			for _, o := range slice.OwnerReferences {
 				owners = append(owners, fmt.Sprintf("%s %s %s %s", o.APIVersion, o.Kind, o.Name, o.UID))

@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			})
 			took := max(elapsed(begun, after), time.Since(begunHere)) // that of the candidate may be virtual
 			sum := after.of(family, syncDuration+"_sum", nil) - before.of(family, syncDuration+"_sum", nil)
-			check.Record("syncs of "+node, "%v in %s, which took %v s", syncs, took, sum)
+			check.Record("syncs by the proxy on "+node, "%v in %s, with a total duration of %v s", syncs, took, sum)
 			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
 			Expect(sum).To(BeNumerically("<=", took.Seconds()), "total duration of %v consecutive syncs of one IP family, in seconds", syncs)
 		})
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 					"endpoint changes programmed on %s", node.Name)
 			})
 			mean, longest := after.of(family, programmingDuration+"_sum", nil)/count, max(elapsed(begun, after), time.Since(begunHere))+precision
-			check.Record("endpoint changes programmed", "%v, after %v s on average", count, mean)
+			check.Record("endpoint changes programmed", "%v, with a mean latency of %v s", count, mean)
 			Expect(mean).To(And(BeNumerically(">", 0), BeNumerically("<=", longest.Seconds())),
 				"mean programming latency in seconds; the node is %s old", longest)
 		})

@@ -102,7 +102,7 @@ func newMixed(ctx context.Context, net *check.Network, which mixture, readyElsew
 		m.services[i] = svc
 	})
 	if slices.Contains(m.services, nil) {
-		check.Abort("a Service was not created")
+		check.Abort("a Service could not be created")
 	}
 	return m
 }

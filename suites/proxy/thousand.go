@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 			all, began := make([]*oneOfMany, thousand), time.Now()
 			byWriters(thousand, func(i int) { all[i] = exposeOneOfMany(ctx, net, pods, i) })
 			if slices.Contains(all, nil) { // the goroutine has failed the check
-				check.Abort("a Service was not created")
+				check.Abort("a Service could not be created")
 			}
 			check.Record("size", "%d Services with %d endpoints each, created in %s", thousand, tenEndpoints, time.Since(began).Round(time.Second/10))
 			check.Deciding(func() {

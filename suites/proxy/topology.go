@@ -151,7 +151,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			svc, slice := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, z.names[0]), at(net, b))
 			both := check.AnsweredByEach(a, b)
 			check.Deciding(func() {
-				net.Expect(ctx, "the first endpoint has a hint and the second none", z.reach(net, svc, both, both)...)
+				net.Expect(ctx, "only the first of two endpoints has a hint", z.reach(net, svc, both, both)...)
 			}, spec.ProxyTopologyHintsIncomplete)
 			slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, z.names[0]), toZone(net, b, z.names[1])}
 			slice = net.UpdateSlice(ctx, slice)
@@ -185,7 +185,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			// on its node, which is another requirement.
 			i := slices.IndexFunc(net.Nodes(), func(n candidate.Node) bool { return !slices.Contains(z.nodes[:], n.Name) })
 			if i < 0 {
-				check.LeaveUnjudged(check.ByZones, "there is no third node")
+				check.LeaveUnjudged(check.ByZones, "the check needs a third node")
 			}
 			here := net.Node(i)
 			client := net.ClientPod(ctx, here)

@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("every client", func() {
 		clients := clientPods(ctx, net)
 		addressed := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number), check.Port("udp", corev1.ProtocolUDP, exposedPort, number))
 		svc, addresses := exposeOutside(ctx, net, "program", addressed)
-		net.Expect(ctx, "a Service with an endpoint on a node is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
+		net.Expect(ctx, "a Service with a host-network endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
 	})
 
 	check.It(spec.ProxyEveryWayLocal, "inside reaches external addresses, and everybody the node that has the endpoint", check.Long(),
@@ -85,6 +85,6 @@ var _ = ginkgo.Describe("every client", func() {
 					cases = append(cases, check.Case{From: c, To: onNodePort(net, 0, svc, k), Protocol: inTurn(k), Want: want})
 				}
 			}
-			net.Expect(ctx, "a Service with a Local traffic policy and one endpoint is created", cases...)
+			net.Expect(ctx, "a Service with externalTrafficPolicy Local and one endpoint is created", cases...)
 		})
 })
