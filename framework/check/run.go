@@ -476,7 +476,7 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 	defer watch.stop()
 	givenUp, meter := readsGivenUp.Load(), meterMemory()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	for !g.Eventually(ctx, demand).WithTimeout(left).WithPolling(polling).Should(gomega.Succeed(), "%s within %s", what, within) {
+	for !g.Eventually(ctx, demand).WithTimeout(left).WithPolling(polling).Should(gomega.Succeed(), "%s: not met within %s", what, within) {
 		polling = max(polling, reluctantPolling)
 		if left = bound - watch.elapsed(); left <= 0 || ctx.Err() != nil {
 			if n := readsGivenUp.Load() - givenUp; n > 0 {

@@ -213,7 +213,7 @@ func (h *History) notHeld() *Unexplained {
 			if held {
 				continue
 			}
-			u := &Unexplained{Register: register, Last: o, Why: register + " was free all the time, and the answer presupposes that it was held"}
+			u := &Unexplained{Register: register, Last: o, Why: register + " was free throughout, but the response implies that it was in use"}
 			if last != nil && last.taken != nil {
 				u.Operations = append(u.Operations, *last.taken)
 			}

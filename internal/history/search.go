@@ -176,13 +176,13 @@ func (s *search) why(last *Operation) string {
 	e := last.on(s.register)
 	switch {
 	case e.Others:
-		return fmt.Sprintf("%s was refused, and no order leaves it with somebody else", s.register)
+		return fmt.Sprintf("a request for %s was rejected, but in no order of the requests does another Service hold it", s.register)
 	case e.From == Free && e.changes():
-		return fmt.Sprintf("%s was given to %s, and no order leaves it free", s.register, e.To)
+		return fmt.Sprintf("%s was allocated to %s, but in no order of the requests is it free", s.register, e.To)
 	case e.changes():
-		return fmt.Sprintf("%s was changed from %q, and no order leaves it so", s.register, e.From)
+		return fmt.Sprintf("%s was changed from %q, but in no order of the requests does it have that value", s.register, e.From)
 	case e.From == Free:
-		return fmt.Sprintf("%s was not there, and no order leaves it away", s.register)
+		return fmt.Sprintf("%s was not found, but in no order of the requests is it absent", s.register)
 	}
-	return fmt.Sprintf("%s was seen with %s, and no order leaves it so", s.register, e.From)
+	return fmt.Sprintf("%s was observed with %s, but in no order of the requests does it have that value", s.register, e.From)
 }

@@ -2,6 +2,7 @@ package allocation
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -59,6 +60,12 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).NotTo(check.BeAccepted())
+
+			cp.Arrange(ctx, check.Service("internal"))
+			free := int(cp.UnusedNodePort(ctx))
+			// Whether the dry run is accepted is a requirement of its own. The port must stay free either way.
+			cp.MergePatch(ctx, "internal", fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, free), check.DryRun())
+			Expect(cp.Create(ctx, check.Service("next", onNodePort(free)))).To(check.BeAccepted(), "requesting the node port that only a dry run has requested")
 		})
 
 	check.It(spec.AllocDryRunDeleteKeepsAddress, "leaves the Service, its address and its node port",

@@ -48,6 +48,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			alias := cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
 			Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)).To(check.BeExhausted())
 			after := cp.Get(ctx, "alias")
+			Expect(after).To(check.BeAccepted())
 			Expect(after.Service.Spec.Type).To(Equal(corev1.ServiceTypeExternalName))
 			Expect(after.Service.ResourceVersion).To(Equal(alias.ResourceVersion), "metadata.resourceVersion after the rejected update")
 		})

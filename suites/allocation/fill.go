@@ -154,12 +154,12 @@ func (f *fill) beFree() {
 	}
 }
 
-// beDistinct demands that no address was handed out twice.
+// beDistinct demands that no address was allocated twice.
 func (f *fill) beDistinct() {
 	ginkgo.GinkgoHelper()
 	seen := map[netip.Addr]bool{}
 	for _, addr := range f.all() {
-		Expect(seen[addr]).To(BeFalse(), "%s was handed out twice", addr)
+		Expect(seen[addr]).To(BeFalse(), "%s was allocated twice", addr)
 		seen[addr] = true
 	}
 }

@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 				Expect(a).To(check.BeAccepted())
 				Expect(nodePorts(a.Service)).To(Equal([]int{port}))
 			}
-			Expect(fillPorts(ctx, cp)).NotTo(ContainElements(30000, 30015, 30016, 30063), "dynamically allocated node ports must not include the explicitly requested ones")
+			Expect(fillPorts(ctx, cp)).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
 		})
 
 	check.It(spec.AllocNodePortExhaustedRefused, "refuses a create when no node port is free, stores nothing, and goes on when one is", check.NodePorts(fewPorts),

@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Create(ctx, check.Service("duplicate", check.WithClusterIP(ip)))).To(check.BeRefused())
 			Expect(cp.Get(ctx, "duplicate").Code).To(Equal(404), "the status code of a GET for the rejected Service")
-			Expect(cp.Get(ctx, "taken").Service.Spec.ClusterIP).To(Equal(ip), "the cluster IP of the existing Service")
+			Expect(cp.Get(ctx, "taken").Service).To(HaveField("Spec.ClusterIP", ip), "the cluster IP of the existing Service")
 			beyond := check.BandsOf(primaryRange(cp)).Network
 			Expect(cp.Create(ctx, check.Service("beyond", check.WithClusterIP(beyond.String())))).To(check.BeRefused())
 			Expect(cp.Get(ctx, "beyond").Code).To(Equal(404), "the status code of a GET for the Service rejected for requesting the network address")

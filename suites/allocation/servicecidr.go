@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			for range 30 - len(used) {
 				var addr netip.Addr // that the whole range is handed out is another requirement
 				check.Deciding(func() { addr = clusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
-				Expect(used[addr]).To(BeFalse(), "%s was handed out twice", addr)
+				Expect(used[addr]).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
@@ -281,7 +281,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			used := map[netip.Addr]bool{clusterIP(check.Response{Service: static}): true, clusterIP(check.Response{Service: dynamic}): true}
 			for range int(check.BandsOf(second).Usable.Int64()) - len(used) {
 				ip := clusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("later"))))
-				Expect(used[ip]).To(BeFalse(), "%s was handed out twice", ip)
+				Expect(used[ip]).To(BeFalse(), "%s was allocated twice", ip)
 				used[ip] = true
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())

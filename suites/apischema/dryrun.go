@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			before := cp.Arrange(ctx, check.Service("dry", check.With(func(s *corev1.Service) { s.Finalizers = []string{metadataFinalizer} })))
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
 			dryRunUnchanged(ctx, cp, before, "a dry run")
-			Expect(cp.Get(ctx, "dry").Service.DeletionTimestamp).To(BeNil())
+			Expect(cp.Get(ctx, "dry").Service).To(HaveField("DeletionTimestamp", BeNil()))
 			Expect(cp.MergePatch(ctx, "dry", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		})
 

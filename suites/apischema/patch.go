@@ -217,7 +217,7 @@ var _ = ginkgo.Describe("a patch that changes nothing", func() {
 				types.StrategicMergePatchType: `{"spec":{"type":"NodePort"}}`, types.MergePatchType: `{"spec":{"type":"NodePort","ports":` + both + `}}`,
 			} {
 				Expect(cp.Patch(ctx, "dns", patch, body)).To(check.BeAccepted(), "%s", patch)
-				Expect(cp.Get(ctx, "dns").Service.Spec).To(Equal(before.Spec), "%s", patch)
+				Expect(cp.Get(ctx, "dns").Service).To(HaveField("Spec", before.Spec), "%s", patch)
 			}
 		})
 })

@@ -29,6 +29,9 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			next := exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
 			next.Namespace = net.Namespace()
 			if made := net.Create(ctx, next); !made.Accepted() {
+				if !allocated(ctx, net)[app.Spec.ClusterIP] {
+					check.TooSlow("the cluster IP of a deleted Service could not be reused: %s", made)
+				}
 				check.Record("skipped", "cluster IP reuse, because the address was allocated to an unrelated Service: %s", made)
 				return
 			}
