@@ -294,6 +294,7 @@ func (n *Network) hairpins(a netip.Addr) bool {
 	n.mu.Lock()
 	virtual := n.exposed[a.String()]
 	n.mu.Unlock()
+	virtual = virtual || slices.ContainsFunc(n.plane.ServiceCIDRs(), func(cidr netip.Prefix) bool { return cidr.Contains(a) })
 	served := n.Declared(spec.Hairpin)
 	return served == "every-address" || served == "cluster-ip" && virtual
 }

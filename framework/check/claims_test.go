@@ -54,6 +54,10 @@ type nodesOf struct {
 
 func (n nodesOf) Nodes() []candidate.Node { return n.nodes }
 
+func (nodesOf) ServiceCIDRs() []netip.Prefix {
+	return []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}
+}
+
 type portsOf struct{ candidate.ControlPlane }
 
 func (portsOf) NodePorts() (first, last int) { return 30000, 32767 }
@@ -101,6 +105,7 @@ func TestCasesWithinClaims(t *testing.T) {
 		{c: Case{From: Host("node-1"), To: to("10.244.1.1:8080")}},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, want: string(spec.Hairpin)},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, says: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}},
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, says: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // not created by Expose
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, says: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},
 	} {
 		n := claiming(t, test.says, test.features...)

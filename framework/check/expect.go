@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -112,17 +113,20 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 	watch, pause, held := startStopwatch(), n.Patiently(pollInterval), 0
 	defer watch.stop()
 	var first time.Duration
+	var silentBefore map[int][]candidate.Outcome
 	patience := firstPatience
 	for {
 		silent, unmet := n.scout(ctx, cases, probes, within, patience)
 		if unmet && watch.elapsed() < limit {
-			if len(silent) > 0 {
+			if silentBefore = silent; len(silent) > 0 {
 				patience = min(2*patience, candidate.DefaultProbeTimeout)
 			}
 			n.pause(ctx, pause)
 			pause = n.nextPause(pause, watch.elapsed(), limit)
 			continue
 		}
+		// A scout waits only briefly, so one that times out for the first time does not decide its case.
+		maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return silentBefore[i] == nil })
 		outcomes := n.refusedOnly(ctx, cases, n.sendExcept(ctx, silent, probes))
 		if !n.virtual {
 			passed = watch.elapsed()

@@ -31,9 +31,11 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 		d.Capabilities = append(d.Capabilities, spec.ClusterDNS)
 		d.Components["coredns"] = strings.TrimPrefix(l.coreDNS, "v")
 	}
-	d.Declarations = map[spec.Declarable]string{spec.LoadBalancers: "none"}
+	d.Declarations = map[spec.Declarable]string{}
 	if programs.HasServiceController(l.Binaries) {
 		d.Declarations[spec.LoadBalancers] = "service-controller"
+	} else if !l.Binaries.Lacks(programs.ServiceController) { // a failed build leaves the checks not tested
+		d.Declarations[spec.LoadBalancers] = "none"
 	}
 	if isolation.InGuest() {
 		d.Patience = guestPatience

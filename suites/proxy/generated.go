@@ -123,15 +123,14 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 	if st.held > 0 {
 		return
 	}
-	check.NeedClaimed(missing...)
-	switch {
-	case len(st.env.Externals) == 0:
+	if len(st.env.Externals) == 0 {
 		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client")
-	case st.withoutZones:
-		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
-	default:
-		check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
 	}
+	check.NeedClaimed(missing...)
+	if st.withoutZones {
+		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
+	}
+	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
 }
 
 // resolve takes a scenario through its states, and asks each question that has records in one of them.

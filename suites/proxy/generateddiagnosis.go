@@ -16,11 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/scenario/oracle"
 )
 
-// A check diagnoses at most maxFindings kinds of failure, and starts no further round of shrinking after shrinkFor.
-const (
-	maxFindings = 3
-	shrinkFor   = time.Minute
-)
+// A check starts no further round of shrinking after shrinkFor, and reports the remaining findings as they are.
+const shrinkFor = time.Minute
 
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
 // updated is the requirement of the field that the scenarios update, if there is one.
@@ -39,7 +36,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	slices.SortStableFunc(all, func(a, b finding) int { return b.weight() - a.weight() })
 	var tried []spec.ID
 	for _, f := range all {
-		if slices.Contains(tried, f.requirement) || len(diagnosed) == maxFindings {
+		if slices.Contains(tried, f.requirement) {
 			continue
 		}
 		tried = append(tried, f.requirement)
@@ -72,7 +69,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	admit := func(current, smaller scenario.Scenario) bool {
 		before, _ := premise(current)
 		after, ok := premise(smaller)
-		return ok && (after == "" || after == before)
+		return ok && (after == "" || after == before) && (hasUnnumberedPort(current) || !hasUnnumberedPort(smaller))
 	}
 	minimal := true
 	_, f = scenario.Shrink(f.scenario, f, st.width(), admit, func(candidates []scenario.Scenario) (results []*finding) {
@@ -108,6 +105,19 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		f.requirement = narrower
 	}
 	return f
+}
+
+// hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
+// no simplification.
+func hasUnnumberedPort(s scenario.Scenario) bool {
+	for _, state := range s.States {
+		for _, l := range state.Slices {
+			if slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // sync waits until a new, plain Service works on every node, and reports whether it did.

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -62,7 +61,7 @@ const (
 // CoreDNSIn returns the version of CoreDNS among the programs; empty if it is not there.
 func CoreDNSIn(b *Binaries) string {
 	switch {
-	case slices.Contains(b.lacking, CoreDNS):
+	case b.Lacks(CoreDNS):
 		return ""
 	case b.coreDNS != "":
 		return b.coreDNS

@@ -189,8 +189,11 @@ func serviceControllerDigest() string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// Lacks reports whether an optional component should be among the programs, but could not be downloaded or built.
+func (b *Binaries) Lacks(c Component) bool { return slices.Contains(b.lacking, c) }
+
 // HasServiceController reports whether it is among the programs.
 func HasServiceController(b *Binaries) bool {
 	_, err := os.Stat(b.Path(ServiceController))
-	return err == nil && !slices.Contains(b.lacking, ServiceController)
+	return err == nil && !b.Lacks(ServiceController)
 }

@@ -1,0 +1,33 @@
+package check
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+var _ = ginkgo.Describe("Await", func() {
+	it("does not fail a case whose last scout was slow, beside one that never holds", func(ctx context.Context, net *Network) {
+		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
+		slow := netip.MustParseAddrPort("10.96.0.8:80")
+		script.virtualIPs = []string{"10.96.0.9"}
+		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To == slow && p.Timeout != firstPatience {
+				return by(pod.Name)
+			}
+			return script.honest(p)
+		}
+		net.virtual = false // scouts are sent only in real time
+		seen := net.Await(ctx, "a change", time.Nanosecond,
+			Case{From: Host("node-0"), To: vip, Want: AnsweredBy(pod)},
+			Case{From: Host("node-0"), To: slow, Want: AnsweredBy(podNamed(pod.Name))},
+		)
+		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
+		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
+	}, judged{verdict: Conformant})
+})
