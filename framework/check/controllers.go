@@ -26,7 +26,7 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 		Converge(ctx, what, time.Nanosecond, demand)
 		return
 	}
-	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*bounded(patiently(bound))) }
+	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*Bounded(patiently(bound))) }
 	if unmet := converge(ctx, what, bound, more, demand); unmet != "" {
 		ginkgo.Fail(unmet)
 	}

@@ -89,7 +89,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 // expect is ExpectWithin of cases that can all be judged.
 func (n *Network) expect(ctx context.Context, what string, within time.Duration, cases []Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	within = bounded(n.Patiently(within))
+	within = Bounded(n.Patiently(within))
 	outcomes, failed, held := n.await(ctx, what, within, cases)
 	if failed != nil {
 		n.fail(ctx, what, within, held, failed, outcomes)

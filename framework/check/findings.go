@@ -53,7 +53,7 @@ type Observation struct {
 func (n *Network) Await(ctx context.Context, what string, within time.Duration, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	return n.observe(cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
-		within = bounded(n.Patiently(within))
+		within = Bounded(n.Patiently(within))
 		outcomes, failed, held := n.await(ctx, what, within, claimed)
 		if failed != nil {
 			n.PodsLive(ctx)

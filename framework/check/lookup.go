@@ -154,7 +154,7 @@ func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Loo
 // ExpectRecordsWithin is ExpectRecords with another bound.
 func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound time.Duration, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
-	within := bounded(n.Patiently(bound))
+	within := Bounded(n.Patiently(bound))
 	var passed, first time.Duration // on the candidate's clock
 	watch, pause, held := startStopwatch(), n.Patiently(pollInterval), 0
 	defer watch.stop()
@@ -178,7 +178,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 			}
 		}
 		if !met && passed >= within && held <= flaps {
-			if more := bounded(within+n.Patiently(kept.expire())) - within; more > 0 {
+			if more := Bounded(within+n.Patiently(kept.expire())) - within; more > 0 {
 				Record("cache", "the response came from a cache and may stay cached for another %.0f s", more.Seconds())
 				within += more
 				continue

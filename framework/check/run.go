@@ -467,7 +467,7 @@ func Converge(ctx context.Context, what string, within time.Duration, demand fun
 // converge says what is not met in the end; empty if the demand is met. If it is not met within the bound, more, if not nil, says how much longer it may take.
 func converge(ctx context.Context, what string, within time.Duration, more func() time.Duration, demand func(g gomega.Gomega)) (unmet string) {
 	ginkgo.GinkgoHelper()
-	within = bounded(patiently(within))
+	within = Bounded(patiently(within))
 	bound, left, polling := within, within, patiently(pollInterval)
 	if onVirtualClock() { // nothing happens by itself there: a demand that waits lets time pass
 		bound, left, polling = min(within, virtualBound), min(within, eagerFor), virtualPolling
@@ -519,8 +519,8 @@ func patiently(bound time.Duration) time.Duration {
 	return bound * time.Duration(max(1, setup.Candidate.Describe().Patience))
 }
 
-// bounded is a bound on the time that a candidate may take, or the shorter one that the run sets.
-func bounded(within time.Duration) time.Duration {
+// Bounded returns within, or the run's limit on waiting (Setup.MaxWait) if that is shorter.
+func Bounded(within time.Duration) time.Duration {
 	if setup.MaxWait > 0 {
 		return min(within, setup.MaxWait)
 	}

@@ -23,7 +23,7 @@ const shrinkFor = time.Minute
 // updated is the requirement of the field that the scenarios update, if there is one.
 func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
 	ginkgo.GinkgoHelper()
-	deadline := time.Now().Add(st.net.Patiently(shrinkFor))
+	deadline := time.Now().Add(check.Bounded(st.net.Patiently(shrinkFor)))
 	if st.net.Has(spec.VirtualClock) {
 		deadline = deadline.Add(generatedTimeout) // nothing waits there, and the result should not depend on the load
 	}
