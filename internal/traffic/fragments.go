@@ -14,12 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What of a packet of 1500 bytes is left for a fragment: its header is that of IPv4, or that of IPv6 with one for fragments. Fragments begin at multiples of 8
-// (RFC 791, RFC 8200).
-const (
-	fragmentRoom4 = 1480
-	fragmentRoom6 = 1448
-)
+// largestPacket is the size of a fragment with its headers, unless the path MTU is lower.
+const largestPacket = 1500
 
 // openRaw opens a socket in the namespace that sends packets with the headers that it is given. It is bound to the address of a connected socket, for routes may
 // go by that.
@@ -60,6 +56,19 @@ func ends(connected syscall.RawConn) (own, peer netip.AddrPort, err error) {
 	return own, peer, err
 }
 
+// pathMTU returns the MTU that the kernel knows for the peer of a connected socket. An ICMP error about any earlier
+// packet to that address lowers it.
+func pathMTU(connected syscall.RawConn, peer netip.Addr) (mtu int, err error) {
+	level, option := unix.IPPROTO_IP, unix.IP_MTU
+	if peer.Is6() {
+		level, option = unix.IPPROTO_IPV6, unix.IPV6_MTU
+	}
+	if controlled := connected.Control(func(fd uintptr) { mtu, err = unix.GetsockoptInt(int(fd), level, option) }); controlled != nil {
+		return 0, controlled
+	}
+	return mtu, err
+}
+
 // send sends a datagram. With reversed, its packets are sent last first.
 func (s *socket) send(datagram []byte, reversed bool) error {
 	if !reversed {
@@ -70,7 +79,11 @@ func (s *socket) send(datagram []byte, reversed bool) error {
 	if err != nil {
 		return err
 	}
-	packets := fragmentsOf(from, to, datagram, rand.Uint32())
+	mtu, err := pathMTU(s.raw, to.Addr())
+	if err != nil {
+		return err
+	}
+	packets := fragmentsOf(from, to, datagram, rand.Uint32(), min(mtu, largestPacket))
 	slices.Reverse(packets)
 	raw, err := s.fragments.SyscallConn()
 	if err != nil {
@@ -100,16 +113,17 @@ func addrPortOf(a unix.Sockaddr) netip.AddrPort {
 }
 
 // fragmentsOf are the packets of a datagram of UDP, in their order. Both addresses are of one family.
-func fragmentsOf(from, to netip.AddrPort, datagram []byte, id uint32) (packets [][]byte) {
+func fragmentsOf(from, to netip.AddrPort, datagram []byte, id uint32, mtu int) (packets [][]byte) {
 	message := binary.BigEndian.AppendUint16(nil, from.Port())
 	message = binary.BigEndian.AppendUint16(message, to.Port())
 	message = binary.BigEndian.AppendUint16(message, uint16(8+len(datagram)))
 	message = append(append(message, 0, 0), datagram...)
 	binary.BigEndian.PutUint16(message[6:], checksumOf(from.Addr(), to.Addr(), message))
-	room := fragmentRoom4
+	headers := 20
 	if to.Addr().Is6() {
-		room = fragmentRoom6
+		headers = 48 // with the fragment header
 	}
+	room := (mtu - headers) &^ 7 // fragments begin at multiples of 8 (RFC 791, RFC 8200)
 	for at := 0; at < len(message); at += room {
 		part := message[at:min(at+room, len(message))]
 		more := at+room < len(message)

@@ -6,8 +6,15 @@ import (
 	"bytes"
 	"encoding/binary"
 	"net/netip"
+	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 )
 
 // TestFragmentsAreOneDatagram puts the packets together again, in the reversed order, as their headers say.
@@ -19,7 +26,7 @@ func TestFragmentsAreOneDatagram(t *testing.T) {
 		from, to := netip.MustParseAddrPort(c.from), netip.MustParseAddrPort(c.to)
 		for _, size := range []int{1, 1400, 4000, 8001} {
 			content := bytes.Repeat([]byte("0123456"), size/7+1)[:size]
-			packets := fragmentsOf(from, to, content, 77)
+			packets := fragmentsOf(from, to, content, 77, 1500)
 			message, last := make([]byte, 8+size), 0
 			for _, p := range slices.Backward(packets) {
 				if len(p) > 1500 {
@@ -43,5 +50,43 @@ func TestFragmentsAreOneDatagram(t *testing.T) {
 				t.Errorf("%d bytes to %s: the checksum does not add up: %#x", size, to, sum)
 			}
 		}
+	}
+}
+
+// newNamespace returns a network namespace that lasts as long as the test.
+func newNamespace(t *testing.T) Namespace {
+	t.Helper()
+	calls, results := make(chan func() error), make(chan error)
+	t.Cleanup(func() { close(calls) })
+	go func() {
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
+		for call := range calls {
+			results <- call()
+		}
+	}()
+	in := func(call func() error) error { calls <- call; return <-results }
+	prerequisite.Require(t, in(func() error { return unix.Unshare(unix.CLONE_NEWNET) }))
+	return in
+}
+
+func TestReversedFragmentsFitThePath(t *testing.T) {
+	in := newNamespace(t)
+	if err := in(func() error {
+		lo := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
+		if err := netlink.LinkSetMTU(lo, candidate.NarrowMTU); err != nil {
+			return err
+		}
+		return netlink.LinkSetUp(lo)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	s, err := Serve(pod, []candidate.PodPort{{Protocol: udp}}, in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for _, a := range families() {
+		probe := candidate.Probe{To: to(a, s.Ports()[0].Number), Protocol: udp, Payload: 4000, Reversed: true, Timeout: patient}
+		want(t, newProber(t).Send(t.Context(), in, probe, netip.Addr{}), candidate.Answered)
 	}
 }
