@@ -23,8 +23,9 @@ test: build
 
 ## lab: test kube-apiserver at each of VERSIONS
 # The first run downloads or builds the servers (docs/lab.md).
+LAB_FLAGS ?=
 lab: build
-	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
+	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema $(LAB_FLAGS) --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
 
 ## lab-proxy: test kube-proxy in each of PROXY_MODES
 # It needs iptables and nftables on the machine.
