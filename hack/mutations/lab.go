@@ -36,7 +36,7 @@ type filteredLab struct {
 	running *standing.Running
 }
 
-func newLab(ctx context.Context, o *options) (*filteredLab, error) {
+func newLab(ctx context.Context, o *options, number int) (*filteredLab, error) {
 	_, binaries, err := lab.ProgramsOf(ctx, lab.Options{BinDir: o.binDir, DataPlane: true})
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func newLab(ctx context.Context, o *options) (*filteredLab, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &filteredLab{options: o, name: fmt.Sprint("mutations-", os.Getpid()), proxy: binaries.Version + " " + o.proxyMode, dir: dir}
+	l := &filteredLab{options: o, name: fmt.Sprintf("mutations-%d-%d", os.Getpid(), number), proxy: binaries.Version + " " + o.proxyMode, dir: dir}
 	links := map[string]string{}
 	for _, e := range entries {
 		links[e.Name()] = filepath.Join(binaries.Dir, e.Name())

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -31,7 +32,7 @@ type options struct {
 	conformance, binDir, proxyMode, journal string
 	mutations, focus, skip, runFlags        []string
 	focusOnly, confirm, list                bool
-	sample, tries                           int
+	sample, tries, labs                     int
 	seed                                    uint64
 }
 
@@ -52,6 +53,7 @@ func main() {
 	flags.BoolVar(&o.focusOnly, "focus-only", false, "try no other checks than those of --focus")
 	flags.StringSliceVar(&o.skip, "skip", nil, "never use these requirement IDs or check names; globs are allowed")
 	flags.IntVar(&o.tries, "tries", 0, "most checks to try for each mutation, from --focus and again from the rest (default: all that it reaches)")
+	flags.IntVar(&o.labs, "labs", 2*runtime.NumCPU(), "number of labs that try mutations side by side")
 	flags.BoolVar(&o.confirm, "confirm", false, "count a catch only if the check fails twice")
 	flags.BoolVar(&o.list, "list", false, "print the selected mutations and exit")
 	flags.Usage = func() {
@@ -77,6 +79,9 @@ func main() {
 func (o *options) run() (code int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	defer stop()
+	if o.labs < 1 {
+		return report.ExitUsage, errors.New("--labs must be positive")
+	}
 	mutations, err := o.selectMutations()
 	if err != nil {
 		return report.ExitUsage, err
@@ -99,16 +104,21 @@ func (o *options) run() (code int, err error) {
 	if err != nil {
 		return report.ExitUsage, err
 	}
-	l, err := newLab(ctx, o)
-	if err != nil {
-		return report.ExitHarness, err
+	var labs []runner
+	var proxy string
+	for i := range o.labs {
+		l, err := newLab(ctx, o, i)
+		if err != nil {
+			return report.ExitHarness, err
+		}
+		defer l.close()
+		labs, proxy = append(labs, l.run), l.proxy
 	}
-	defer l.close()
-	j, err := openJournal(o.journal, l.proxy)
+	j, err := openJournal(o.journal, proxy)
 	if err != nil {
 		return report.ExitUsage, err
 	}
-	s := &search{journal: j, run: l.run, out: os.Stdout, mutations: mutations, stages: stages, explained: explained, tries: o.tries, confirm: o.confirm}
+	s := &search{journal: j, labs: labs, out: os.Stdout, mutations: mutations, stages: stages, explained: explained, tries: o.tries, confirm: o.confirm}
 	if err := s.complete(ctx); err != nil {
 		return report.ExitHarness, err
 	}

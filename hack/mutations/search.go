@@ -11,6 +11,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/service-conformance/conformance/internal/mutation"
 )
@@ -21,10 +24,12 @@ const noEffectTries = 2
 // search looks for a check that catches each mutation.
 //
 // A baseline run records which mutations would alter the objects of each check. No other check can catch a mutation, so only
-// those are tried. Each check has its own namespace, so one run tries a different mutation in each check.
+// those are tried. Each check has its own namespace, so one run tries a different mutation in each check. Many mutations
+// need the same few checks, so they are divided among labs that run side by side.
 type search struct {
 	*journal
-	run       func(context.Context, plan) ([]result, error)
+	mu        sync.Mutex // guards the journal and out while labs run
+	labs      []runner
 	out       io.Writer
 	mutations []*mutation.Mutation
 	stages    [][]string // names of checks
@@ -32,6 +37,9 @@ type search struct {
 	tries     int // 0 is unlimited
 	confirm   bool
 }
+
+// runner runs the checks of a plan, and returns one result for each.
+type runner func(context.Context, plan) ([]result, error)
 
 func (s *search) complete(ctx context.Context) error {
 	for _, checks := range s.stages {
@@ -44,25 +52,46 @@ func (s *search) complete(ctx context.Context) error {
 		open := func(m *mutation.Mutation) bool { return s.catcher(m) == "" && !s.hasNoEffect(m) }
 		if len(baseline) > 0 && (len(s.baselines) == 0 || slices.ContainsFunc(s.mutations, open)) {
 			fmt.Fprintf(s.out, "recording %d checks without a mutation\n", len(baseline))
-			if err := s.execute(ctx, baseline); err != nil {
+			if err := s.execute(ctx, s.labs[0], baseline); err != nil {
 				return err
 			}
 		}
-		for p := s.nextPlan(checks); len(p) > 0; p = s.nextPlan(checks) {
-			fmt.Fprintf(s.out, "running %d trials\n", len(p))
-			if err := s.execute(ctx, p); err != nil {
-				return err
-			}
+		labs, ctx := errgroup.WithContext(ctx)
+		for lab := range s.labs {
+			labs.Go(func() error { return s.try(ctx, lab, checks) })
+		}
+		if err := labs.Wait(); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (s *search) execute(ctx context.Context, p plan) error {
-	results, err := s.run(ctx, p)
+// try runs trials in one lab until its share of the mutations has none left.
+func (s *search) try(ctx context.Context, lab int, checks []string) error {
+	for {
+		s.mu.Lock()
+		p := s.nextPlan(lab, checks)
+		if len(p) > 0 {
+			fmt.Fprintf(s.out, "running %d trials\n", len(p))
+		}
+		s.mu.Unlock()
+		if len(p) == 0 {
+			return nil
+		}
+		if err := s.execute(ctx, s.labs[lab], p); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *search) execute(ctx context.Context, run runner, p plan) error {
+	results, err := run(ctx, p)
 	if err != nil {
 		return err
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, r := range results {
 		if r.Outcome != passed && (r.Mutation != "" || r.Outcome == failed) {
 			fmt.Fprintf(s.out, "  %s: %s\n    %s\n    %s\n", r.Outcome, cmp.Or(r.Mutation, "without a mutation, so it is not used"), r.Check, r.Detail)
@@ -110,18 +139,18 @@ func (s *search) catcher(m *mutation.Mutation) string {
 	return ""
 }
 
-// nextPlan assigns the uncaught mutations to their most promising checks. It is empty when there is nothing left to try.
-func (s *search) nextPlan(checks []string) plan {
+// nextPlan assigns a lab's uncaught mutations to their most promising checks. It is empty when there is nothing left to try.
+func (s *search) nextPlan(lab int, checks []string) plan {
 	p := plan{}
 	catches := map[*mutation.Field]map[string]int{}
 	var open []*mutation.Mutation
-	for _, m := range s.mutations {
+	for i, m := range s.mutations {
 		if catches[m.Field] == nil {
 			catches[m.Field] = map[string]int{}
 		}
 		if name := s.catcher(m); name != "" {
 			catches[m.Field][name]++
-		} else {
+		} else if i%len(s.labs) == lab {
 			open = append(open, m)
 		}
 	}

@@ -50,7 +50,23 @@ func newSearch(t *testing.T, l *fakeLab, path string, stages ...[]string) *searc
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &search{journal: j, run: l.run, out: io.Discard, stages: stages, mutations: []*mutation.Mutation{mutation.Named(nodePort), mutation.Named(affinity)}}
+	return &search{journal: j, labs: []runner{l.run}, out: io.Discard, stages: stages, mutations: []*mutation.Mutation{mutation.Named(nodePort), mutation.Named(affinity)}}
+}
+
+func TestLabsDivideTheMutations(t *testing.T) {
+	first := &fakeLab{outcomes: map[reach][]outcome{{plainCheck, nodePort}: {failed}}}
+	second := &fakeLab{outcomes: map[reach][]outcome{{plainCheck, affinity}: {failed}}}
+	s := newSearch(t, first, "", []string{plainCheck})
+	s.labs = append(s.labs, second.run)
+	if err := s.complete(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.EqualFunc(first.plans, []plan{{plainCheck: ""}, {plainCheck: nodePort}}, maps.Equal) || !slices.EqualFunc(second.plans, []plan{{plainCheck: affinity}}, maps.Equal) {
+		t.Errorf("the labs ran %v and %v", first.plans, second.plans)
+	}
+	if err := s.score(); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestSearch(t *testing.T) {

@@ -16,3 +16,7 @@
 - mutations:
     - hide Node spec.taints when metadata.deletionTimestamp
   noEffect: Taints affect only the /healthz response, which already fails for a node that is being deleted.
+- mutations:
+    - "hide EndpointSlice metadata.labels[service.kubernetes.io/headless] when *"
+    - "freeze EndpointSlice metadata.labels[service.kubernetes.io/headless]"
+  noEffect: The label marks the EndpointSlices of headless Services, which have no address for kube-proxy to serve. Filtering by it only saves work.
