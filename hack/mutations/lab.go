@@ -146,8 +146,12 @@ func (l *filteredLab) run(ctx context.Context, p plan) ([]result, error) {
 		return nil, err
 	}
 	args := []string{"run", "--tier", "lab", "--attach=" + l.name, "--suite", "proxy", "--seed", fmt.Sprint(l.seed), "--report-dir", reportDir}
-	for name := range p {
-		args = append(args, "--focus", name)
+	trials := false
+	for name, m := range p {
+		args, trials = append(args, "--focus", name), trials || m != ""
+	}
+	if trials { // the labs share the workers of one run, because checks that time out on an overloaded machine would count as catches
+		args = append(args, "--parallel", fmt.Sprint(max(2, lab.TrafficWorkers()/l.labs)))
 	}
 	_, runErr := command(ctx, l.conformance, append(args, l.runFlags...)...) // it exits 1 if a check fails
 	if ctx.Err() != nil {

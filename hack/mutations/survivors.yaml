@@ -20,3 +20,9 @@
     - "hide EndpointSlice metadata.labels[service.kubernetes.io/headless] when *"
     - "freeze EndpointSlice metadata.labels[service.kubernetes.io/headless]"
   noEffect: The label marks the EndpointSlices of headless Services, which have no address for kube-proxy to serve. Filtering by it only saves work.
+- mutations: ["freeze EndpointSlice metadata.annotations[endpoints.kubernetes.io/last-change-trigger-time]"]
+  noEffect: kube-proxy uses the annotation only for its latency metric, not for routing.
+- mutations: ["freeze EndpointSlice metadata.labels[kubernetes.io/service-name]"]
+  gap: kube-proxy already fails proxy-slice-relabeled, so that check cannot show a further fault.
+- mutations: ["freeze Node spec.podCIDRs", "freeze Node status.addresses"]
+  gap: kube-proxy exits when either changes, to be restarted with the new value. No check changes them on a running node.

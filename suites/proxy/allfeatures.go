@@ -3,63 +3,130 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The generated pairs leave out two fields: the affinity timeout, which needs idle time, and service-proxy-name, beside
-// which no other value has an effect. These checks pair each of them with all other features at once.
+// The generated pairs cover two values only where one probe depends on both. A proxy can also lose a field because an
+// unrelated one is set, so these checks set them all at once.
 
-// exposeWithAllFeatures is exposeOutside with every feature that the implementation claims and that still lets an
-// external client reach a backend on its gateway.
-func exposeWithAllFeatures(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) (*corev1.Service, []netip.Addr) {
+// fullService is a Service with every feature that the implementation claims and the environment can test.
+type fullService struct {
+	*corev1.Service
+	// addresses are those of exposeOutside, and proxied is an ingress IP with ipMode Proxy.
+	addresses []netip.Addr
+	proxied   netip.Addr
+}
+
+// exposeFull creates a fullService whose loadBalancerSourceRanges admit one address, or every address if that is invalid.
+func exposeFull(ctx context.Context, net *check.Network, name string, admitted netip.Addr, options ...check.ServiceOption) (s fullService) {
 	ginkgo.GinkgoHelper()
-	everybody := sourceRanges(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("128.0.0.0/1"))
-	if net.PrimaryFamily() == corev1.IPv6Protocol {
-		everybody = sourceRanges(netip.MustParsePrefix("::/1"), netip.MustParsePrefix("8000::/1"))
+	sources := sourceRanges(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("128.0.0.0/1"))
+	if admitted.IsValid() {
+		sources = sourceRanges(alone(admitted))
+	} else if net.PrimaryFamily() == corev1.IPv6Protocol {
+		sources = sourceRanges(netip.MustParsePrefix("::/1"), netip.MustParsePrefix("8000::/1"))
 	}
 	var features []check.ServiceOption
-	for _, feature := range []struct {
-		option check.ServiceOption
-		needs  []spec.ID
-	}{
-		{internalLocal, []spec.ID{spec.ProxyInternalLocalNodeEndpoints}},
-		{externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints, spec.ProxyNodePortReachable}},
-		{sticky(), []spec.ID{spec.ProxyAffinityClientIP}},
-		{stickyTime(3600), []spec.ID{spec.ProxyAffinityClientIP}},
-		{everybody, []spec.ID{spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable}},
-		{check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack), []spec.ID{spec.ProxyDualStackAddresses}},
-	} {
-		if net.CanTest(feature.needs...) {
-			features = append(features, feature.option)
+	add := func(option check.ServiceOption, needs ...spec.ID) {
+		if net.CanTest(needs...) {
+			features = append(features, option)
 		}
 	}
-	svc, addresses := exposeOutside(ctx, net, name, append(features, options...)...)
+	add(internalLocal, spec.ProxyInternalLocalNodeEndpoints)
+	add(externalLocal, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyNodePortReachable)
+	add(sticky(), spec.ProxyAffinityClientIP)
+	add(stickyTime(3600), spec.ProxyAffinityClientIP)
+	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
+	add(check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack), spec.ProxyDualStackAddresses)
+	s.Service, s.addresses = exposeOutside(ctx, net, name, append(features, options...)...)
 	if net.CanTest(spec.ProxyLoadBalancerIPModeProxy) {
-		net.ChangeStatus(ctx, name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q},{"ip":%q,"ipMode":"Proxy"}]}}}`, addresses[1], net.ExternalAddress()))
+		s.proxied = net.ExternalAddress()
+		net.ChangeStatus(ctx, name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q},{"ip":%q,"ipMode":"Proxy"}]}}}`, s.addresses[1], s.proxied))
 	}
-	return svc, addresses
+	return s
+}
+
+// expectEach waits for the cases of several requirements together, and fails those that have a case that does not hold.
+func expectEach(ctx context.Context, net *check.Network, what string, demands map[spec.ID][]check.Case) {
+	ginkgo.GinkgoHelper()
+	var cases []check.Case
+	var ids []spec.ID
+	for _, id := range slices.Sorted(maps.Keys(demands)) {
+		if net.CanTest(id) {
+			cases, ids = append(cases, demands[id]...), append(ids, slices.Repeat([]spec.ID{id}, len(demands[id]))...)
+		}
+	}
+	var findings []check.Finding
+	for i, o := range net.Await(ctx, what, check.ConvergenceBound, cases...) {
+		if o.Failure != "" && (len(findings) == 0 || findings[len(findings)-1].Requirement != ids[i]) {
+			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure})
+		}
+	}
+	if len(findings) > 0 {
+		check.FailWith(true, findings...)
+	}
 }
 
 var _ = ginkgo.Describe("a Service that uses all features", func() {
+	check.It(spec.ProxyEveryWay, "follows each field of a Service that uses all features",
+		func(ctx context.Context, net *check.Network) {
+			local, _, all := lopsided(ctx, net, "app")
+			pods := clientPods(ctx, net)
+			outside, own := neighbours(ctx, net, net.Node(0), all[0])
+			s := exposeFull(ctx, net, "app", own[0], withoutSelector())
+			net.CreateSlice(ctx, net.Slice(s.Service, all...))
+			net.Expect(ctx, "the Service is created", append(
+				toClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
+
+			demands := map[spec.ID][]check.Case{
+				spec.ProxyInternalLocalDrops: once(toClusterIP(s.Service, check.NotBy(all...), pods[2])),
+				spec.ProxyAffinityClientIP:   arrivals(net, 0, s.Service, s.addresses, check.AlwaysBySame(all...)),
+			}
+			if s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal {
+				demands[spec.ProxyExternalLocalDrops] = arrivals(net, 2, s.Service, s.addresses[:1], notBy(all...))
+			}
+			if s.Spec.HealthCheckNodePort != 0 {
+				demands[spec.ProxyHealthCheckLocalEndpoints] = []check.Case{healthAt(net, 0, s.Service, health(len(local))), healthAt(net, 2, s.Service, health(0))}
+			}
+			if len(s.Spec.LoadBalancerSourceRanges) > 0 {
+				demands[spec.ProxyLoadBalancerSourceRanges] = calls(outside[1], s.addresses[1:], turnedAway())
+			}
+			if s.proxied.IsValid() {
+				demands[spec.ProxyLoadBalancerIPModeProxy] = calls(outside[0], []netip.Addr{s.proxied}, notBy(all...))
+			}
+			if len(s.Spec.ClusterIPs) > 1 {
+				slice := net.Slice(s.Service, all...)
+				slice.AddressType = discoveryv1.AddressType(net.OtherFamily())
+				for i, pod := range all {
+					slice.Endpoints[i].Addresses = []string{check.AddressOf(pod.Addresses, net.OtherFamily()).String()}
+				}
+				net.CreateSlice(ctx, slice)
+				demands[spec.ProxyDualStackAddresses] = eachWay(atFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
+			}
+			settled(ctx, net, all[0], pods[2]) // the cases that expect no answer use this node
+			expectEach(ctx, net, "the Service is created", demands)
+		})
+
 	check.It(spec.ProxyAffinityTimeout, "expires on each external address of a Service that uses all features", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			pods := net.Backends(ctx, "app", slices.Repeat([]string{net.Node(0)}, stickyPods)...)
-			svc, addresses := exposeWithAllFeatures(ctx, net, "app", withoutSelector(), stickyTime(1))
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			clients := crowd(net.Node(0))
-			destinations := net.WithinClaims(connections(arrivals(net, 0, svc, addresses, check.AnsweredBy(pods...)))...)
+			s := exposeFull(ctx, net, "app", netip.Addr{}, withoutSelector(), stickyTime(1))
+			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
+			destinations := net.WithinClaims(connections(arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(pods...)))...)
 			net.Expect(ctx, "the Service is created", destinations...)
 			for _, c := range destinations {
-				v := visitors{net: net, clients: clients[scouts:], to: c.To}
+				v := visitors{net: net, clients: crowd(net.Node(0))[scouts:], to: c.To}
 				v.lose(ctx, 2*time.Second, time.Second)
 			}
 		})
@@ -67,14 +134,14 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 	check.It(spec.ProxyServiceProxyName, "keeps the default proxy away from a Service that uses all features",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
-			svc, addresses := exposeWithAllFeatures(ctx, net, "app", withoutSelector(), withLabel(check.LabelProxyName, "another-proxy"))
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			calls := func(want check.Want) []check.Case {
-				return append(toClusterIP(svc, want, client), arrivals(net, 0, svc, addresses, want)...)
+			s := exposeFull(ctx, net, "app", netip.Addr{}, withoutSelector(), withLabel(check.LabelProxyName, "another-proxy"))
+			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
+			everywhere := func(want check.Want) []check.Case {
+				return append(toClusterIP(s.Service, want, client), arrivals(net, 0, s.Service, s.addresses, want)...)
 			}
 			settled(ctx, net, pods[0], client)
-			net.ExpectNow(ctx, "a Service with the label is created, and then another", once(calls(check.NotBy(pods...)))...)
-			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":null}}}`)
-			net.Expect(ctx, "the label is removed", calls(check.AnsweredBy(pods...))...)
+			net.ExpectNow(ctx, "a Service with the label is created, and then another", everywhere(notBy(pods...))...)
+			net.Change(ctx, s.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":null}}}`)
+			net.Expect(ctx, "the label is removed", everywhere(check.AnsweredBy(pods...))...)
 		})
 })

@@ -52,4 +52,14 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			now := net.Change(ctx, svc.Name, `{"spec":{"type":"NodePort","externalName":null}}`)
 			net.Expect(ctx, "its type becomes NodePort", everywhere(now, check.AnsweredByEach(pods...))...)
 		})
+
+	check.It(spec.ProxyExternalNameStopsProxying, "starts proxying a Service that was created as ExternalName when its type changes",
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc := exposeSelectorless(ctx, net, "app", check.OfType(corev1.ServiceTypeExternalName), check.With(func(s *corev1.Service) { s.Spec.ExternalName = externalHost }))
+			net.CreateSlice(ctx, net.Slice(svc, pods...))
+			settled(ctx, net, pods[0], clients...)
+			svc = net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalName":null}}`)
+			net.Expect(ctx, "its type becomes ClusterIP", toClusterIP(svc, check.AnsweredBy(pods...), clients...)...)
+		})
 })

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -104,6 +105,29 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 				call(check.Outside(net.Node(2)), netip.AddrPortFrom(external, 53))
 			}
 			net.Expect(ctx, "the Service is created", cases...)
+		})
+
+	check.It(spec.ProxyCapturesPort, "follow an update of spec.ports.protocol", check.Claiming(spec.FeatureUDP),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc := net.Expose(ctx, check.Service("app", withoutSelector(), check.WithPorts(check.Port("app", corev1.ProtocolTCP, exposedPort, check.BackendPort))))
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
+			only := func(protocol corev1.Protocol) []check.Case {
+				cases := toClusterIP(svc, check.AnsweredBy(pods...), clients...)
+				for i := range cases {
+					if cmp.Or(cases[i].Protocol, corev1.ProtocolTCP) != protocol {
+						cases[i].Want = notBy(pods...)
+					}
+				}
+				return cases
+			}
+			net.Expect(ctx, "the Service is created", only(corev1.ProtocolTCP)...)
+			for _, protocol := range []corev1.Protocol{corev1.ProtocolUDP, corev1.ProtocolTCP} {
+				net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":[{"name":"app","protocol":%q,"port":%d,"targetPort":%d}]}}`, protocol, exposedPort, check.BackendPort))
+				slice.Ports[0].Protocol = &protocol
+				slice = net.UpdateSlice(ctx, slice)
+				net.Expect(ctx, "the protocol of the port becomes "+string(protocol), only(protocol)...)
+			}
 		})
 
 	check.It(spec.ProxyPortsIndependent, "lead each to a target of its own",
