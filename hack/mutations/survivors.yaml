@@ -26,3 +26,5 @@
   gap: kube-proxy already fails proxy-slice-relabeled, so that check cannot show a further fault.
 - mutations: ["freeze Node spec.podCIDRs", "freeze Node status.addresses"]
   gap: kube-proxy exits when either changes, to be restarted with the new value. No check changes them on a running node.
+- mutations: ["hide Node metadata.labels[topology.kubernetes.io/zone] when metadata.deletionTimestamp"]
+  gap: No check tests topology hints on a node that is being deleted.

@@ -56,6 +56,13 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			st.run(ctx, &coverage.Plan()[slices.IndexFunc(coverage.Plan(), func(g coverage.Group) bool { return g.Kind == coverage.Pairs })])
 		})
 
+	check.It(spec.ProxyTopologyHintsUsed, "generated: endpoint conditions with each kind of hint", check.Timeout(generatedTimeout), check.Versions(">=1.31"),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			scenarios, total := coverage.ConditionsWithHints(func(needs []spec.ID) bool { return st.supports(needs...) })
+			st.runScenarios(ctx, scenarios, total, total-len(scenarios), "")
+		})
+
 	for _, d := range coverage.DNSDimensions {
 		check.It(d.Requirement, "generated: DNS update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...),
 			func(ctx context.Context, net *check.Network) { newStage(net).resolve(ctx, d.Name, d.Scenario()) })...)
@@ -95,9 +102,22 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 		}
 		if s, ok := rows[i].Scenario(func(needs []spec.ID) bool { return st.supports(needs...) }); ok {
 			scenarios = append(scenarios, s)
-			for _, feature := range featuresOf(s) {
-				st.net.Claims(feature) // records the use
-			}
+		}
+	}
+	var updated spec.ID
+	if d := group.Dimension(); d != nil {
+		updated = d.Requirement
+	}
+	st.runScenarios(ctx, scenarios, len(rows), reduced, updated)
+}
+
+// runScenarios tests those of the planned scenarios that can run, and gives the check its verdict. updated is the
+// requirement of the field that they update, if there is one.
+func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
+	ginkgo.GinkgoHelper()
+	for _, s := range scenarios {
+		for _, feature := range featuresOf(s) {
+			st.net.Claims(feature) // records the use
 		}
 	}
 	var findings []finding
@@ -105,19 +125,15 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 		st.net.NeedAddresses(ctx, min(len(scenarios), coverage.GroupSize))
 		st.start(ctx, scenarios)
 		for batch := range slices.Chunk(scenarios, st.width()) {
-			findings = append(findings, st.test(ctx, batch, group.Dimension() == nil)...)
+			findings = append(findings, st.test(ctx, batch, updated == "")...)
 		}
 	}
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
-	check.Record("scenarios", "%d of %d ran; %d probes held after the last change, and %d could not be sent", len(scenarios), len(rows), st.held, st.skipped)
+	check.Record("scenarios", "%d of %d ran; %d probes held after the last change, and %d could not be sent", len(scenarios), planned, st.held, st.skipped)
 	if len(missing) > 0 {
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
 	if len(findings) > 0 {
-		var updated spec.ID
-		if d := group.Dimension(); d != nil {
-			updated = d.Requirement
-		}
 		check.FailWith(st.held > 0, st.diagnose(ctx, findings, updated)...)
 	}
 	if st.held > 0 {
