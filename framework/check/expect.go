@@ -306,7 +306,9 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 // control proves, for each client of a silent demand, that its prober reaches what is reachable and is not answered where nobody answers.
 func (n *Network) control(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
-	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent }))
+	// The client of a load balancer usually has no route to pods. A case in which it must be answered is its control.
+	balancerAnswers := slices.ContainsFunc(cases, func(c Case) bool { return c.From.Balanced && !c.Want.Silent })
+	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }))
 }
 
 // controlUnanswered proves the same for each client that met no answer where answers are demanded. Pods reach each

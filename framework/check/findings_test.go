@@ -30,4 +30,20 @@ var _ = ginkgo.Describe("Await", func() {
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
 	}, judged{verdict: Conformant})
+
+	throughBalancer := func(p candidate.Probe, _ int) candidate.Outcome {
+		if p.To == vip {
+			return by("a")
+		}
+		return met(candidate.Dropped)
+	}
+	formerPort := Case{From: Balanced(), To: netip.AddrPortFrom(vip.Addr(), 81), Want: Unanswered()}
+	it("takes an answer through a load balancer as the control of its client", func(ctx context.Context, net *Network) {
+		script.shots = throughBalancer
+		net.Expect(ctx, "a change", formerPort, Case{From: Balanced(), To: vip, Want: AnsweredBy(podNamed("a"))})
+	}, judged{verdict: Conformant})
+	it("does not trust the silence of a load balancer without a control", func(ctx context.Context, net *Network) {
+		script.shots = throughBalancer
+		net.Expect(ctx, "a change", formerPort)
+	}, judged{verdict: Unknown, reason: "positive control: "})
 })
