@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -87,6 +88,23 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	for diagnosed, valid := range map[bool]bool{true: true, false: false} {
 		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(diagnosed)), suite); (len(findings) == 0) != valid {
 			t.Errorf("diagnosed=%t: findings %q", diagnosed, findings)
+		}
+	}
+}
+
+func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "lb.yaml"), []byte("profiles: [LoadBalancer, HealthCheckNodePort, NodePort]\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	stdout, stderr, code := conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *", "--report-dir", "out")
+	r, err := report.Open(filepath.Join(dir, "out"))
+	if code != report.ExitConformant || err != nil || len(r.Checks) == 0 {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
+	}
+	for _, c := range r.Checks {
+		if c.Verdict != check.Conformant {
+			t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 		}
 	}
 }

@@ -15,10 +15,17 @@ import (
 // This file supports checks that test many requirements at once, and only know which one is broken after a failure.
 
 // CanTest reports whether the requirements apply to the implementation, and the environment can test them.
-func (cp *ControlPlane) CanTest(ids ...spec.ID) bool {
+func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return runnable(Declaration{Requirements: ids}) }
+
+// CanRelyOn is CanTest, except that the core profile need not be claimed. An implementation that claims only its own
+// part, such as load balancers, runs in a cluster that provides the rest.
+func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
+	return runnable(Declaration{Requirements: ids, assumesCore: true})
+}
+
+func runnable(d Declaration) bool {
 	what := setup.Candidate.Describe()
-	d := Declaration{Requirements: ids}
-	for _, id := range ids {
+	for _, id := range d.Requirements {
 		r := spec.Default().Get(id)
 		d.needs, d.versions = append(d.needs, r.Needs...), append(d.versions, r.Versions)
 	}

@@ -261,6 +261,7 @@ func inapplicable(what *candidate.Description, d *Declaration) string {
 			return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
 		case !claimed(r.Feature):
 			return fmt.Sprintf("feature %s is not claimed", r.Feature)
+		case d.assumesCore && r.Profile == spec.ProfileCore:
 		case setup.Profiles != nil && !slices.Contains(setup.Profiles, r.Profile):
 			return fmt.Sprintf("profile %s is not claimed", r.Profile)
 		}

@@ -153,6 +153,9 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 		if requirement == "" {
 			requirement = t.violation(o.Outcomes, true)
 		}
+		if st.env.AwaitIngress != nil && !st.net.CanTest(requirement) { // the load balancer's scenarios rely on it, but it is not under test
+			requirement = spec.ProxyLoadBalancerCreated
+		}
 		overwritten, err := t.placement.StatusOverwritten(ctx, t.probe.Service)
 		if check.Must(err); overwritten && t.probe.To == scenario.ToIngress { // not the proxy's fault
 			requirement = spec.ProxyLoadBalancerClassIgnored

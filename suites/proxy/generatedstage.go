@@ -49,7 +49,7 @@ func newStage(net *check.Network) *stage {
 func (st *stage) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
 		if _, known := st.supported[id]; !known {
-			ok := st.net.CanTest(id)
+			ok := st.net.CanTest(id) || st.env.AwaitIngress != nil && st.net.CanRelyOn(id)
 			switch spec.Default().Get(id).Feature {
 			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 				ok = ok && len(st.env.Externals) > 0
