@@ -5,13 +5,14 @@ package traffic
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"net/netip"
 	"runtime"
 	"slices"
 	"testing"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
+	"github.com/vishvananda/netns"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/prerequisite"
@@ -56,17 +57,24 @@ func TestFragmentsAreOneDatagram(t *testing.T) {
 // newNamespace returns a network namespace that lasts as long as the test.
 func newNamespace(t *testing.T) Namespace {
 	t.Helper()
-	calls, results := make(chan func() error), make(chan error)
-	t.Cleanup(func() { close(calls) })
-	go func() {
-		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
-		for call := range calls {
-			results <- call()
+	// Each thread returns to its namespace, because /proc/self/net follows the main thread and other tests read it.
+	visit := func(enter, call func() error) error {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		home, err := netns.Get()
+		if err != nil {
+			return err
 		}
-	}()
-	in := func(call func() error) error { calls <- call; return <-results }
-	prerequisite.Require(t, in(func() error { return unix.Unshare(unix.CLONE_NEWNET) }))
-	return in
+		defer home.Close()
+		if err := enter(); err != nil {
+			return err
+		}
+		return errors.Join(call(), netns.Set(home))
+	}
+	var ns netns.NsHandle
+	prerequisite.Require(t, visit(func() (err error) { ns, err = netns.New(); return err }, func() error { return nil }))
+	t.Cleanup(func() { ns.Close() })
+	return func(call func() error) error { return visit(func() error { return netns.Set(ns) }, call) }
 }
 
 func TestReversedFragmentsFitThePath(t *testing.T) {
