@@ -133,8 +133,14 @@ func (st *stage) sync(ctx context.Context) bool {
 // featuresOf lists the optional features that a scenario uses.
 func featuresOf(s scenario.Scenario) (features []string) {
 	for _, state := range s.States {
-		if slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return p.To == scenario.ToHealth }) {
-			features = append(features, spec.FeatureHealthCheckNodePort)
+		for _, p := range state.Probes {
+			switch p.To {
+			case scenario.ToHealth:
+				features = append(features, spec.FeatureHealthCheckNodePort)
+			case scenario.ToNodePort: // of a LoadBalancer Service, too
+				features = append(features, spec.FeatureNodePort)
+			default:
+			}
 		}
 		for _, v := range state.Services {
 			for feature, used := range map[string]bool{
