@@ -6,13 +6,15 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net/netip"
-	"runtime"
+	"os"
+	"os/exec"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/vishvananda/netlink"
-	"github.com/vishvananda/netns"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/prerequisite"
@@ -54,47 +56,35 @@ func TestFragmentsAreOneDatagram(t *testing.T) {
 	}
 }
 
-// newNamespace returns a network namespace that lasts as long as the test.
-func newNamespace(t *testing.T) Namespace {
-	t.Helper()
-	// Each thread returns to its namespace, because /proc/self/net follows the main thread and other tests read it.
-	visit := func(enter, call func() error) error {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		home, err := netns.Get()
-		if err != nil {
-			return err
-		}
-		defer home.Close()
-		if err := enter(); err != nil {
-			return err
-		}
-		return errors.Join(call(), netns.Set(home))
-	}
-	var ns netns.NsHandle
-	prerequisite.Require(t, visit(func() (err error) { ns, err = netns.New(); return err }, func() error { return nil }))
-	t.Cleanup(func() { ns.Close() })
-	return func(call func() error) error { return visit(func() error { return netns.Set(ns) }, call) }
-}
-
 func TestReversedFragmentsFitThePath(t *testing.T) {
-	in := newNamespace(t)
-	if err := in(func() error {
-		lo := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
-		if err := netlink.LinkSetMTU(lo, candidate.NarrowMTU); err != nil {
-			return err
+	const inside = "TRAFFIC_TEST_IN_NAMESPACE"
+	if os.Getenv(inside) == "" {
+		run := func(pattern string) ([]byte, error) {
+			cmd := exec.CommandContext(t.Context(), "/proc/self/exe", "-test.run="+pattern)
+			cmd.Env = append(os.Environ(), inside+"=1")
+			cmd.SysProcAttr = &syscall.SysProcAttr{
+				Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNET,
+				UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
+			}
+			return cmd.CombinedOutput()
 		}
-		return netlink.LinkSetUp(lo)
-	}); err != nil {
+		_, err := run("^$")
+		prerequisite.Require(t, err)
+		out, err := run("^" + t.Name() + "$")
+		if bytes.Contains(out, []byte(syscall.EPERM.Error())) { // AppArmor can allow the namespace but deny its capabilities
+			prerequisite.Require(t, fmt.Errorf("configure a network namespace: %w", syscall.EPERM))
+		}
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+	lo := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
+	if err := errors.Join(netlink.LinkSetMTU(lo, candidate.NarrowMTU), netlink.LinkSetUp(lo)); err != nil {
 		t.Fatal(err)
 	}
-	s, err := Serve(pod, []candidate.PodPort{{Protocol: udp}}, in)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	_, ports := serve(t, udp)
 	for _, a := range families() {
-		probe := candidate.Probe{To: to(a, s.Ports()[0].Number), Protocol: udp, Payload: 4000, Reversed: true, Timeout: patient}
-		want(t, newProber(t).Send(t.Context(), in, probe, netip.Addr{}), candidate.Answered)
+		want(t, send(t, newProber(t), candidate.Probe{To: to(a, ports[0]), Protocol: udp, Payload: 4000, Reversed: true}), candidate.Answered)
 	}
 }
