@@ -307,7 +307,9 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 func (n *Network) control(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
 	// The client of a load balancer usually has no route to pods. A case in which it must be answered is its control.
-	balancerAnswers := slices.ContainsFunc(cases, func(c Case) bool { return c.From.Balanced && !c.Want.Silent })
+	balancerAnswers := slices.ContainsFunc(cases, func(c Case) bool {
+		return c.From.Balanced && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
+	})
 	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }))
 }
 

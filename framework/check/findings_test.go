@@ -44,6 +44,8 @@ var _ = ginkgo.Describe("Await", func() {
 	}, judged{verdict: Conformant})
 	it("does not trust the silence of a load balancer without a control", func(ctx context.Context, net *Network) {
 		script.shots = throughBalancer
-		net.Expect(ctx, "a change", formerPort)
+		lenient := formerPort // silence meets it too, so it is no control
+		lenient.Want.Silent = false
+		net.Expect(ctx, "a change", formerPort, lenient)
 	}, judged{verdict: Unknown, reason: "positive control: "})
 })
