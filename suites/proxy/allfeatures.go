@@ -10,7 +10,6 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -105,12 +104,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 				demands[spec.ProxyLoadBalancerIPModeProxy] = calls(outside[0], []netip.Addr{s.proxied}, notBy(all...))
 			}
 			if len(s.Spec.ClusterIPs) > 1 {
-				slice := net.Slice(s.Service, all...)
-				slice.AddressType = discoveryv1.AddressType(net.OtherFamily())
-				for i, pod := range all {
-					slice.Endpoints[i].Addresses = []string{check.AddressOf(pod.Addresses, net.OtherFamily()).String()}
-				}
-				net.CreateSlice(ctx, slice)
+				net.CreateSlice(ctx, sliceOf(net, s.Service, net.OtherFamily(), all...))
 				demands[spec.ProxyDualStackAddresses] = eachWay(atFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
 			}
 			settled(ctx, net, all[0], pods[2]) // the cases that expect no answer use this node
