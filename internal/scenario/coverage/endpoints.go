@@ -35,7 +35,7 @@ var endpointRoutings = []struct {
 }
 
 // ConditionsWithHints returns a scenario for each state of endpoints under each kind of hint, probed with both protocols
-// and IP families. The pairs lack most of these, because no single probe depends on both values. It leaves out what
+// and IP families. The pairs do not ensure these, because no single probe depends on both values. It leaves out what
 // supported rejects, and also returns the number of scenarios without that limit.
 func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, total int) {
 	for _, state := range endpointStates {
