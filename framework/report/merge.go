@@ -26,10 +26,13 @@ func Merge(run Run, parts []Part) *Report {
 	run.Candidate, run.Planned = Described(parts), 0
 	run.Candidate.Tier = tier
 	var results []check.Result
-	judged := map[[2]string]bool{} // checks that a part has judged
+	judged := map[[2]string]bool{}      // checks that a part has judged
+	withTraffic := map[[2]string]bool{} // checks of a part that carries traffic, which has the real reason for not testing one
 	for _, p := range parts {
 		for _, c := range p.Report.Checks {
-			judged[[2]string{c.Suite, c.Check}] = judged[[2]string{c.Suite, c.Check}] || c.Verdict != check.NotJudged
+			name := [2]string{c.Suite, c.Check}
+			judged[name] = judged[name] || c.Verdict != check.NotJudged
+			withTraffic[name] = withTraffic[name] || p.Report.Candidate.Has(spec.DataPlane)
 		}
 	}
 	at := map[[3]string]int{} // where in results a check of a range is
@@ -41,7 +44,8 @@ func Merge(run Run, parts []Part) *Report {
 		run.Residue = leftTogether(run.Residue, p.Report.Residue)
 		for _, c := range p.Report.Checks {
 			r := *c.found()
-			if r.Verdict == check.NotJudged && r.ServiceCIDR == "" && judged[[2]string{r.Suite, r.Check}] {
+			name := [2]string{r.Suite, r.Check}
+			if r.Verdict == check.NotJudged && r.ServiceCIDR == "" && (judged[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
 				continue
 			}
 			if len(parts) > 1 && r.ServiceCIDR == "" {

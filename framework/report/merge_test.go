@@ -63,6 +63,18 @@ func TestMergeNamesTheRangeOfEachClusterAndWeighsVerdicts(t *testing.T) {
 	}
 }
 
+func TestMergeGivesTheReasonOfTheClusterThatCarriesTraffic(t *testing.T) {
+	untested := func(reason string, capabilities ...spec.Capability) *Report {
+		r := result(spec.ProxyEveryWay, "x", check.NotJudged)
+		r.Reason = reason
+		return Build(Run{Planned: 1, Candidate: candidate.Description{Capabilities: capabilities}}, []check.Result{r})
+	}
+	r := Merge(Run{}, []Part{{"10.96.0.0/24", untested("no data plane")}, {"10.96.0.0/16", untested("slow", spec.DataPlane)}})
+	if len(r.Checks) != 1 || r.Checks[0].Reason != "slow" || r.NotRun != 0 {
+		t.Errorf("checks %+v, %d not run; want only the reason of the second cluster", r.Checks, r.NotRun)
+	}
+}
+
 func TestMergeOfOnePartChangesNoName(t *testing.T) {
 	one := Build(Run{Planned: 1}, []check.Result{result(spec.AllocUnique, "x", check.Conformant)})
 	r := Merge(Run{}, []Part{{"10.96.0.0/24", one}})
