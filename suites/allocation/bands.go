@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("bands", func() {
 		check.Also(spec.AllocDynamicSkipsStatic), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			if len(cp.CIDRs()) == 1 && statedOf(cp.CIDR().String()) != nil { // --service-cidr has put it in the place of the others
-				check.DoesNotBind("numbers are stated of %s, and the check of these fills it", cp.CIDR())
+				check.DoesNotBind("another check fills %s, to test its documented band sizes", cp.CIDR())
 			}
 			f := fillRange(ctx, cp)
 			f.followBands()

@@ -78,7 +78,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			first, last := cp.NodePorts()
 			lower := check.NodePortBand(first, last)
 			if lower == 0 {
-				check.DoesNotBind("the node-port range %d-%d has no bands", first, last)
+				check.DoesNotBind("the node port range %d-%d is too small to be split into bands", first, last)
 			}
 			room := func() freeNumbers {
 				free := freeNumbers{what: fmt.Sprintf("node port range %d-%d", first, last), lower: lower, upper: last - first + 1 - lower}
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
 			if check.NodePortBand(first, last) == 0 {
-				check.DoesNotBind("the node-port range %d-%d has no bands", first, last)
+				check.DoesNotBind("the node port range %d-%d is too small to be split into bands", first, last)
 			}
 			port := int(cp.UnusedNodePort(ctx)) // of the lower band, and no other check's
 			a := cp.Create(ctx, check.Service("lower", onNodePort(port)))
@@ -204,7 +204,7 @@ func freeAddresses(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 	ginkgo.GinkgoHelper()
 	b := check.BandsOf(cidr)
 	if b.Offset == 0 {
-		check.DoesNotBind("the range %s has no bands", cidr)
+		check.DoesNotBind("the Service CIDR %s is too small to be split into bands", cidr)
 	}
 	if !b.Usable.IsInt64() {
 		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "Service CIDR %s is too large to verify its bands by sampling", cidr)
