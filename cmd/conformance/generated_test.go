@@ -50,6 +50,35 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 	}
 }
 
+func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
+	t.Parallel()
+	for faults, want := range map[string][]spec.ID{
+		// A relabeled EndpointSlice, an unset condition or a second port is in the failing scenario, but is not the cause.
+		"local-pod-external-ip": {spec.ProxyExternalLocalFromCluster},
+		"pod-far-balancer":      {spec.ProxyLoadBalancerFromCluster},
+		// Plain Services are reachable.
+		"app-protocol-not-served": {spec.ProxyAppProtocolForwarded},
+		// A path that never works does not hide a lost update of the same Service.
+		"external-ips-not-served,node-port-outlives-type": {spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable},
+	} {
+		dir := t.TempDir()
+		stdout, stderr, _ := conformance(t, dir, "run", "--fault", faults, "--focus", "*generated: update of *", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil {
+			t.Fatalf("%s: %v\n%s%s", faults, err, stdout, stderr)
+		}
+		var blamed []spec.ID
+		for _, c := range r.Checks {
+			if c.Failure != nil {
+				blamed = append(blamed, c.Failure.Violated...)
+			}
+		}
+		if blamed = slices.Compact(slices.Sorted(slices.Values(blamed))); !slices.Equal(blamed, want) {
+			t.Errorf("%s: blamed %v, want %v", faults, blamed, want)
+		}
+	}
+}
+
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	files, err := bundle.Open(certified(t, "diagnosed"))
 	if err != nil {

@@ -76,6 +76,14 @@ var simplifications = []edit{
 		}
 	}),
 	inEveryState(func(s *State) {
+		for _, l := range s.Slices {
+			for i := range l.Endpoints {
+				e := &l.Endpoints[i]
+				e.Ready, e.Serving, e.Terminating, e.Node = new(true), new(true), new(false), OwnNode
+			}
+		}
+	}),
+	inEveryState(func(s *State) {
 		for i := range s.Probes {
 			s.Probes[i].From, s.Probes[i].To, s.Probes[i].At = FromPod, ToClusterIP, 0
 		}
@@ -83,6 +91,13 @@ var simplifications = []edit{
 	inEveryState(func(s *State) {
 		for i := range s.Probes {
 			s.Probes[i].From = FromPod
+		}
+	}),
+	inEveryState(func(s *State) { // the others can be removed only if the probed port is the first
+		for i := range s.Probes {
+			if p, v := &s.Probes[i], s.Service(s.Probes[i].Service); v != nil && p.Port < len(v.Ports) {
+				v.Ports[0], v.Ports[p.Port], p.Port = v.Ports[p.Port], v.Ports[0], 0
+			}
 		}
 	}),
 	inEveryState(func(s *State) {

@@ -19,7 +19,7 @@ import (
 )
 
 // generatedTimeout leaves time for several failing batches, and for shrinking them.
-const generatedTimeout = 8 * time.Minute
+const generatedTimeout = 15 * time.Minute
 
 var _ = ginkgo.Describe("generated scenarios", func() {
 	for _, group := range coverage.Plan() {
@@ -48,6 +48,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			node := stoppable(ctx, net)
 			st.env.Nodes = [scenario.Nodes]candidate.Node{node, net.Nodes()[0], net.Nodes()[1]}
 			st.withoutZones = true // kube-proxy can miss its zone at startup, which has a check of its own
+			st.plain = spec.ProxyGapFollowed
 			st.aroundWrites = func(write func()) {
 				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 				write()
@@ -134,7 +135,8 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
 	if len(findings) > 0 {
-		check.FailWith(st.held > 0, st.diagnose(ctx, findings, updated)...)
+		held := st.held > 0 // a diagnosis may send more probes
+		check.FailWith(held, st.diagnose(ctx, findings, updated)...)
 	}
 	if st.held > 0 {
 		return

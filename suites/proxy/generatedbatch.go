@@ -28,6 +28,8 @@ type member struct {
 	// stopped is set once a state was rejected or a probe has failed, and findings says which.
 	stopped  bool
 	findings []finding
+	// failed has the probes that are not sent again.
+	failed []scenario.Probe
 }
 
 // finding is a failed probe, in a scenario that ends with it and has no other.
@@ -99,6 +101,12 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 				}
 			}
 		}
+		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.
+		for _, m := range active {
+			if index == 0 && !m.control && len(m.failed) > 0 && len(m.previous) > 0 {
+				m.stopped = false
+			}
+		}
 	}
 	for _, m := range batch {
 		check.Must(m.placement.Remove(ctx))
@@ -117,7 +125,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
-			if m.stopped || p.Flow != flows {
+			if m.stopped || p.Flow != flows || slices.Contains(m.failed, p) {
 				continue
 			}
 			out, specified := st.cluster.Expect(m.Scenario, index, p)
@@ -162,6 +170,7 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 			o.Failure += "\nsomething replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass"
 		}
 		t.stopped, t.findings = true, append(t.findings, finding{t.Focus(index, t.probe), requirement, o.Failure, t.control})
+		t.failed = append(t.failed, t.probe)
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
 		t.previous[t.probe] = st.backendOf(&o.Outcomes[0])

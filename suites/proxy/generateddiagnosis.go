@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,22 +17,28 @@ import (
 	"github.com/service-conformance/conformance/internal/scenario/oracle"
 )
 
-// A check starts no further round of shrinking after shrinkFor, and reports the remaining findings as they are.
-const shrinkFor = time.Minute
+// A check starts no further round of shrinking after shrinkEach for one finding, or shrinkAll for all of them.
+const (
+	shrinkEach = 90 * time.Second
+	shrinkAll  = 6 * time.Minute
+)
 
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
 // updated is the requirement of the field that the scenarios update, if there is one.
 func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
 	ginkgo.GinkgoHelper()
-	deadline := time.Now().Add(check.Bounded(st.net.Patiently(shrinkFor)))
+	each, deadline := check.Bounded(st.net.Patiently(shrinkEach)), time.Now().Add(shrinkAll)
 	if st.net.Has(spec.VirtualClock) {
-		deadline = deadline.Add(generatedTimeout) // nothing waits there, and the result should not depend on the load
+		each = shrinkAll // nothing waits there, and the result should not depend on the load
 	}
 	if i := slices.IndexFunc(all, func(f finding) bool { return f.control }); i >= 0 {
-		all, deadline = all[i:i+1], time.Time{} // a plain Service fails, which explains the rest
+		all, each = all[i:i+1], 0                               // a plain Service fails, which explains the rest
+		if all[0].requirement == spec.ProxyClusterIPReachable { // which has its own checks, and which these build on
+			all[0].requirement = st.plain
+		}
 	}
 	if st.env.AwaitIngress != nil {
-		deadline = time.Time{} // each attempt would provision a load balancer
+		each = 0 // each attempt would provision a load balancer
 	}
 	slices.SortStableFunc(all, func(a, b finding) int { return b.weight() - a.weight() })
 	var tried []spec.ID
@@ -40,7 +47,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			continue
 		}
 		tried = append(tried, f.requirement)
-		f = st.shrink(ctx, f, updated, deadline)
+		if each > 0 {
+			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
+		}
 		if !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
 			last := f.scenario.States[len(f.scenario.States)-1]
 			probe := fmt.Sprintf("# then connect %s", last.Probes[0])
@@ -57,7 +66,8 @@ func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
 }
 
-// shrink keeps the level of the requirement. It observes without controls, so it must not change the verdict of a run.
+// shrink observes without controls, so it keeps the level of the requirement. If a smaller scenario breaks one of a
+// higher level, a full test has to confirm that.
 func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	premise := func(s scenario.Scenario) (spec.ID, bool) {
@@ -69,11 +79,13 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	admit := func(current, smaller scenario.Scenario) bool {
 		before, _ := premise(current)
 		after, ok := premise(smaller)
-		return ok && (after == "" || after == before) && (hasUnnumberedPort(current) || !hasUnnumberedPort(smaller))
+		unset := after == spec.ProxyReadyUnsetUsed || after == spec.ProxyConditionUnset
+		return ok && (!unset || after == before) && (hasUnnumberedPort(current) || !hasUnnumberedPort(smaller))
 	}
 	minimal := true
+	var graver *finding
 	_, f = scenario.Shrink(f.scenario, f, st.width(), admit, func(candidates []scenario.Scenario) (results []*finding) {
-		if minimal = time.Now().Before(deadline); !minimal {
+		if minimal = graver == nil && time.Now().Before(deadline); !minimal {
 			return nil
 		}
 		var batch []*member
@@ -94,14 +106,28 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		}
 		for _, m := range batch {
 			var result *finding
-			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) && m.findings[0].weight() == f.weight() {
-				result = &m.findings[0]
+			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) {
+				switch g := &m.findings[0]; {
+				case g.weight() == f.weight():
+					result = g
+				case g.weight() > f.weight():
+					graver = cmp.Or(graver, g)
+				}
 			}
 			results = append(results, result)
 		}
 		return results
 	})
-	if narrower := oracle.Narrow(f.scenario, f.requirement, updated); minimal && st.supports(narrower) {
+	if graver != nil {
+		started := time.Now()
+		if confirmed := st.test(ctx, []scenario.Scenario{graver.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == graver.requirement && !confirmed[0].control {
+			return st.shrink(ctx, confirmed[0], updated, deadline.Add(time.Since(started)))
+		}
+	}
+	if !minimal {
+		f.table += "\nthe scenario was not fully reduced, so the cause may be another of its settings"
+	}
+	if narrower := oracle.Narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
 		f.requirement = narrower
 	}
 	return f

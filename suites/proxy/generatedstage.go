@@ -24,6 +24,8 @@ type stage struct {
 	cluster oracle.Cluster
 	// bound is how long a change may take.
 	bound time.Duration
+	// plain is the requirement that is broken if a plain Service is unreachable.
+	plain spec.ID
 	// withoutZones leaves out topology hints.
 	withoutZones bool
 	// aroundWrites, if set, is called with a function that writes the last state of a batch.
@@ -36,7 +38,7 @@ type stage struct {
 }
 
 func newStage(net *check.Network) *stage {
-	st := &stage{net: net, bound: check.ConvergenceBound, supported: map[spec.ID]bool{}}
+	st := &stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),

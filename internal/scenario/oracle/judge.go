@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 // Answer is the result of one request.
@@ -60,40 +59,6 @@ func (o *Outcome) blame(broken spec.ID) spec.ID {
 }
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
-
-// Narrow returns a more specific requirement for a Service that was merely unreachable, or reached too few backends.
-// The scenario must be minimal, so that the failure needs every setting that is left. updated is the requirement of
-// the field that it updates, if that is known.
-func Narrow(s scenario.Scenario, broken, updated spec.ID) spec.ID {
-	last := &s.States[len(s.States)-1]
-	p := last.Probes[0]
-	v := last.Service(p.Service)
-	if v == nil || !slices.Contains([]spec.ID{reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected}, broken) {
-		return broken
-	}
-	for _, c := range []struct {
-		needed      bool
-		requirement spec.ID
-	}{
-		{len(s.States) > 1 && updated != "" && isMust(updated), updated},
-		{len(v.Sources) > 0, spec.ProxyLoadBalancerSourceRanges},
-		{v.Affinity, spec.ProxyAffinityClientIP},
-		{p.To == scenario.ToHealth, broken},
-		{v.ExternalLocal && p.To == scenario.ToClusterIP, spec.ProxyExternalPolicyScope},
-		{v.ExternalLocal, spec.ProxyExternalLocalNodeEndpoints},
-		{v.InternalLocal && p.To != scenario.ToClusterIP, spec.ProxyInternalPolicyScope},
-		{v.InternalLocal, spec.ProxyInternalLocalNodeEndpoints},
-		{v.Families != "4", spec.ProxyDualStackAddresses},
-		{len(v.Ports) > 1, spec.ProxyPortsIndependent},
-		{p.To != scenario.ToClusterIP, reachable[p.To]},
-		{v.Type != "", spec.ProxyVIPForEveryType},
-	} {
-		if c.needed {
-			return c.requirement
-		}
-	}
-	return broken
-}
 
 // Requirements lists all that Violation can return, and all that the outcome rests on.
 func (o *Outcome) Requirements() []spec.ID {

@@ -79,6 +79,9 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 		}
 		return c.Against(previous, state, p)
 	}
+	if was, is := previous.Service(p.Service), state.Service(p.Service); was != nil && is != nil && was.Selector != "" && is.Selector == "" {
+		return Outcome{}, false // the controller may leave its EndpointSlices behind
+	}
 	out, ok := c.Against(state, state, p)
 	for _, old := range previous.Slices {
 		if slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.ID == old.ID && l.Service != old.Service }) {
