@@ -5,7 +5,7 @@
 # are and by which nodes they are reached. For each of their addresses, the client outside of the cluster, which the run starts, gets a route by these nodes before
 # the controller goes on. That takes root. Judge it meanwhile:
 #
-#   conformance run --tier kind --reuse CLUSTER --implementation hack/kind-balancers.yaml --focus 'proxy-loadbalancer-c*' --focus proxy-loadbalancer-node-exclusion
+#   conformance run --tier kind --reuse CLUSTER --allow-disruptive --implementation hack/kind-balancers.yaml --focus 'proxy-loadbalancer-c*' --focus proxy-loadbalancer-node-exclusion
 set -euo pipefail
 apply=0
 if [ "${1-}" = apply ]; then

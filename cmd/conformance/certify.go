@@ -24,12 +24,12 @@ import (
 func newCertify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certify --implementation FILE",
-		Short: "Test everything an implementation claims, and write a certification bundle",
+		Short: "test everything an implementation claims, and write a certification bundle",
 		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
 The bundle holds the reports, the implementation file, logs, versions and checksums. Use "conformance report verify" to verify it.
 
-All checks run, including the slow ones, and only the built-in known deviations excuse a failure. The implementation
-file must set organization, project, version, url and contact.
+All checks run, including the slow ones, and only the built-in known deviations count as expected failures. The
+implementation file must set organization, project, version, url and contact.
 
 The exit codes are those of run, except that an untested MUST requirement of a claimed profile always exits 2.`,
 		Example: `  conformance certify --implementation implementation.yaml --tier kind --out example-proxy-1.2.0
@@ -57,7 +57,7 @@ The exit codes are those of run, except that an untested MUST requirement of a c
 func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string) error {
 	for _, o := range f.table {
 		if o.Traits&options.NoCertify != 0 && f.given.Changed(o.Name) {
-			return usage("--%s is not for a certification, which tests the whole claim with the built-in known deviations", o.Name)
+			return usage("--%s cannot be used with certify, which tests the whole claim with the built-in known deviations", o.Name)
 		}
 	}
 	if f.declared == "" {

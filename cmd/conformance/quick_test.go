@@ -63,7 +63,7 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 			t.Errorf("%q ran", c.Check)
 		}
 	}
-	for args, want := range map[string]string{"certify --quick": "--quick is not for a certification", "run --quick --slow": "omit --slow or --quick"} {
+	for args, want := range map[string]string{"certify --quick": "--quick cannot be used with certify", "run --quick --slow": "omit --slow or --quick"} {
 		if said := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(said, want) {
 			t.Errorf("%s: %s", args, said)
 		}

@@ -45,6 +45,8 @@ func (t *kindTier) validate(f *runFlags) error {
 		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --proxy-mode, --kind-parallel, --kind-setup and --keep")
 	case t.reuse != "" && len(f.ServiceCIDRs) > 1:
 		return usage("--reuse tests one cluster; specify at most one --service-cidr")
+	case t.reuse == "" && f.cluster.disruptive:
+		return usage("--allow-disruptive requires --tier cluster, or --tier kind with --reuse")
 	case t.reuse == "" && f.cluster.disposable:
 		return usage("--disposable requires --tier cluster, or --tier kind with --reuse")
 	case t.setUp != "" && runtime.GOOS == "windows":
@@ -176,11 +178,13 @@ func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err er
 	return clusters, nil
 }
 
-// how a cluster is judged. It is there for nobody else while the run lasts, so that all is allowed. If it goes then, nothing in it needs to be removed.
-func (t *kindTier) how(f *runFlags) []string {
-	flags := []string{"--allow-disruptive"}
+// how returns the flags for testing a cluster. One that the run did not create is in use, unless the user says otherwise.
+// If the run deletes the cluster, nothing in it needs to be removed.
+func (t *kindTier) how(f *runFlags) (flags []string) {
 	if t.reuse == "" || f.cluster.disposable {
-		flags = append(flags, "--disposable")
+		flags = []string{"--allow-disruptive", "--disposable"}
+	} else if f.cluster.disruptive {
+		flags = []string{"--allow-disruptive"}
 	}
 	if t.reuse == "" && !f.keep {
 		flags = append(flags, "--deleted-after")

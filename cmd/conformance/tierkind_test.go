@@ -145,6 +145,19 @@ func TestArgumentsOfTheProcessThatJudgesCarryTheSelection(t *testing.T) {
 	}
 }
 
+func TestAReusedClusterIsInUseUnlessFlagsSayOtherwise(t *testing.T) {
+	for given, want := range map[string]string{
+		"":                   "",
+		"--allow-disruptive": "--allow-disruptive",
+		"--disposable":       "--allow-disruptive --disposable",
+	} {
+		f := parsedFlags(t, strings.Fields("--tier kind --reuse x "+given)...)
+		if got := strings.Join(f.kind.how(f), " "); got != want {
+			t.Errorf("with %q, the cluster is tested with %q, want %q", given, got, want)
+		}
+	}
+}
+
 func TestLocalAPIWorkersGrowWithTheCores(t *testing.T) {
 	for cores, want := range map[int]int{2: 8, 4: 8, 6: 12, 64: 16} {
 		if got := localAPIWorkers(8, cores); got != want {
