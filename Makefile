@@ -39,7 +39,7 @@ mutations: build
 	go run ./hack/mutations --conformance $(BIN) --proxy-mode $(PROXY_MODE) $(MUTATION_FLAGS)
 
 ## lab-stays: test background labs, as started by "lab up" (needs iptables)
-# It judges the lab again and again, kills runs, and ends proxies.
+# It tests the same lab repeatedly, kills runs, and stops proxies.
 lab-stays: build
 	CONFORMANCE_REQUIRE_ALL_TESTS=1 go test -timeout 60m -count=1 -tags lab ./internal/lab ./internal/lab/standing ./cmd/conformance -run 'Real|Stay|ServerRefuses'
 
@@ -92,7 +92,7 @@ lab-repeat: build
 	go run ./hack/labrepeat -n $(RUNS) $(BIN) run --tier lab --suite $(SUITES) --proxy-mode $(PROXY_MODE)
 
 ## soak: run all suites in the lab RUNS times, cycling through STRESSES, and compare the verdicts
-# Needs root for a small disk. It shows both evidences of a verdict that changes, and what each run left.
+# The disk stress needs root. For a verdict that changes, it prints the evidence of both runs. It also lists leaked resources.
 STRESSES ?= none,processors,memory,worker,disk
 soak: build
 	go run ./hack/labrepeat -n $(RUNS) -stress $(STRESSES) $(BIN) run --tier lab --proxy-mode $(PROXY_MODE)
@@ -105,7 +105,7 @@ selftest: build
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
 
-## quick-checks: choose the checks of --quick from the result of selftest-quick and the published kind report
+## quick-checks: select the checks for --quick from the result of selftest-quick and the published kind report
 quick-checks:
 	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest-quick/selftest.json
 
@@ -130,7 +130,7 @@ generate:
 	$(BIN) verify --write README.md docs/specification.md docs/differential.md docs/public-bugs.md
 	$(BIN) report index reports
 
-## plan: search for the scenarios of the generated checks again, after a change to their dimensions or outcomes
+## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
 plan:
 	go generate ./internal/scenario/coverage
 
@@ -167,9 +167,10 @@ budget:
 budget-update:
 	CGO_ENABLED=0 go run ./hack/budget -write bench/budget.json
 
-## measure: time RUNS (default: all that do not need Docker) and update docs/performance.md
+## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/performance.md
+MEASURE ?=
 measure: build
-	cd bench && go run . runs -count $(or $(COUNT),3) $(RUNS) && go run . servers && go run . page
+	cd bench && go run . runs -count $(or $(COUNT),3) $(MEASURE) && go run . servers && go run . page
 
 ## prose: lint the documentation, requirement statements and command help
 prose: build
@@ -180,14 +181,14 @@ ci:
 	.ci/run
 
 ## differential: compare the reference implementation with real components, for the duration FOR per suite
-# It replays the known cases, and makes random inputs of SEED, or new ones. With TELL=yes what random inputs find is told, and is no failure.
+# It replays the known cases, then generates random inputs from SEED or a new seed. With TELL=yes, their findings are printed but do not fail.
 FOR  ?= 1m
 SEED ?=
 TELL ?=
 differential: build
 	TELL=$(TELL) hack/differential.sh $(FOR) $(SEED)
 
-## nightly: run all CI steps, including rotating steps and older Kubernetes versions
+## nightly: run all CI steps, including rotating steps and half of the older Kubernetes versions
 # It takes hours.
 nightly:
 	.ci/run --nightly

@@ -33,7 +33,7 @@ inputs:
 
 outputs:
   exit-code:
-    description: "0 conformant, 1 a MUST is not met, 2 inconclusive, 64 usage error, 70 internal error."
+    description: "0 if every tested MUST passed or is an expected failure, 1 if a MUST failed or an expected failure passed, 2 inconclusive, 64 usage error, 70 internal error."
     value: ${{ steps.run.outputs.exit-code }}
 
 runs:

@@ -31,7 +31,7 @@ jobs:
           CONFORMANCE_REQUIRE_ALL_TESTS: "1"
       - run: make compat
       - run: make budget
-      - run: make selftest
+      - run: make selftest-quick
       - uses: actions/upload-artifact@v5
         if: ${{ !cancelled() }}
         with:

@@ -18,7 +18,7 @@ func newCleanup() *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "cleanup",
-		Short: "Remove what killed runs left behind, on this machine and in a cluster",
+		Short: "remove what killed runs left behind, on this machine and in a cluster",
 		Long: `Remove what killed runs left behind. The next run also does this on this machine.
 
 On this machine, it removes your orphaned temporary directories, lab processes and kind clusters, and runs the teardown
@@ -35,7 +35,7 @@ It exits 70 if something could not be removed.`,
 			}
 			paths, left := removeLeft()
 			for _, path := range paths {
-				fmt.Fprintln(cmd.OutOrStdout(), "folder", path)
+				fmt.Fprintln(cmd.OutOrStdout(), "directory", path)
 			}
 			if left != nil {
 				left = harness("remove what a killed run has left on this machine: %w", left)

@@ -229,7 +229,7 @@ func TestCleanupTearsDownTheClusterOfAKilledRun(t *testing.T) {
 		t.Fatalf("%d teardowns, clusters %v", m.gone(), m.processes())
 	}
 	stdout, stderr, code := conformanceWith(t, t.TempDir(), m.env(), "cleanup")
-	if code != 0 || !strings.Contains(stderr, "running its teardown command") || !strings.Contains(stdout, "folder "+m.temp) {
+	if code != 0 || !strings.Contains(stderr, "running its teardown command") || !strings.Contains(stdout, "directory "+m.temp) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	gomega.NewWithT(t).Eventually(func() ([]os.DirEntry, error) { // the process that judged ends when it notices

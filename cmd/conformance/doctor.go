@@ -21,7 +21,7 @@ import (
 func newDoctor() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check that a run can work here",
+		Short: "check that a run can work here",
 		Long: `Check the prerequisites of a run, given the same flags as run. Print how many checks will run, what will be
 created, and how to fix each problem. Exit 2 if the run cannot work.
 

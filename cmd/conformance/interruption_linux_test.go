@@ -329,7 +329,7 @@ func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
 	r.awaitProcesses(5) // the workers
 	r.signal(syscall.SIGKILL)
 	stdout, stderr, code := conformanceWith(t, r.dir, []string{"TMPDIR=" + r.temp()}, "cleanup")
-	if code != report.ExitConformant || !strings.Contains(stdout, "folder "+filepath.Join(r.temp(), "conformance-workers-")) {
+	if code != report.ExitConformant || !strings.Contains(stdout, "directory "+filepath.Join(r.temp(), "conformance-workers-")) {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
 	r.leavesNothing()

@@ -94,7 +94,7 @@ func newLabList() *cobra.Command {
 				return nil
 			}
 			table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-			fmt.Fprintln(table, "NAME\tKUBERNETES\tNODES\tPROXY\tSERVICE RANGE\tKUBECONFIG")
+			fmt.Fprintln(table, "NAME\tKUBERNETES\tNODES\tPROXY\tSERVICE CIDR\tKUBECONFIG")
 			for _, r := range up {
 				proxy := r.Proxy
 				if proxy == "" {

@@ -82,7 +82,7 @@ If you cannot create network namespaces, only the control plane starts, as with 
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Version, "kubernetes-version", "", "Kubernetes version (default "+programs.DefaultVersion+")")
-	flags.StringVar(&o.BinDir, "kubernetes-bin-dir", "", "directory containing the Kubernetes and etcd binaries (default: use the cache, building them if necessary)")
+	flags.StringVar(&o.BinDir, "kubernetes-bin-dir", "", "directory containing the Kubernetes and etcd binaries (default: download or build them once)")
 	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path of the kubeconfig to create; must not exist")
 	flags.StringVar(&cidrs, "service-cidr", spec.DefaultServiceCIDRs.String(), "Service CIDR, or a comma-separated pair for dual-stack")
 	flags.IntVar(&o.Nodes, "nodes", 3, "number of nodes; 0 starts only the control plane")

@@ -20,7 +20,7 @@ import (
 func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Run the conformance tests against an implementation",
+		Short: "run the conformance tests against an implementation",
 		Long: `Run the conformance tests against an implementation.
 
 Exit codes:

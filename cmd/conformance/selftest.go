@@ -45,7 +45,7 @@ A fault modifies rules of the reference implementation. By default, only the che
 The self-test fails if:
   - a fault is not detected by a check of a requirement that it targets;
   - the reference implementation is not conformant without faults;
-  - a check never fails; or
+  - no fault makes some check fail; or
   - faults cause too many failures in requirements that they do not target.`,
 		Example: `  conformance selftest
   conformance selftest --complete

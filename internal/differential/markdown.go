@@ -49,7 +49,7 @@ It is also saved to a file that the same command can replay. The last line of ou
 `+"`make differential`"+` runs every suite. For each change, CI replays the recorded cases and tries new inputs for about a minute.
 Differences found with new inputs are always reported, but fail only the nightly run.
 
-These results were measured against Kubernetes v1.37.1, on a machine that was also running other work:
+These results were measured against Kubernetes v1.37.1, on a busy machine:
 
 | Suite | Compared | Per second | Kinds of difference |
 |---|--:|--:|---|

@@ -30,7 +30,7 @@ func TestHostLocal(t *testing.T) {
 		ReportDir: t.TempDir(), // junit_01.xml and report.json
 	})
 	if r.Verdict != report.InPart {
-		t.Errorf("the verdict is %q; who leaves requirements out is conformant in what was judged at best", r.Verdict)
+		t.Errorf("the verdict is %q; a run that skips requirements is at best conformant in part", r.Verdict)
 	}
 	for _, v := range r.Requirements {
 		if v.ID == spec.AllocDuplicateRefused && v.Verdict != check.Conformant {

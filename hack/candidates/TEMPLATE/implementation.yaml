@@ -6,7 +6,7 @@ url: https://example.com/my-proxy
 contact: [conformance@example.com]
 suites: [proxy]
 dataPlane: {name: my-proxy, version: v1.0.0}
-# The features that it serves. `conformance list` shows all; without this line it claims all of them.
+# The supported features. `conformance list` shows all of them; omit this line to claim all.
 features: [VirtualIP, ServicePorts, EndpointSlices, HeadlessService, TerminatingEndpoints]
-# What it does where the specification leaves a choice. A choice that is not declared is judged by what all implementations have in common.
+# Behavior where the specification leaves a choice. Without a declaration, checks require only what all choices share.
 declarations: {}

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Judges my-proxy as the service proxy of the lab. Arguments go to `conformance run`; hack/publish.sh has it certify.
+# Tests my-proxy in the lab. Arguments are passed to `conformance run`; under hack/publish.sh, it certifies instead.
 set -euo pipefail
 folder=$(basename "$(dirname "$(readlink -f "$0")")")
 cd "$(dirname "$0")/../../.."
 
-# 1. Build your program here, of a version that is pinned, or find it. It runs in the network namespace of each node of the lab.
+# 1. Build or locate a pinned version of your proxy. It runs in the network namespace of each lab node.
 if ! command -v my-proxy >/dev/null; then
-  echo "$folder: there is no program my-proxy: say here where it comes from" >&2
+  echo "$folder: my-proxy is not in PATH; edit run.sh to build or locate it" >&2
   exit 64
 fi
 make -s build
 
-# 2. Say how it starts, and what succeeds once it serves. {kubeconfig}, {node}, {pod-cidr} and {cgroup} are filled in.
+# 2. Set the commands that start it and that succeed once it is ready. Placeholders: {kubeconfig}, {node}, {pod-cidr}, {cgroup}.
 if [ -n "${BUNDLE-}" ]; then
   judge=(certify --out "$BUNDLE")
 else
