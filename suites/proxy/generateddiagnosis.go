@@ -70,21 +70,9 @@ func (f *finding) weight() int {
 // higher level, a full test has to confirm that.
 func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
-	premise := func(s scenario.Scenario) (spec.ID, bool) {
-		last := len(s.States) - 1
-		out, specified := st.cluster.Expect(s, last, s.States[last].Probes[0])
-		return out.Premise, specified && st.supports(out.Requirements()...)
-	}
-	// Removing a field can itself be a special case, such as an unset condition, which would take the blame.
-	admit := func(current, smaller scenario.Scenario) bool {
-		before, _ := premise(current)
-		after, ok := premise(smaller)
-		unset := after == spec.ProxyReadyUnsetUsed || after == spec.ProxyConditionUnset
-		return ok && (!unset || after == before) && (hasUnnumberedPort(current) || !hasUnnumberedPort(smaller))
-	}
 	minimal := true
 	var graver *finding
-	_, f = scenario.Shrink(f.scenario, f, st.width(), admit, func(candidates []scenario.Scenario) (results []*finding) {
+	_, f = scenario.Shrink(f.scenario, f, st.width(), st.admit, func(candidates []scenario.Scenario) (results []*finding) {
 		if minimal = graver == nil && time.Now().Before(deadline); !minimal {
 			return nil
 		}
@@ -131,6 +119,20 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		f.requirement = narrower
 	}
 	return f
+}
+
+// admit reports whether a smaller scenario is worth trying. Removing a field can itself be a special case, such as an
+// unset condition or a port name that no longer matches, and would find another failure.
+func (st *stage) admit(current, smaller scenario.Scenario) bool {
+	expect := func(s scenario.Scenario) (oracle.Outcome, bool) {
+		last := len(s.States) - 1
+		return st.cluster.Expect(s, last, s.States[last].Probes[0])
+	}
+	before, _ := expect(current)
+	after, specified := expect(smaller)
+	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
+		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current)
+	return specified && !special && st.supports(after.Requirements()...)
 }
 
 // hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is

@@ -44,7 +44,8 @@ func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.
 			seen |= 1 << a.Backend
 		}
 	}
-	if o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || o.Each && complete && seen != o.Backends {
+	uneven := o.Each && complete && seen != o.Backends && (o.preferred == 0 || seen != o.preferred)
+	if o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || uneven {
 		broken = cmp.Or(broken, o.spread)
 	}
 	return o.blame(broken)

@@ -58,6 +58,8 @@ type Outcome struct {
 
 	// served is broken by a missing answer, spread by the wrong distribution, and source by the wrong client address.
 	served, spread, source spec.ID
+	// preferred, unless it is empty, are backends that may get all the traffic despite Each.
+	preferred Set
 	// needs is a requirement that must apply too, but that no violation names.
 	needs spec.ID
 	// excluded has, for each backend that may not answer, the requirement that rules it out.

@@ -51,6 +51,11 @@ func TestOutcomes(t *testing.T) {
 		"hairpin does not make hints a MUST": {
 			state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, `,"zones":[2]`), `"from":"backend","to":"clusterIP"`), []int{2}, spec.ProxyTopologyHintsUsed,
 		},
+		"same node without hints":    {state(`,"distribution":"PreferSameNode"`, two, fromPod), []int{0, 0}, ""},
+		"other node without hints":   {state(`,"distribution":"PreferSameNode"`, two, fromPod), []int{1, 1}, spec.ProxyEveryEndpointSelected},
+		"same zone without hints":    {state(`,"distribution":"PreferClose"`, two+","+ready(2, ""), fromPod), []int{0, 1}, ""},
+		"same zone with some hints":  {state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, ""), fromPod), []int{0, 0}, spec.ProxyTopologyHintsIncomplete},
+		"cleared selector":           {`{"services":[{"id":0,"families":"46","selector":"all","ports":[{"protocol":"UDP","number":80}]}]},` + state("", two, fromPod), nil, ""},
 		"hints without opting in":    {state("", ready(0, `,"zones":[0]`), fromPod), nil, ""},
 		"undeclared nodeless":        {state(`,"internalLocal":true`, ready(0, `,"node":"none"`), fromPod), nil, ""},
 		"external to cluster IP":     {state("", two, `"from":"outside","to":"clusterIP"`), nil, ""},

@@ -161,15 +161,7 @@ func (r *route) keepLocal() bool {
 			return false
 		}
 	}
-	local := r.where(func(e *scenario.Endpoint) bool {
-		switch e.Node {
-		case scenario.OwnNode:
-			return e.Pod%scenario.Nodes == r.probe.Node
-		case scenario.OtherNode:
-			return (e.Pod+1)%scenario.Nodes == r.probe.Node
-		}
-		return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
-	})
+	local := r.where(r.isLocal)
 	others, drops := spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops
 	if r.probe.To != scenario.ToClusterIP {
 		others, drops = spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops
@@ -183,6 +175,28 @@ func (r *route) keepLocal() bool {
 	}
 	r.keep(local, others)
 	return true
+}
+
+func (r *route) isLocal(e *scenario.Endpoint) bool {
+	switch e.Node {
+	case scenario.OwnNode:
+		return e.Pod%scenario.Nodes == r.probe.Node
+	case scenario.OtherNode:
+		return (e.Pod+1)%scenario.Nodes == r.probe.Node
+	}
+	return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
+}
+
+// nearest returns the backends that a proxy prefers if it implements trafficDistribution from the location of
+// endpoints, which it may do without the hints of the controller. hinted says that some endpoint has hints.
+func (r *route) nearest(hinted bool) Set {
+	if local := r.where(r.isLocal); local != 0 && r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
+		return local
+	}
+	if hinted || r.service.Distribution == "" {
+		return 0
+	}
+	return r.where(func(e *scenario.Endpoint) bool { return r.Zones[e.Pod%scenario.Nodes] == r.Zones[r.probe.Node] })
 }
 
 func isReady(e *scenario.Endpoint) bool { return e.Ready == nil || *e.Ready }
@@ -213,6 +227,7 @@ func (r *route) keepUsable(fallback spec.ID) bool {
 func (r *route) keepHinted() bool {
 	forNodes := r.where(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
 	forZones := r.where(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
+	defer func() { r.preferred = r.nearest(forNodes|forZones != 0) }() // among those that the hints leave
 	if forNodes|forZones == 0 {
 		return true
 	}
