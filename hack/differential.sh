@@ -15,7 +15,7 @@ compare() { # SUITE FLAG...
   local code=0
   bin/conformance differential "$1" --for "$lasts" ${seed[@]+"${seed[@]}"} "${@:2}" || code=$?
   if [ "$code" = 1 ] && [ "${TELL-}" = yes ]; then
-    echo "differential: the reference and the real one differ on inputs that no case has: decide the classes above, see docs/differential.md"
+    echo "differential: the reference and the real component differ on new inputs; add a case for each class above, as in docs/differential.md"
   elif [ "$code" != 0 ]; then
     exit "$code"
   fi

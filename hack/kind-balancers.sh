@@ -40,7 +40,7 @@ fi
 version=${2:-v1.37.1}
 controller=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/kubernetes/$version/linux-$(go env GOARCH)/service-controller
 if ! [ -x "$controller" ]; then
-  echo "kind-balancers: there is no $controller: conformance lab build --kubernetes-version $version builds it" >&2
+  echo "kind-balancers: $controller not found; run conformance lab build --kubernetes-version $version" >&2
   exit 64
 fi
 work=$(mktemp -d)

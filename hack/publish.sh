@@ -62,14 +62,14 @@ calico/*/ebpf)
   ;;
 coredns/*/*)
   if [ $# -gt 0 ]; then
-    echo "publish: an entry of coredns takes no arguments: each of run.sh is a version" >&2
+    echo "publish: a coredns entry takes no further arguments" >&2
     exit 64
   fi
   hack/candidates/coredns/run.sh "$version" || code=$?
   ;;
 *)
   if ! [ -x "hack/candidates/$implementation/run.sh" ]; then
-    echo "publish: there is no $entry: hack/candidates has no $implementation/run.sh" >&2
+    echo "publish: cannot publish $entry: hack/candidates/$implementation/run.sh does not exist" >&2
     exit 64
   fi
   "hack/candidates/$implementation/run.sh" "$@" || code=$?

@@ -13,7 +13,7 @@ for candidate in python3 /usr/bin/python3; do
   fi
 done
 if [ -z "$python" ]; then
-  echo "readers: no Python has the module junitparser: install it (Debian: apt-get install python3-junitparser)" >&2
+  echo "readers: the Python module junitparser is missing; install it (Debian: apt-get install python3-junitparser)" >&2
   exit 64
 fi
 "$python" - "$folder" <<'END'

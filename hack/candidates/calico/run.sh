@@ -8,28 +8,28 @@ version=${CALICO_VERSION:-v3.32.1}
 home=$(realpath -m "${CALICO_HOME:-${XDG_CACHE_HOME:-$HOME/.cache}/conformance/candidates/calico-$version}")
 cd "$(dirname "$0")/../../.."
 if [ "$(id -u)" != 0 ]; then
-  echo "calico: eBPF programs are loaded by root only: run this as root" >&2
+  echo "calico: loading eBPF programs requires root" >&2
   exit 64
 fi
 for program in kubectl ip iptables findmnt flock; do
   if ! command -v $program >/dev/null; then
-    echo "calico: there is no program $program: install kubernetes-client, iproute2, iptables and util-linux" >&2
+    echo "calico: $program not found; install kubectl, iproute2, iptables and util-linux" >&2
     exit 64
   fi
 done
 for part in calico-felix bpf crd; do
   if ! [ -e "$home/$part" ]; then
-    echo "calico: there is no $home/$part: build Calico $version and put calico-felix, felix/bpf-gpl/bin (as bpf) and libcalico-go/config/crd (as crd) there" >&2
+    echo "calico: $home/$part not found; build Calico $version and put calico-felix, felix/bpf-gpl/bin (as bpf) and libcalico-go/config/crd (as crd) there" >&2
     exit 64
   fi
 done
 if [ -z "$(findmnt -n -o TARGET -t cgroup2)" ]; then
-  echo "calico: no cgroup v2 is mounted, where Calico hangs its load balancing of sockets" >&2
+  echo "calico: socket load balancing requires a mounted cgroup v2" >&2
   exit 64
 fi
 exec 9>"$home/lock"
 if ! flock -n 9; then
-  echo "calico: another run is under way: $home/lock" >&2
+  echo "calico: another run holds $home/lock" >&2
   exit 64
 fi
 make -s build

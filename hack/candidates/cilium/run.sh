@@ -21,18 +21,18 @@ esac
 home=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/candidates/cilium-$version
 
 if [ "$(id -u)" != 0 ]; then
-  echo "cilium: eBPF programs are loaded by root only: run this as root" >&2
+  echo "cilium: loading eBPF programs requires root" >&2
   exit 64
 fi
 for program in clang llc kubectl ip tc findmnt flock; do
   if ! PATH=/usr/lib/llvm-19/bin:$PATH command -v $program >/dev/null; then
-    echo "cilium: there is no program $program: install clang-19, llvm-19, kubernetes-client, iproute2 and util-linux" >&2
+    echo "cilium: $program not found; install clang-19, llvm-19, kubectl, iproute2 and util-linux" >&2
     exit 64
   fi
 done
 unified=$(findmnt -n -o TARGET -t cgroup2 | head -1)
 if [ -z "$unified" ]; then
-  echo "cilium: no cgroup v2 is mounted, where Cilium hangs its load balancing of sockets" >&2
+  echo "cilium: socket load balancing requires a mounted cgroup v2" >&2
   exit 64
 fi
 
@@ -40,7 +40,7 @@ fi
 mkdir -p "$home"
 exec 9>"$home/lock"
 if ! flock -n 9; then
-  echo "cilium: another run is under way: $home/lock" >&2
+  echo "cilium: another run holds $home/lock" >&2
   exit 64
 fi
 if ! [ -x "$home/cilium-agent" ]; then

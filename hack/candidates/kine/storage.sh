@@ -24,7 +24,7 @@ postgresql | mariadb) # the folder of its package, in memory: it goes with the p
   as=(setpriv --reuid="$user" --regid="$user" --init-groups env -C "$home")
   ;;
 *)
-  echo "storage: there is no $backend" >&2
+  echo "storage: unknown backend $backend" >&2
   exit 64
   ;;
 esac

@@ -8,7 +8,7 @@ home=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/candidates/kube-router-$version
 
 for program in ip iptables ipset conntrack; do
   if ! command -v $program >/dev/null; then
-    echo "kube-router: there is no program $program: install iproute2, iptables, ipset and conntrack" >&2
+    echo "kube-router: $program not found; install iproute2, iptables, ipset and conntrack" >&2
     exit 64
   fi
 done

@@ -6,7 +6,7 @@ set -euo pipefail
 home=$(realpath -m "${NODELOCALDNS_HOME:-${XDG_CACHE_HOME:-$HOME/.cache}/conformance/candidates/nodelocaldns-1.26.7}")
 cd "$(dirname "$0")/../../.."
 if ! [ -x "$home/node-cache" ]; then
-  echo "nodelocaldns: there is no $home/node-cache: build cmd/node-cache of kubernetes/dns 1.26.7 and put it there" >&2
+  echo "nodelocaldns: $home/node-cache not found; build cmd/node-cache of kubernetes/dns 1.26.7 and put it there" >&2
   exit 64
 fi
 make -s build
