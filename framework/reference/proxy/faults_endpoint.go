@@ -110,7 +110,7 @@ var endpointFaults = []wrong{
 	})},
 	{rulebook.Fault("removed-endpoint-kept", "A removed endpoint keeps receiving new connections.",
 		spec.ProxyEndpointRemoved, spec.ProxyBackendChangeTransparent, spec.ProxyAffinityBackendLost, spec.ProxyClusterIPOutlivesBackends,
-		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches, spec.ProxySelectorAllLabels), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range before {
 			if indexOf(now, e.Address) < 0 {
 				now = append(now, e)

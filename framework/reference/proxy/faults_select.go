@@ -107,7 +107,7 @@ var policyFaults = []wrong{
 	{rulebook.Fault("local-pods-unseen", "With a Local traffic policy, a node with several local endpoints is treated as having none.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool { return len(near) > 1 })},
 	{rulebook.Fault("unready-hides-ready", "With a Local traffic policy, one unready endpoint hides the ready endpoints on its node.",
-		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeTransparent, spec.ProxyTerminatingDrains), unseen(func(near []*Endpoint) bool {
+		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeTransparent, spec.ProxyTerminatingDrains, spec.ProxyInternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool {
 		return slices.ContainsFunc(near, func(e *Endpoint) bool { return !e.Ready && !e.Terminating })
 	})},
 }
@@ -168,7 +168,7 @@ var selectFaults = []wrong{
 	{rulebook.Fault("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
 		spec.ProxyTerminatingAvoided), alsoReady(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
 	{rulebook.Fault("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
-		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeTransparent), func(b *book) {
+		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeTransparent, spec.ProxyNodePortReachable), func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right governing) governing {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.dest.kind == NodePort && c.random.IntN(4) == 0 && slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Terminating }) {
@@ -179,7 +179,7 @@ var selectFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("finished-endpoint-used", "Endpoints that are no longer serving are also used as a fallback.",
-		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends),
+		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided),
 		func(b *book) { lastResort.In(b).Wrap(or(func(e *Endpoint) bool { return !e.Serving })) }},
 	{rulebook.Fault("terminating-unused-under-cluster", "With the Cluster traffic policy, terminating endpoints receive no traffic even if there are no others.",
 		spec.ProxyTerminatingClusterUsed), func(b *book) { clusterLastResort.In(b).Off() }},
