@@ -128,7 +128,7 @@ func NewFabric() (*Fabric, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.HardwareAddr = "nodes", mac(bridgePortKind, 0)
 	f.bridge = &netlink.Bridge{LinkAttrs: attrs}
-	if err := root.links.LinkAdd(f.bridge); err != nil {
+	if err := root.addLink(f.bridge); err != nil {
 		return nil, fmt.Errorf("create a bridge: %w", err)
 	}
 	if err := root.up(attrs.Name); err != nil {
@@ -176,13 +176,13 @@ func (f *Fabric) Close() error {
 	if f.stranger != nil {
 		_ = f.stranger.Close()
 	}
-	return f.root.links.LinkDel(f.bridge)
+	return f.root.deleteLink(f.bridge)
 }
 
 // unplug removes a cable to the bridge, if it is still there.
 func (f *Fabric) unplug(name string) {
-	if l, err := f.root.links.LinkByName(name); err == nil {
-		_ = f.root.links.LinkDel(l) // it may go with its other end at this moment
+	if l, err := f.root.linkByName(name); err == nil {
+		_ = f.root.deleteLink(l) // it may go with its other end at this moment
 	}
 }
 
@@ -295,7 +295,7 @@ func (f *Fabric) plug(ns *Namespace, name string, kind byte, number uint32) (net
 	if err != nil {
 		return nil, err
 	}
-	if err := f.root.links.LinkSetMaster(here, f.bridge); err != nil {
+	if err := f.root.netlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
 		return nil, fmt.Errorf("attach %s to the bridge: %w", name, err)
 	}
 	return there, nil
@@ -486,7 +486,7 @@ func (p *Pod) Remove() {
 		p.Namespace.Close()
 	}
 	if p.cable != nil {
-		_ = p.node.links.LinkDel(p.cable) // and with it its other end and the routes, at once
+		_ = p.node.deleteLink(p.cable) // and with it its other end and the routes, at once
 	}
 	p.node.mu.Lock()
 	defer p.node.mu.Unlock()

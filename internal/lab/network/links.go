@@ -20,7 +20,7 @@ func (n *Namespace) connect(name string, mac net.HardwareAddr, peer *Namespace, 
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.HardwareAddr = name, mac
 	cable := &netlink.Veth{LinkAttrs: attrs, PeerName: inside, PeerHardwareAddr: peerMAC, PeerNamespace: netlink.NsFd(peer.handle)}
-	if err := n.links.LinkAdd(cable); err != nil {
+	if err := n.addLink(cable); err != nil {
 		return nil, nil, fmt.Errorf("create interface %s: %w", name, err)
 	}
 	for ns, end := range map[*Namespace]string{n: name, peer: inside} {
@@ -31,10 +31,10 @@ func (n *Namespace) connect(name string, mac net.HardwareAddr, peer *Namespace, 
 			return nil, nil, err
 		}
 	}
-	if here, err = n.links.LinkByName(name); err != nil {
+	if here, err = n.linkByName(name); err != nil {
 		return nil, nil, err
 	}
-	there, err = peer.links.LinkByName(inside)
+	there, err = peer.linkByName(inside)
 	return here, there, err
 }
 
@@ -44,7 +44,7 @@ func (n *Namespace) address(l netlink.Link, a netip.Prefix) error {
 	if a.Addr().Is6() {
 		addr.Flags = unix.IFA_F_NODAD
 	}
-	if err := n.links.AddrAdd(l, addr); err != nil {
+	if err := n.netlink(func(h *netlink.Handle) error { return h.AddrAdd(l, addr) }); err != nil {
 		return fmt.Errorf("add address %s to %s: %w", a, l.Attrs().Name, err)
 	}
 	return nil
@@ -64,7 +64,7 @@ func (n *Namespace) routeWithin(mtu int, l netlink.Link, to netip.Prefix, gatewa
 	} else {
 		r.Scope = netlink.SCOPE_LINK
 	}
-	if err := n.links.RouteReplace(r); err != nil {
+	if err := n.netlink(func(h *netlink.Handle) error { return h.RouteReplace(r) }); err != nil {
 		return fmt.Errorf("route %s through %s: %w", to, l.Attrs().Name, err)
 	}
 	return nil
@@ -72,7 +72,9 @@ func (n *Namespace) routeWithin(mtu int, l netlink.Link, to netip.Prefix, gatewa
 
 // block drops what the namespace sends to to.
 func (n *Namespace) block(to netip.Prefix) error {
-	if err := n.links.RouteReplace(&netlink.Route{Type: unix.RTN_BLACKHOLE, Dst: ipNet(to)}); err != nil {
+	if err := n.netlink(func(h *netlink.Handle) error {
+		return h.RouteReplace(&netlink.Route{Type: unix.RTN_BLACKHOLE, Dst: ipNet(to)})
+	}); err != nil {
 		return fmt.Errorf("block %s: %w", to, err)
 	}
 	return nil
@@ -80,7 +82,7 @@ func (n *Namespace) block(to netip.Prefix) error {
 
 // unroute removes the route for to; that there is none is no error.
 func (n *Namespace) unroute(to netip.Prefix) {
-	_ = n.links.RouteDel(&netlink.Route{Dst: ipNet(to)})
+	_ = n.netlink(func(h *netlink.Handle) error { return h.RouteDel(&netlink.Route{Dst: ipNet(to)}) })
 }
 
 // neighbour enters the hardware address of an address for good.
@@ -89,10 +91,8 @@ func (n *Namespace) neighbour(l netlink.Link, a netip.Addr, mac net.HardwareAddr
 	if a.Is6() {
 		family = unix.AF_INET6
 	}
-	err := n.links.NeighSet(&netlink.Neigh{
-		LinkIndex: l.Attrs().Index, Family: family, State: netlink.NUD_PERMANENT, IP: net.IP(a.AsSlice()), HardwareAddr: mac,
-	})
-	if err != nil {
+	entry := &netlink.Neigh{LinkIndex: l.Attrs().Index, Family: family, State: netlink.NUD_PERMANENT, IP: net.IP(a.AsSlice()), HardwareAddr: mac}
+	if err := n.netlink(func(h *netlink.Handle) error { return h.NeighSet(entry) }); err != nil {
 		return fmt.Errorf("add neighbor entry %s: %w", a, err)
 	}
 	return nil

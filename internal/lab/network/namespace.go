@@ -19,9 +19,10 @@ import (
 
 // Namespace is a network namespace, held by a file descriptor. Its methods are safe for concurrent use.
 type Namespace struct {
-	handle netns.NsHandle
-	links  *netlink.Handle
-	cgroup *cgroup // that its threads and processes are in; nil is that of this process
+	handle  netns.NsHandle
+	links   *netlink.Handle // nil once closed
+	closing sync.RWMutex
+	cgroup  *cgroup // that its threads and processes are in; nil is that of this process
 }
 
 // newNamespace makes a namespace with its loopback interface up and the sysctls set.
@@ -137,8 +138,11 @@ func (n *Namespace) Descriptor() int { return int(n.handle) }
 
 // Close lets go of the namespace. The kernel removes it when its last process and socket are gone.
 func (n *Namespace) Close() {
+	n.closing.Lock()
+	defer n.closing.Unlock()
 	if n.links != nil {
 		n.links.Close()
+		n.links = nil
 	}
 	if n.handle.IsOpen() {
 		n.handle.Close()
@@ -146,11 +150,11 @@ func (n *Namespace) Close() {
 }
 
 func (n *Namespace) up(name string) error {
-	l, err := n.links.LinkByName(name)
+	l, err := n.linkByName(name)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", name, err)
 	}
-	if err := n.links.LinkSetUp(l); err != nil {
+	if err := n.netlink(func(h *netlink.Handle) error { return h.LinkSetUp(l) }); err != nil {
 		return fmt.Errorf("set interface %s up: %w", name, err)
 	}
 	return nil

@@ -4,6 +4,7 @@ package network
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"net/netip"
@@ -160,6 +161,23 @@ func TestSurroundings(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A pod that is still starting when its check times out is removed after its node.
+func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
+	f := must(NewFabric())(t)
+	defer f.Close()
+	other, n := must(f.AddNode())(t), must(f.AddNode())(t)
+	p := must(n.AddPod())(t)
+	p.cable.Attrs().Index = must(f.root.linkByName(other.link()))(t).Attrs().Index // indexes are unique only within a namespace
+	n.Remove()
+	p.Remove()
+	if _, err := other.linkByName(inside); err != nil {
+		t.Errorf("the other node has lost its interface: %v", err)
+	}
+	if _, err := n.AddPod(); !errors.Is(err, errClosed) {
+		t.Errorf("adding a pod to the removed node: %v", err)
 	}
 }
 

@@ -59,7 +59,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = nowhere
 	link := &netlink.Bridge{LinkAttrs: attrs}
-	if err := f.root.links.LinkAdd(link); err != nil {
+	if err := f.root.addLink(link); err != nil {
 		return false, fmt.Errorf("create interface %s: %w", nowhere, err)
 	}
 	if err := f.root.up(nowhere); err != nil {
