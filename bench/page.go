@@ -78,7 +78,8 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 
 Each figure describes the commit named with it, not the current code, and figures from different commits
 are not comparable. Run "make measure" to [measure](../bench) again. Repeated runs show the median and range.
-CPU time is that of the whole machine, including containers, except for builds.
+CPU time is that of the whole machine, including containers, except for builds. Times on kind include creating and
+deleting the clusters.
 
 ## Keeping it fast
 
