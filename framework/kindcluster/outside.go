@@ -183,7 +183,7 @@ func (o *Outside) whereabouts(ctx context.Context) (own []netip.Addr, agent stri
 	for field := range strings.FieldsSeq(addresses) {
 		a, err := netip.ParseAddr(field)
 		if err != nil {
-			return nil, "", fmt.Errorf("address of the container: %w", err)
+			return nil, "", fmt.Errorf("parse the IP address of the container: %w", err)
 		}
 		own = append(own, a)
 	}

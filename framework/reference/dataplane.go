@@ -231,7 +231,7 @@ func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 	defer d.world.mu.Unlock()
 	p := d.pods[name]
 	if p == nil {
-		return fmt.Errorf("there is no pod %s of this lease", name)
+		return fmt.Errorf("pod %s not found among those of this check", name)
 	}
 	d.advance() // what was programmed before
 	if err := do(p); err != nil {
@@ -333,7 +333,7 @@ func (d *dataPlane) withNode(name string, do func(*host)) error {
 	defer d.world.mu.Unlock()
 	h := d.nodes[name]
 	if h == nil {
-		return fmt.Errorf("there is no node %q of this lease", name)
+		return fmt.Errorf("node %q not found among those of this check", name)
 	}
 	d.advance()
 	do(h)

@@ -50,13 +50,13 @@ func (d *dataPlane) sender(c candidate.Client) (sender, error) {
 	case c.Node != "":
 		h := d.world.nodes[c.Node]
 		if h == nil {
-			return sender{}, fmt.Errorf("there is no node %q", c.Node)
+			return sender{}, fmt.Errorf("node %q not found", c.Node)
 		}
 		return sender{addresses: h.Addresses, entry: h, inside: true}, nil
 	case c.Gateway != "":
 		h := d.world.nodes[c.Gateway]
 		if h == nil || c.Address < 0 || c.Address >= candidate.ClientAddresses {
-			return sender{}, fmt.Errorf("there is no client outside by %q with address %d", c.Gateway, c.Address)
+			return sender{}, fmt.Errorf("the external client of node %q has no address %d", c.Gateway, c.Address)
 		}
 		return sender{addresses: hostAddresses(outsideHosts+h.index, c.Address+1), entry: h}, nil
 	}
@@ -65,7 +65,7 @@ func (d *dataPlane) sender(c candidate.Client) (sender, error) {
 		p = d.lent[c.Pod]
 	}
 	if p == nil {
-		return sender{}, fmt.Errorf("there is no pod %s of this lease", c.Pod)
+		return sender{}, fmt.Errorf("pod %s not found among those of this check", c.Pod)
 	}
 	return sender{addresses: p.Addresses, entry: p.host, pod: p, inside: true}, nil
 }

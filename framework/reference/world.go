@@ -126,14 +126,14 @@ func routes(a netip.Addr) bool {
 // addNode makes a node and its object; its proxy does not run yet.
 func (w *world) addNode(as candidate.Node, own bool) (*host, error) {
 	if w.nodes[as.Name] != nil {
-		return nil, fmt.Errorf("there is a node %q already", as.Name)
+		return nil, fmt.Errorf("node %q already exists", as.Name)
 	}
 	index := 1
 	for w.indexes[index] {
 		index++
 	}
 	if index > maxNodes {
-		return nil, fmt.Errorf("there are %d nodes already", maxNodes)
+		return nil, fmt.Errorf("the limit of %d nodes has been reached", maxNodes)
 	}
 	as.Addresses, as.SecondaryAddresses = hostAddresses(nodeHosts, index), hostAddresses(secondaryHosts, index)
 	h := &host{Node: w.proxy.NewNode(as, own), index: index}
@@ -178,10 +178,10 @@ func (w *world) current() *proxy.Objects {
 func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	h := w.nodes[as.Node]
 	if h == nil {
-		return nil, fmt.Errorf("there is no node %q", as.Node)
+		return nil, fmt.Errorf("node %q not found", as.Node)
 	}
 	if w.pods[as.PodName] != nil {
-		return nil, fmt.Errorf("there is a pod %s already", as.PodName)
+		return nil, fmt.Errorf("pod %s already exists", as.PodName)
 	}
 	workload.Pods.Add(1)
 	if as.Outside {

@@ -48,7 +48,7 @@ func parseStresses(names string) (chosen []stress, err error) {
 	for name := range strings.SplitSeq(names, ",") {
 		i := slices.IndexFunc(stresses, func(s stress) bool { return s.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("there is no stress %q", name)
+			return nil, fmt.Errorf("unknown stress %q", name)
 		}
 		chosen = append(chosen, stresses[i])
 	}

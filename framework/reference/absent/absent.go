@@ -88,7 +88,7 @@ func Parse(names ...string) (Set, error) {
 		feature, onlyProxy := strings.CutPrefix(name, proxyOnly)
 		p, known := parts[feature]
 		if !known || onlyProxy && p&Proxy == 0 {
-			return nil, fmt.Errorf("the reference cannot be without %q; it can be without %s", name, strings.Join(Names(), ", "))
+			return nil, fmt.Errorf("cannot disable %q in the reference; choose from %s", name, strings.Join(Names(), ", "))
 		}
 		if onlyProxy {
 			p = Proxy

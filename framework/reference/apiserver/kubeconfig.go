@@ -45,7 +45,7 @@ func MayWriteKubeconfig(path string) error {
 	}
 	c, err := clientcmd.Load(data)
 	if err != nil || len(c.Contexts) != 1 || c.Contexts[contextName] == nil {
-		return fmt.Errorf("kubeconfig %s: there is such a file already, which leads to something else, and it is left alone: name another", path)
+		return fmt.Errorf("kubeconfig %s already exists and is for another cluster; choose a different path", path)
 	}
 	return nil
 }

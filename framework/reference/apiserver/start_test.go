@@ -128,7 +128,7 @@ func TestTokenAndTLS(t *testing.T) {
 	g.Expect(s.WriteKubeconfig(path)).To(Succeed(), "its own kubeconfig is written again")
 	foreign := filepath.Join(t.TempDir(), "config")
 	g.Expect(os.WriteFile(foreign, []byte("apiVersion: v1\nkind: Config\ncontexts: [{name: mine, context: {cluster: mine}}]\n"), 0o600)).To(Succeed())
-	g.Expect(s.WriteKubeconfig(foreign)).To(MatchError(ContainSubstring("left alone")))
+	g.Expect(s.WriteKubeconfig(foreign)).To(MatchError(ContainSubstring("is for another cluster")))
 	g.Expect(s.WriteKubeconfig(filepath.Join(t.TempDir(), "missing", "kubeconfig"))).NotTo(Succeed())
 
 	config, err := clientcmd.BuildConfigFromFlags("", path)
