@@ -42,14 +42,14 @@ func TestUnavailableRanges(t *testing.T) {
 		version programs.Version
 		want    string
 	}{
-		"four addresses":        {fakes.Prefixes("10.0.0.0/30"), programs.Version{Minor: 37, Patch: 1}, "fewer than 8"},
-		"one address":           {fakes.Prefixes("10.0.0.0/32"), programs.Version{Minor: 37, Patch: 1}, "fewer than 8"},
-		"four IPv6 addresses":   {fakes.Prefixes("fd00::/126"), programs.Version{Minor: 37, Patch: 1}, "fewer than 8"},
+		"four addresses":        {fakes.Prefixes("10.0.0.0/30"), programs.Version{Minor: 37, Patch: 1}, "at least 8"},
+		"one address":           {fakes.Prefixes("10.0.0.0/32"), programs.Version{Minor: 37, Patch: 1}, "at least 8"},
+		"four IPv6 addresses":   {fakes.Prefixes("fd00::/126"), programs.Version{Minor: 37, Patch: 1}, "at least 8"},
 		"short IPv6 prefix":     {fakes.Prefixes("fd00::/60"), programs.Version{Minor: 37, Patch: 1}, "64"},
 		"second too":            {fakes.Prefixes("10.0.0.0/24", "fd00::/60"), programs.Version{Minor: 37, Patch: 1}, "64"},
 		"large before v1.34":    {fakes.Prefixes("10.0.0.0/11"), programs.Version{Minor: 33, Patch: 13}, "2^20"},
 		"large IPv6 before":     {fakes.Prefixes("fd00::/64"), programs.Version{Minor: 31, Patch: 0}, "2^20"},
-		"two of the same kind":  {fakes.Prefixes("10.0.0.0/24", "10.0.1.0/24"), programs.Version{Minor: 37, Patch: 1}, "different families"},
+		"two of the same kind":  {fakes.Prefixes("10.0.0.0/24", "10.0.1.0/24"), programs.Version{Minor: 37, Patch: 1}, "different IP families"},
 		"three":                 {fakes.Prefixes("10.0.0.0/24", "fd00::/112", "10.0.1.0/24"), programs.Version{Minor: 37, Patch: 1}, "at most two"},
 		"second large, earlier": {fakes.Prefixes("10.0.0.0/24", "fd00::/100"), programs.Version{Minor: 33, Patch: 13}, "2^20"},
 	} {
