@@ -68,3 +68,20 @@ func TestNothingInTheCatalogueBuildsOnItself(t *testing.T) {
 		}
 	}
 }
+
+// A dependency that is listed by name can close a cycle, and so silently cancel those that a glob gives to others.
+func TestTrafficRequirementsDependOnReachability(t *testing.T) {
+	c := Default()
+	basics := append(slices.Clone(c.Foundations(ProxyClusterIPReachable)), ProxyClusterIPReachable)
+	for _, r := range c.Requirements {
+		withoutTraffic := slices.ContainsFunc(r.Needs, func(need Capability) bool {
+			return need == ClusterDNS || need == Kubelet || need == EndpointControllers
+		})
+		if r.Unchecked != "" || withoutTraffic || !slices.Contains(r.Needs, DataPlane) || slices.Contains(basics, r.ID) {
+			continue
+		}
+		if !slices.Contains(c.Foundations(r.ID), ProxyClusterIPReachable) {
+			t.Errorf("%s would fail, and not be blocked, if cluster IPs were unreachable", r.ID)
+		}
+	}
+}

@@ -35,7 +35,8 @@ var rememberedFaults = []wrong{
 		announceIf(nodePortServed, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
 	{rulebook.Fault("port-added-later-unserved", "A port added to an existing Service is not proxied.",
-		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
+		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected,
+		spec.ProxyCapturesPort, spec.ProxyPortsIndependent), func(b *book) {
 		first := map[types.UID][]*servicePort{}
 		noting(b, func(was, now *service) bool {
 			if was == nil {
@@ -92,7 +93,7 @@ var rememberedFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("source-ranges-of-others", "Load balancers without loadBalancerSourceRanges block all clients while another Service sets the field.",
-		spec.ProxyLoadBalancerAddressShared), func(b *book) {
+		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerReachable), func(b *book) {
 		refuse(b, func(c *connection) bool {
 			return c.dest.kind == LoadBalancer && len(c.serviceSpec().LoadBalancerSourceRanges) == 0 &&
 				slices.ContainsFunc(c.programmed.services, func(s *service) bool { return len(s.Spec.LoadBalancerSourceRanges) > 0 })

@@ -69,7 +69,7 @@ var startFaults = []wrong{
 		rewritten.In(b).Replace(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })
 	}},
 	{rulebook.Fault("restarted-proxy-flushes", "On startup, the proxy flushes the existing rules and does not sync.",
-		spec.ProxyRestartKeepsTraffic), func(b *book) {
+		spec.ProxyRestartKeepsTraffic, spec.ProxyGapFollowed), func(b *book) {
 		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)

@@ -31,7 +31,7 @@ var updateFaults = []wrong{
 		}
 	})},
 	{rulebook.Fault("node-port-outlives-type", "Node ports stay open after a Service changes to type ClusterIP.",
-		spec.ProxyAddressWithdrawn), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAddressWithdrawn, spec.ProxyClusterIPClusterInternal), missUpdate(func(old, next *corev1.Service) {
 		if next.Spec.Type == corev1.ServiceTypeClusterIP && len(next.Spec.Ports) > 0 && len(old.Spec.Ports) == len(next.Spec.Ports) {
 			for i := range next.Spec.Ports {
 				next.Spec.Ports[i].NodePort = old.Spec.Ports[i].NodePort
