@@ -105,9 +105,9 @@ selftest: build
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
 
-## quick-checks: select the checks for --quick from the result of selftest-quick and the published kind report
+## quick-checks: select the checks for --quick from the result of selftest and the published kind report
 quick-checks:
-	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest-quick/selftest.json
+	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest/selftest.json
 
 ## selftest-complete: run every check against every fault
 # It names each check that a fault changed without having seemed to reach it.

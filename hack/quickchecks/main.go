@@ -26,9 +26,9 @@ import (
 const target = "internal/quick/checks.yaml"
 
 func main() {
-	selftest := flag.String("selftest", "conformance-report/selftest-quick/selftest.json", "which check catches which fault")
+	selftest := flag.String("selftest", "conformance-report/selftest/selftest.json", "which check catches which fault")
 	kind := flag.String("kind", "reports/kind/v1.37.1/iptables/bundle.tar.gz", "report or bundle of the default matrix on kind")
-	budget := flag.Float64("seconds", 230, "time for the checks, without creating the cluster")
+	budget := flag.Float64("seconds", 275, "time for the checks, without creating the cluster")
 	flag.Parse()
 	if err := generate(*selftest, *kind, *budget); err != nil {
 		fmt.Fprintln(os.Stderr, "quickchecks:", err)
@@ -92,7 +92,7 @@ func readCatches(path string) (catches map[string][]string, faults int, err erro
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, 0, fmt.Errorf("%w; run make selftest-quick first", err)
+		return nil, 0, fmt.Errorf("%w; run make selftest first", err)
 	}
 	if err := json.Unmarshal(data, &card); err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", path, err)
@@ -107,7 +107,7 @@ func readCatches(path string) (catches map[string][]string, faults int, err erro
 		}
 	}
 	if faults == 0 || len(card.NotTried) > 0 {
-		return nil, 0, fmt.Errorf("%s is not the result of a complete self-test; run make selftest-quick", path)
+		return nil, 0, fmt.Errorf("%s is not the result of a complete self-test; run make selftest", path)
 	}
 	return catches, faults, nil
 }
