@@ -43,7 +43,7 @@ func (m Machine) name() string {
 }
 
 func (m Machine) String() string {
-	return fmt.Sprintf("%s, %d cores, %d GiB of memory, %s, %s", m.Processor, m.Cores, m.Memory, m.Kernel, strings.Replace(m.Go, "go", "Go ", 1))
+	return fmt.Sprintf("%s, %d cores, %d GiB of memory", m.Processor, m.Cores, m.Memory)
 }
 
 // found is the first group of the first match in a file; empty if there is none.

@@ -208,7 +208,7 @@ func (m *Measurement) read(path string) error {
 	}
 	m.Verdict, m.Checks = r.Verdict, 0
 	for verdict, n := range r.Summary.Checks {
-		if verdict != "notApplicable" && verdict != "knownDeviations" { // these are among the non-conformant
+		if verdict != "notApplicable" && verdict != "notJudged" && verdict != "knownDeviations" { // the last are among the non-conformant
 			m.Checks += n
 		}
 	}
