@@ -109,6 +109,12 @@ type Requirement struct {
 	Level     Level  `json:"level"`
 	// Sources are document#section references; the documents stand in documents.yaml.
 	Sources []string `json:"sources"`
+	// PromisedBy is the one of Sources that states a MUST. Every MUST has either this or InferredFrom.
+	PromisedBy string `json:"promisedBy,omitempty"`
+	// InferredFrom explains how a MUST that no single passage states follows from its Sources.
+	InferredFrom string `json:"inferredFrom,omitempty"`
+	// LevelReason explains a level or a scope that is weaker than a reader might expect.
+	LevelReason string `json:"levelReason,omitempty"`
 	// Feature groups requirements that an implementation claims together, for example "ClusterIPAllocation".
 	Feature string `json:"feature"`
 	// Basis is what the demand rests on: the strongest basis among its sources. It is not written in the catalogue.

@@ -1,0 +1,26 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/internal/options"
+)
+
+// clusterOptions are the flags of the cluster tier. The kind tier shares the first group.
+func (f *runFlags) clusterOptions() options.Table {
+	return slices.Concat(
+		options.Table{
+			{Name: "agent-image", Value: &f.agentImage, Help: "image for test pods (see conformance image); the kind tier builds its own by default"},
+			{Name: "allow-disruptive", Value: &f.cluster.disruptive, Help: "allow checks that provision load balancers, or that could crash a faulty proxy, DNS server or controller"},
+			{Name: "disposable", Value: &f.cluster.disposable, Help: "the existing cluster is only for tests: checks may fill its Service CIDR, remove its DNS Service temporarily, and crash a faulty proxy"},
+			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are"},
+		}.For(options.NoForward, onKind, onCluster),
+		options.Table{
+			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},
+			{Name: "context", Value: &f.cluster.context, Help: "kubeconfig context (default: the current context)"},
+			{Name: "outside", Value: &f.cluster.outside, Help: "file with the url, token and gateways of an agent that acts as the external client"},
+			{Name: "cluster-command", Value: &f.cluster.commands.create, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
+			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},
+		}.For(options.NoForward, onCluster),
+	)
+}

@@ -1,0 +1,15 @@
+package main
+
+import "github.com/service-conformance/conformance/internal/options"
+
+// kindOptions are the flags that only the kind tier takes.
+func (f *runFlags) kindOptions() options.Table {
+	return options.Table{
+		{Name: "node-image", Value: &f.kind.nodeImage, Help: "kind node image, which sets the Kubernetes version (default: kind's own)"},
+		{Name: "kind-cluster", Value: &f.kind.files, Traits: options.Repeated, Help: "file that describes a cluster (see fixtures/kind), in place of --service-cidr and --proxy-mode; repeat it for more"},
+		{Name: "workers", Value: &f.kind.workers, Help: "number of worker nodes in each cluster that carries traffic"},
+		{Name: "kind-parallel", Value: &f.kind.most, Help: "maximum number of concurrent clusters; fewer if memory is short"},
+		{Name: "kind-setup", Value: &f.kind.setUp, Help: "shell command that installs the implementation in each new cluster; placeholders: {name}, {kubeconfig}"},
+		{Name: "reuse", Value: &f.kind.reuse, Traits: options.NoCertify, Help: "test the existing kind cluster with this name as a cluster in use, and keep it"},
+	}.For(options.NoForward, onKind)
+}
