@@ -28,7 +28,8 @@ func (c *Catalogue) References(r *Requirement) (all []Reference) {
 	return all
 }
 
-// link is the address of a section. Pages have anchors for their headings, and the source of Kubernetes has an address for each file.
+// link is the address of a section. Pages have anchors for their headings, API references have none for their fields, and the source of Kubernetes
+// has an address for each file.
 func (d *Document) link(section string) string {
 	switch {
 	case section == "":
@@ -36,7 +37,7 @@ func (d *Document) link(section string) string {
 		return d.URL + "/blob/" + d.AsOf + "/staging/src/" + section
 	case d.Basis == OnUpstream && strings.Contains(section, "/"):
 		return d.URL + "/blob/" + d.AsOf + "/" + section
-	case d.ID != "service-v1" && (strings.HasPrefix(d.URL, "https://kubernetes.io/") || strings.HasSuffix(d.URL, ".md")):
+	case !strings.Contains(d.URL, "/kubernetes-api/") && (strings.HasPrefix(d.URL, "https://kubernetes.io/") || strings.HasSuffix(d.URL, ".md")):
 		return d.URL + "#" + section
 	}
 	return d.URL
