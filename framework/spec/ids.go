@@ -741,6 +741,7 @@ const (
 	ProxyPodAddressFixed           ID = "proxy-pod-address-fixed"
 	ProxyNotAnsweredBySingleHost   ID = "proxy-not-answered-by-single-host"
 	ProxyRedirectTransparent       ID = "proxy-redirect-transparent"
+	ProxySourcePortShared          ID = "proxy-source-port-shared"
 	ProxyClientAddressKept         ID = "proxy-client-address-kept"
 	ProxyHairpin                   ID = "proxy-hairpin"
 	ProxyNoEndpointsRefused        ID = "proxy-no-endpoints-refused"
