@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("bands", func() {
 		}
 		declareStatedFill(cidr, check.Timeout(fillTimeout))
 	}
-	check.It(spec.AllocUpperBandFirst, "hands out the whole upper band, then the whole lower one, then nothing", check.Exclusive(), decidedByFill, decidedByAny,
+	check.It(spec.AllocUpperBandFirst, "allocates the whole upper band, then the whole lower band, then rejects further Services", check.Exclusive(), decidedByFill, decidedByAny,
 		check.Also(spec.AllocDynamicSkipsStatic), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			if len(cp.CIDRs()) == 1 && statedOf(cp.CIDR().String()) != nil { // --service-cidr has put it in the place of the others
@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("bands", func() {
 		declareStatedFill(cidr, check.Slow(), check.Timeout(slowFillTimeout))
 	}
 
-	check.It(spec.AllocBandOffsetMaximum, "hands out IPv6 addresses right above the 256th, and none below", check.Exclusive(), check.OnServiceCIDR("fd00:10:96::/112"),
+	check.It(spec.AllocBandOffsetMaximum, "allocates IPv6 cluster IPs dynamically only above the first 256 addresses of a /112", check.Exclusive(), check.OnServiceCIDR("fd00:10:96::/112"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			beAboveStaticBand(ctx, cp, netip.MustParseAddr("fd00:10:96::100"))
 		})
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("bands", func() {
 		if large.band != large.id {
 			also = append(also, large.band)
 		}
-		check.It(large.id, "gives the last address of "+large.cidr+" to who names it, and dynamic ones from the whole upper band", check.Exclusive(), check.OnServiceCIDR(large.cidr),
+		check.It(large.id, "assigns the last address of "+large.cidr+" on request and allocates across its upper band", check.Exclusive(), check.OnServiceCIDR(large.cidr),
 			check.Also(also...),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				last := check.BandsOf(cp.CIDR()).Last
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("bands", func() {
 				beRandom(ctx, cp, []spec.ID{large.band}, spread)
 			})
 	}
-	check.It(spec.AllocDynamicRandom, "hands out addresses of large ranges in no order, from every quarter of the upper band and from no other", check.Exclusive(),
+	check.It(spec.AllocDynamicRandom, "allocates cluster IPs of a large Service CIDR at random, from across the upper band only", check.Exclusive(),
 		check.Also(spec.AllocUpperBandFirst, spec.AllocDynamicInRange), check.OnEachServiceCIDR(check.ServiceCIDRMatrix(check.FillSlow)...),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			beRandom(ctx, cp, []spec.ID{spec.AllocUpperBandFirst}, spec.AllocDynamicRandom)
@@ -120,7 +120,7 @@ func declareUndividedFill(stated *stated, options ...check.Option) {
 	for _, o := range options {
 		args = append(args, o)
 	}
-	check.It(stated.sizes[0], "is how many addresses dynamic allocation hands out of "+stated.cidr+", and then none",
+	check.It(stated.sizes[0], "allocates every usable address of "+stated.cidr+", then rejects further Services",
 		append(args, func(ctx context.Context, cp *check.ControlPlane) {
 			f := fillRange(ctx, cp)
 			f.beSound()
@@ -150,7 +150,7 @@ func declareStatedFill(cidr string, options ...check.Option) {
 	for _, o := range options {
 		args = append(args, o)
 	}
-	check.It(spec.AllocUpperBandFirst, "hands out the upper band, then the lower one, then nothing, in the numbers that are stated of "+cidr,
+	check.It(spec.AllocUpperBandFirst, "allocates the upper band of "+cidr+", then the lower band, each of the expected size",
 		append(args, func(ctx context.Context, cp *check.ControlPlane) {
 			f := fillRange(ctx, cp)
 			f.followBands(stated.bands...)

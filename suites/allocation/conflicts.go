@@ -20,21 +20,21 @@ import (
 const racers = 32
 
 var _ = ginkgo.Describe("conflicts", func() {
-	check.It(spec.AllocDuplicateRefused, "refuses the address of a Service that named it, in the same and in another namespace",
+	check.It(spec.AllocDuplicateRefused, "rejects a clusterIP that is statically assigned to a Service in any namespace",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := createOnChosen(ctx, cp, primaryRange(cp))
 			refuseTaken(ctx, cp, first.Spec.ClusterIP)
 			refuseTaken(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
 		})
 
-	check.It(spec.AllocDuplicateRefused, "refuses the address of a Service that was given it, in the same and in another namespace",
+	check.It(spec.AllocDuplicateRefused, "rejects a clusterIP that is dynamically allocated to a Service in any namespace",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
 			refuseTaken(ctx, cp, first.Spec.ClusterIP)
 			refuseTaken(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
 		})
 
-	check.It(spec.AllocDuplicateRefused, "refuses the address in use whatever the type",
+	check.It(spec.AllocDuplicateRefused, "rejects a NodePort or LoadBalancer Service that requests a clusterIP in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
 			for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 			}
 		})
 
-	check.It(spec.AllocFirstAddressKubernetes, "gives the Service kubernetes the first address, which nobody else gets",
+	check.It(spec.AllocFirstAddressKubernetes, "assigns the first address of the Service CIDR to the kubernetes Service and to no other",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := check.BandsOf(primaryRange(cp)).First.String()
 			own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 			refuseTaken(ctx, cp, first)
 		})
 
-	check.It(spec.AllocUnique, "tells addresses apart by value, not by spelling", check.DualStack(),
+	check.It(spec.AllocUnique, "rejects an IPv6 clusterIP in use when it is written in expanded or upper-case form", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ipv6 := check.WithFamilies(corev1.IPv6Protocol)
 			first := createOnChosen(ctx, cp, cp.CIDROf(corev1.IPv6Protocol), ipv6)
@@ -61,12 +61,12 @@ var _ = ginkgo.Describe("conflicts", func() {
 			}
 		})
 
-	check.It(spec.AllocUnique, "keeps addresses unique while Services of two namespaces come, go and change",
+	check.It(spec.AllocUnique, "keeps cluster IPs unique while Services in two namespaces are created, changed and deleted",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			keepUnique(ctx, cp, []string{cp.Namespace(), cp.NewNamespace(ctx)})
 		})
 
-	check.It(spec.AllocConcurrentStatic, "gives an address that 32 clients name at a time to one of them",
+	check.It(spec.AllocConcurrentStatic, "assigns a clusterIP that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			var answers []check.Response
 			ip, _ := onFreeAddress(ctx, cp, func(ip string) check.Response {
@@ -76,14 +76,14 @@ var _ = ginkgo.Describe("conflicts", func() {
 			Expect(oneWon(answers, check.BeRefused()).Spec.ClusterIP).To(Equal(ip))
 		})
 
-	check.It(spec.AllocConcurrentLastAddress, "gives the last free address to one of 32 clients that name none", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
+	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 concurrent clients", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			left := takeAllButOne(ctx, cp)
 			winner := oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer")) }, check.BeExhausted())
 			Expect(winner.Spec.ClusterIP).To(Equal(left))
 		})
 
-	check.It(spec.AllocConcurrentLastAddress, "gives the last free address to one of 32 clients of which half name it", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
+	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 clients when half request it explicitly", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			left := takeAllButOne(ctx, cp)
 			winner := oneWins(ctx, cp, func(i int) *corev1.Service {
@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 			Expect(winner.Spec.ClusterIP).To(Equal(left))
 		})
 
-	check.It(spec.AllocAddressBeforeService, "has reserved the address of a Service when watchers see it",
+	check.It(spec.AllocAddressBeforeService, "reserves the cluster IP of a Service before a watch reports the Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			watched := cp.NewNamespace(ctx)
 			events, err := cp.Client().CoreV1().Services(watched).Watch(ctx, metav1.ListOptions{})
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 			}
 		})
 
-	check.It(spec.AllocFailureNamed, "says that an address could not be allocated when one is taken or out of range",
+	check.It(spec.AllocFailureNamed, "mentions IP allocation in the error for a clusterIP in use or outside the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			outside := primaryRange(cp).Addr().Prev().String()

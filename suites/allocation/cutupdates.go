@@ -25,7 +25,7 @@ const (
 
 var _ = ginkgo.Describe("updates whose client goes away", func() {
 	of := func(u updated, options ...any) {
-		check.It(spec.AllocCutUpdateLeaksNothing, "leaves "+u.what+" free, or is made", append(options, u.isOfOne)...)
+		check.It(spec.AllocCutUpdateLeaksNothing, "does not leak "+u.what+" if the client disconnects mid-update", append(options, u.isOfOne)...)
 	}
 	of(fromAlias)
 	of(secondFamily, check.DualStack())

@@ -13,7 +13,7 @@ import (
 )
 
 var _ = ginkgo.Describe("dry run", func() {
-	check.It(spec.AllocDryRunCreateKeepsNothing, "leaves the address and the node port that it names free, and no Service", check.NodePorts(fewPorts),
+	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := nodePorts(createOnChosenPort(ctx, cp))[0]
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocDryRunCreateKeepsNothing, "takes no address of a range with five", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocDryRunCreateKeepsNothing, "consumes no address of a small Service CIDR on repeated dry-run creates", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for range 6 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("tried")), check.DryRun())).To(check.BeAccepted())
@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			}
 		})
 
-	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither frees nor takes an address when the type changes",
+	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a cluster IP on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosen(ctx, cp, primaryRange(cp))
 			away := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"example.org"}}`, check.DryRun())
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(back).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither frees nor takes a node port when the type changes",
+	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a node port on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosenPort(ctx, cp)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`, check.DryRun())).To(check.BeAccepted())
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Create(ctx, check.Service("next", onNodePort(free)))).To(check.BeAccepted(), "requesting the node port that only a dry run has requested")
 		})
 
-	check.It(spec.AllocDryRunDeleteKeepsAddress, "leaves the Service, its address and its node port",
+	check.It(spec.AllocDryRunDeleteKeepsAddress, "keeps the Service, its cluster IP and its node port on a dry-run delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosenPort(ctx, cp)
 			Expect(cp.Delete(ctx, svc.Name, check.DryRun())).To(check.BeAccepted())
@@ -77,25 +77,25 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).NotTo(check.BeAccepted())
 		})
 
-	check.It(spec.AllocDryRunOutOfRangeRefused, "refuses an address outside the range",
+	check.It(spec.AllocDryRunOutOfRangeRefused, "rejects a dry-run create with a clusterIP outside the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			outside := primaryRange(cp).Addr().Prev().String()
 			Expect(cp.Create(ctx, check.Service("tried", check.WithClusterIP(outside)), check.DryRun())).To(check.BeRefused())
 		})
 
-	check.It(spec.AllocDryRunDuplicateRefused, "refuses an address in use",
+	check.It(spec.AllocDryRunDuplicateRefused, "rejects a dry-run create with a clusterIP in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun())).To(check.BeRefused())
 		})
 
-	check.It(spec.AllocDryRunNodePortInUseRefused, "refuses a node port in use",
+	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := nodePorts(createOnChosenPort(ctx, cp))[0]
 			Expect(cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())).NotTo(check.BeAccepted())
 		})
 
-	check.It(spec.AllocDryRunNodePortOutOfRangeRefused, "refuses a node port outside the range",
+	check.It(spec.AllocDryRunNodePortOutOfRangeRefused, "rejects a dry-run create with a nodePort outside the node port range",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, _ := cp.NodePorts()
 			Expect(cp.Create(ctx, check.Service("tried", onNodePort(first-1)), check.DryRun())).NotTo(check.BeAccepted())

@@ -41,7 +41,7 @@ func belongsToOne(ctx context.Context, cp *check.ControlPlane, family corev1.IPF
 }
 
 var _ = ginkgo.Describe("dual-stack allocation", func() {
-	check.It(spec.AllocDualStackEachFamily, "gives an address of the upper band of each range", check.Exclusive(), check.DualStack(),
+	check.It(spec.AllocDualStackEachFamily, "allocates a dual-stack Service one cluster IP from the upper band of each Service CIDR", check.Exclusive(), check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for range 8 {
 				a := cp.Create(ctx, check.Service(cp.Name("dual"), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			}
 		})
 
-	check.It(spec.AllocDualStackEachFamily, "exhausts each range by itself", check.Exclusive(), check.Needs(spec.DualStack), check.OnServiceCIDR("10.96.0.0/29,fd00:10:96::/124"),
+	check.It(spec.AllocDualStackEachFamily, "rejects dual-stack Services but accepts IPv6 ones when the IPv4 Service CIDR is exhausted", check.Exclusive(), check.Needs(spec.DualStack), check.OnServiceCIDR("10.96.0.0/29,fd00:10:96::/124"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
 			for range 5 { // the primary range has five addresses besides that of the Service "kubernetes"
@@ -63,26 +63,26 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			Expect(cp.Create(ctx, check.Service("other", check.WithFamilies(corev1.IPv6Protocol)))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocUnique, "refuses an address that another Service has as its secondary one", check.DualStack(),
+	check.It(spec.AllocUnique, "rejects a clusterIP that another Service uses as its secondary cluster IP", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			Expect(dual.Spec.ClusterIPs).To(HaveLen(2))
 			refuseTaken(ctx, cp, dual.Spec.ClusterIPs[1], check.WithFamilies(cp.OtherFamily()))
 		})
 
-	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves the primary address free when the secondary one is taken", check.DualStack(),
+	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves the primary cluster IP free when a create fails because the secondary is in use", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
 			leaveFree(ctx, cp, cp.PrimaryFamily(), func(free string) []string { return []string{free, taken} })
 		})
 
-	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves the secondary address free when the primary one is taken", check.DualStack(),
+	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves the secondary cluster IP free when a create fails because the primary is in use", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			leaveFree(ctx, cp, cp.OtherFamily(), func(free string) []string { return []string{taken, free} })
 		})
 
-	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves both addresses free when the create is refused for another reason", check.DualStack(),
+	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves both cluster IPs free when a dual-stack create is rejected for its nodePort", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ips := []string{freeAddressOf(ctx, cp, cp.CIDRs()[0]), freeAddressOf(ctx, cp, cp.CIDRs()[1])}
 			both := []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.WithClusterIPs(ips...)}
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			Expect(cp.Create(ctx, check.Service("next", both...))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocUpgradeSecondaryUnique, "never gives the secondary address of a Service that has just become dual-stack to another one", check.DualStack(),
+	check.It(spec.AllocUpgradeSecondaryUnique, "rejects requests for the secondary cluster IP of a Service just upgraded to dual-stack", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			belongsToOne(ctx, cp, cp.OtherFamily(), func() string {
 				name := cp.Name("upgraded")
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			})
 		})
 
-	check.It(spec.AllocDowngradeReleasesSecondary, "frees the secondary address of a Service that becomes single-stack, and only that", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			Expect(dual.Spec.ClusterIPs).To(HaveLen(2))
@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			becomesFree(ctx, cp, dual.Spec.ClusterIPs[1], object, check.WithFamilies(cp.OtherFamily()))
 		})
 
-	check.It(spec.AllocDeleteReleases, "frees both addresses of a dual-stack Service that is deleted", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			var objects []types.UID

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("dynamic allocation", func() {
-	check.It(spec.AllocClusterIPAssigned, "gives a Service an address that readers see, and none to Services that are headless or an alias",
+	check.It(spec.AllocClusterIPAssigned, "allocates and stores a cluster IP for a Service unless it is headless or of type ExternalName",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			created := cp.Create(ctx, check.Service("a"))
 			Expect(created).To(check.BeAccepted())
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			Expect(alias.Service.Spec.ClusterIP).To(BeEmpty(), "spec.clusterIP of an ExternalName Service")
 		})
 
-	check.It(spec.AllocDynamicAssigned, "gives an address to type ClusterIP, named or not",
+	check.It(spec.AllocDynamicAssigned, "allocates a cluster IP to a Service whose type is ClusterIP or unset",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, t := range []corev1.ServiceType{"", corev1.ServiceTypeClusterIP} {
 				a := cp.Create(ctx, check.Service(cp.Name("typed"), check.OfType(t)))
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 		})
 
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-		check.It(spec.AllocDynamicAssigned, fmt.Sprintf("gives an address to type %s", t),
+		check.It(spec.AllocDynamicAssigned, fmt.Sprintf("allocates a cluster IP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				a := cp.Create(ctx, check.Service("typed", check.OfType(t)))
 				if !a.Accepted() { // that there is the type is another requirement
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			})
 	}
 
-	check.It(spec.AllocDynamicAssigned, "takes an empty clusterIP for none",
+	check.It(spec.AllocDynamicAssigned, "allocates a cluster IP when clusterIP is the empty string",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"empty"},"spec":{"clusterIP":"","selector":{"app":"empty"},"ports":[{"port":80}]}}`
 			a := cp.Do(ctx, "POST", cp.Path(""), "application/json", []byte(body))
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
 		})
 
-	check.It(spec.AllocDynamicInRange, "picks addresses of the range",
+	check.It(spec.AllocDynamicInRange, "allocates cluster IPs from within the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := primaryRange(cp)
 			for range 8 {
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			}
 		})
 
-	check.It(spec.AllocDynamicSkipsStatic, "hands out exactly what is not taken statically", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
+	check.It(spec.AllocDynamicSkipsStatic, "allocates dynamically exactly the addresses that are not statically assigned", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
 		check.Also(spec.AllocDynamicFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			used := cp.AddressesInUse(ctx, cp.CIDR())
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			check.Deciding(f.beComplete, spec.AllocDynamicSkipsStatic)
 		})
 
-	check.It(spec.AllocConcurrentDynamic, "gives 64 clients at a time an address each",
+	check.It(spec.AllocConcurrentDynamic, "allocates distinct cluster IPs to 64 Services created concurrently",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			answers := make([]check.Response, 64)
 			cp.NeedAddresses(ctx, len(answers))
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			}
 		})
 
-	check.It(spec.AllocAnyPort, "lets Services of one namespace have the same port",
+	check.It(spec.AllocAnyPort, "accepts Services in one namespace that share a port or use ports 1, 22, 443 and 65535",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for range 4 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("web"), check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, 8080))))).To(check.BeAccepted())

@@ -99,10 +99,10 @@ const slowFillTimeout = 30 * time.Minute
 var _ = ginkgo.Describe("worked examples", func() {
 	for i := range workedExamples {
 		e := &workedExamples[i]
-		check.It(e.start, "starts the static band of "+e.cidr+" at "+e.staticStart+", ends it at "+e.staticEnd+" and the range at "+e.rangeEnd, check.Exclusive(),
+		check.It(e.start, "treats "+e.staticStart+" to "+e.staticEnd+" as the static band of "+e.cidr+", which ends at "+e.rangeEnd, check.Exclusive(),
 			check.Also(e.boundaries()...), check.OnServiceCIDR(e.cidr), e.haveBoundaries)
 	}
-	check.It(spec.AllocBandOffsetMaximum, "hands out no address up to 10.96.1.0 of 10.96.0.0/16, and some of those that a larger static band would have", check.Exclusive(),
+	check.It(spec.AllocBandOffsetMaximum, "caps the static band of 10.96.0.0/16 at 10.96.1.0 and allocates dynamically only above it", check.Exclusive(),
 		check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			beAboveStaticBand(ctx, cp, netip.MustParseAddr("10.96.1.0"))

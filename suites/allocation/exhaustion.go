@@ -18,7 +18,7 @@ const small = "10.96.0.0/29"
 const deleted = "10.96.64.0/29"
 
 var _ = ginkgo.Describe("exhaustion", func() {
-	check.It(spec.AllocExhaustedRefused, "refuses a create when nothing is free, stores nothing, and goes on when something is", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedRefused, "rejects a new Service while the Service CIDR is exhausted and accepts it once an address is free", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			full := exhaust(ctx, cp)
 			for range 2 {
@@ -35,14 +35,14 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			})
 		})
 
-	check.It(spec.AllocExhaustedOthersUnaffected, "creates Services that need no address", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedOthersUnaffected, "creates headless and ExternalName Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("headless", check.Headless()))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("alias", check.ExternalName("example.org")))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocExhaustedOthersUnaffected, "refuses an update that needs an address, and leaves the Service as it was", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedOthersUnaffected, "rejects a change from ExternalName to ClusterIP when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			alias := cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(after.Service.ResourceVersion).To(Equal(alias.ResourceVersion), "metadata.resourceVersion after the rejected update")
 		})
 
-	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes Services that have an address", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes existing Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			full := exhaust(ctx, cp)
 			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"type":"NodePort"}}`, `{"spec":{"type":"ClusterIP"}}`} {
@@ -64,13 +64,13 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(cp.Delete(ctx, full[0].Name)).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocFailureNamed, "says that no address could be allocated when none is free", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocFailureNamed, "mentions IP allocation in the error when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			speakOfAllocation(cp.Create(ctx, check.Service("late")))
 		})
 
-	check.It(spec.AllocUpperBandAgain, "hands out a freed address of the upper band although it has begun with the lower one", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
+	check.It(spec.AllocUpperBandAgain, "returns to the upper band when one of its addresses is released after it was exhausted", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			for addr := b.DynamicFirst; addr.Compare(b.Last) <= 0; addr = addr.Next() {

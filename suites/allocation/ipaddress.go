@@ -30,7 +30,7 @@ const (
 )
 
 var _ = ginkgo.Describe("IPAddress", func() {
-	check.It(spec.AllocIPAddressPerClusterIP, "stands for each address of a Service, and goes with it",
+	check.It(spec.AllocIPAddressPerClusterIP, "creates an IPAddress for the cluster IP of a Service and deletes it with the Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, svc := range []*corev1.Service{cp.Arrange(ctx, check.Service("dynamic")), createOnChosen(ctx, cp, primaryRange(cp))} {
 				referTo(ctx, cp, svc, svc.Spec.ClusterIP)
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			}
 		})
 
-	check.It(spec.AllocIPAddressPerClusterIP, "stands for both addresses of a dual-stack Service", check.DualStack(),
+	check.It(spec.AllocIPAddressPerClusterIP, "creates an IPAddress for each cluster IP of a dual-stack Service", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			for _, ip := range svc.Spec.ClusterIPs {
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			}
 		})
 
-	check.It(spec.AllocIPAddressReserves, "keeps an address from Services as long as it exists", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocIPAddressReserves, "allocates no Service an address that an IPAddress reserves until that object is deleted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			reserve(ctx, cp, "10.96.0.4", foreign())
 			refuseTaken(ctx, cp, "10.96.0.4")
@@ -65,13 +65,13 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			})
 		})
 
-	check.It(spec.AllocIPAddressDuplicateRefused, "cannot be made for an address that a Service has",
+	check.It(spec.AllocIPAddressDuplicateRefused, "rejects an IPAddress for an address that a Service already uses",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(ip, foreign()))).To(check.BeRefusedWith(409, metav1.StatusReasonAlreadyExists))
 		})
 
-	check.It(spec.AllocIPAddressName, "has a canonical address as its name",
+	check.It(spec.AllocIPAddressName, "requires the name of an IPAddress to be an IP address in canonical form",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{"a", "10.96.0", "010.0.0.1", "fd00:0::1", "::ffff:10.0.0.1"} {
 				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign()), check.DryRun())
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			}
 		})
 
-	check.It(spec.AllocIPAddressParent, "refers to a parent, which stays",
+	check.It(spec.AllocIPAddressParent, "requires an IPAddress to have a complete and immutable parentRef",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			name := randomAddress(cp, netip.MustParsePrefix("192.0.2.0/24")).String()
 			for _, incomplete := range []func(*networkingv1.IPAddress){
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			Expect(a).To(check.BeInvalid())
 		})
 
-	check.It(spec.AllocRepairUnused, "is removed when it claims to be that of a Service which does not have it; the address is free then", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/28"),
+	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not use the address, and releases the address", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/28"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			claimed, reserved := unlike(svc, 3), unlike(svc, 4)
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			referTo(ctx, cp, svc, svc.Spec.ClusterIP)
 		})
 
-	check.It(spec.AllocRepairUnused, "is removed a minute after it was made for a Service that does not exist", check.Slow(), check.Timeout(3*time.Minute),
+	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not exist, and releases the address", check.Slow(), check.Timeout(3*time.Minute),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := freeAddress(ctx, cp)
 			manager := managerOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			becomesFree(ctx, cp, ip, "")
 		})
 
-	check.It(spec.AllocRepairMissing, "comes back, when somebody has deleted it, for a Service that has the address", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRepairMissing, "re-creates the deleted IPAddress of an existing Service after an API server restart", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			Expect(cp.Do(ctx, "DELETE", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())

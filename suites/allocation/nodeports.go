@@ -62,7 +62,7 @@ func without(ports, got []int, lost int) []int {
 }
 
 var _ = ginkgo.Describe("node-port allocation", func() {
-	check.It(spec.AllocNodePortUpperBandFirst, "hands out the whole upper band, then the whole lower one, then nothing", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortUpperBandFirst, "allocates all node ports of the upper band, then of the lower band, then rejects further Services", check.NodePorts(fewPorts),
 		check.Also(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortBandOffset, spec.AllocNodePortExhaustedRefused),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			upper := slices.Sorted(slices.Values(nodePorts(cp.Arrange(ctx, check.Service("upper", manyPorts(48))))))
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
 		})
 
-	check.It(spec.AllocNodePortRandom, "hands out node ports in no order", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRandom, "allocates node ports in neither ascending nor descending order", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := nodePorts(cp.Arrange(ctx, check.Service("a", manyPorts(check.OrderedBy()))))
 			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
@@ -87,14 +87,14 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
 		})
 
-	check.It(spec.AllocNodePortBandOffset, "keeps the 86 lowest ports of the default range out of a sample that would have one if there were no bands", check.NodePorts(defaultPorts),
+	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			n := check.TrialsUntil(86.0 / 2768)
 			ports := nodePorts(cp.Arrange(ctx, check.Service("sample", manyPorts(n))))
 			Expect(slices.Min(ports)).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
 		})
 
-	check.It(spec.AllocNodePortBandOffset, "keeps exactly the 86 lowest ports of the default range for the end", check.NodePorts(defaultPorts), check.Slow(), check.Timeout(slowFillTimeout),
+	check.It(spec.AllocNodePortBandOffset, "allocates all other ports of the default node port range before the 86 lowest", check.NodePorts(defaultPorts), check.Slow(), check.Timeout(slowFillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const size, perService = 2768 - 86, 149 // 18 Services exhaust the upper band
 			var ports []int
@@ -104,13 +104,13 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			wholeUpperBand(ctx, cp, ports, portsFrom(30086, size))
 		})
 
-	check.It(spec.AllocNodePortBandOffset, "has no bands in a range of 16 ports, and hands out all of them", check.NodePorts("30000-30015"), check.Slow(),
+	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"), check.Slow(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := nodePorts(cp.Arrange(ctx, check.Service("all", manyPorts(16))))
 			Expect(slices.Sorted(slices.Values(ports))).To(Equal(portsFrom(30000, 16)))
 		})
 
-	check.It(spec.AllocNodePortStaticAnyBand, "gives the first, the last and the ports at the edge of the bands to who names them", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortStaticAnyBand, "assigns a requested nodePort at either end of either band and does not allocate it again", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, port := range []int{30000, 30015, 30016, 30063} {
 				a := cp.Create(ctx, check.Service(cp.Name("static"), onNodePort(port)))
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(fillPorts(ctx, cp)).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
 		})
 
-	check.It(spec.AllocNodePortExhaustedRefused, "refuses a create when no node port is free, stores nothing, and goes on when one is", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortExhaustedRefused, "rejects a NodePort Service while node ports are exhausted and accepts it once one is free", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			last := cp.Arrange(ctx, check.Service("last", manyPorts(1)))
 			fillPorts(ctx, cp)
@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			})
 		})
 
-	check.It(spec.AllocNodePortExhaustedOthersUnaffected, "creates Services that need no node port when none is free", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortExhaustedOthersUnaffected, "creates Services that need no node port when the node port range is exhausted", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			fillPorts(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("plain"))).To(check.BeAccepted())
@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			})))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocNodePortRefusedCreateLeaksNothing, "gives back the address and the node ports when a create is refused for want of one more", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRefusedCreateLeaksNothing, "releases the cluster IP and node ports of a create that fails for lack of free node ports", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := freeAddress(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("greedy", manyPorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
@@ -162,7 +162,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(a).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocNodePortDeleteReleases, "lets a node port be named again when its Service is deleted", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortDeleteReleases, "releases a node port for reuse when its Service is deleted", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosenPort(ctx, cp)
 			port := nodePorts(svc)[0]
@@ -173,12 +173,12 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			})
 		})
 
-	check.It(spec.AllocNodePortConcurrentStatic, "gives a node port that 32 clients name at a time to one of them", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }, Not(check.BeAccepted()))
 		})
 
-	check.It(spec.AllocNodePortConcurrentDynamic, "gives 32 clients at a time a node port each",
+	check.It(spec.AllocNodePortConcurrentDynamic, "allocates distinct node ports to 32 Services created concurrently",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.NeedNodePorts(ctx, racers)
 			answers := make([]check.Response, racers)

@@ -25,7 +25,7 @@ var refusals = []struct {
 }
 
 var _ = ginkgo.Describe("refused creates", func() {
-	check.It(spec.AllocRefusedCreateLeaksNothing, "leave an address that they named free",
+	check.It(spec.AllocRefusedCreateLeaksNothing, "leaves the requested clusterIP free when a create is rejected",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			}
 		})
 
-	check.It(spec.AllocRefusedCreateLeaksNothing, "leave the addresses that they were given free", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRefusedCreateLeaksNothing, "leaks no dynamically allocated cluster IP when a create is rejected", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			})
 		})
 
-	check.It(spec.AllocRefusedCreateLeaksNothing, "leave no Service",
+	check.It(spec.AllocRefusedCreateLeaksNothing, "stores no Service when a create is rejected for its clusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Create(ctx, check.Service("duplicate", check.WithClusterIP(ip)))).To(check.BeRefused())
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			Expect(cp.Get(ctx, "beyond").Code).To(Equal(404), "the status code of a GET for the Service rejected for requesting the network address")
 		})
 
-	check.It(spec.AllocRefusedCreateLeaksNothing, "leave an address in use to the Service that has it",
+	check.It(spec.AllocRefusedCreateLeaksNothing, "keeps a cluster IP allocated to its Service after rejecting other requests for it",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			for range 3 {

@@ -103,13 +103,13 @@ func configuration(name, fields string) string {
 // The updates that have something allocated.
 var (
 	fromAlias = updated{
-		what: "the address of a Service that was an alias", ip: true, from: []check.ServiceOption{check.ExternalName("example.org")},
+		what: "the cluster IP for a change from ExternalName", ip: true, from: []check.ServiceOption{check.ExternalName("example.org")},
 		fields: func(_ *corev1.Service, w *wanted) string {
 			return fmt.Sprintf(`"type":"NodePort","externalName":null,"clusterIP":%q,"ports":%s,`, w.ip, w.ports)
 		},
 	}
 	secondFamily = updated{
-		what: "the address of a second family", second: true,
+		what: "the cluster IP for an upgrade to dual-stack", second: true,
 		from: []check.ServiceOption{check.With(func(s *corev1.Service) { s.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicySingleStack) })},
 		fields: func(before *corev1.Service, w *wanted) string {
 			return fmt.Sprintf(`"type":"NodePort","ipFamilyPolicy":"RequireDualStack","clusterIPs":[%q,%q],"ipFamilies":[%q,%q],"ports":%s,`,
@@ -117,17 +117,17 @@ var (
 		},
 	}
 	portOfNewType = updated{
-		what: "the node port of a Service whose type changes", port: true,
+		what: "the node port for a change to NodePort", port: true,
 		fields: func(_ *corev1.Service, w *wanted) string {
 			return fmt.Sprintf(`"type":"NodePort","ports":%s,`, w.ports)
 		},
 	}
 	furtherPort = updated{
-		what: "the node port of a port that is added", port: true, from: []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort)},
+		what: "the node port for an added port", port: true, from: []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort)},
 		fields: func(_ *corev1.Service, w *wanted) string { return fmt.Sprintf(`"ports":%s,`, w.ports) },
 	}
 	healthPort = updated{
-		what: "the health check node port of a Service that becomes local", port: true,
+		what: "the requested healthCheckNodePort", port: true,
 		fields: func(_ *corev1.Service, w *wanted) string {
 			ports := strings.Replace(w.ports, fmt.Sprintf(`"nodePort":%d`, w.port), `"nodePort":0`, 1)
 			return fmt.Sprintf(`"type":"LoadBalancer","loadBalancerClass":"service-conformance/none","externalTrafficPolicy":"Local","healthCheckNodePort":%d,"ports":%s,`, w.port, ports)
@@ -136,12 +136,12 @@ var (
 )
 
 var _ = ginkgo.Describe("updates that come to nothing", func() {
-	check.It(spec.AllocRefusedUpdateLeaksNothing, "leave "+fromAlias.what+" free", fromAlias.leavesFree)
-	check.It(spec.AllocRefusedUpdateLeaksNothing, "leave "+secondFamily.what+" free", check.DualStack(), secondFamily.leavesFree)
+	check.It(spec.AllocRefusedUpdateLeaksNothing, "leaves "+fromAlias.what+" free if the update is not persisted", fromAlias.leavesFree)
+	check.It(spec.AllocRefusedUpdateLeaksNothing, "leaves "+secondFamily.what+" free if the update is not persisted", check.DualStack(), secondFamily.leavesFree)
 	for _, u := range []updated{portOfNewType, furtherPort} {
-		check.It(spec.AllocNodePortRefusedUpdateLeaksNothing, "leave "+u.what+" free", u.leavesFree)
+		check.It(spec.AllocNodePortRefusedUpdateLeaksNothing, "leaves "+u.what+" free if the update is not persisted", u.leavesFree)
 	}
-	check.It(spec.AllocNodePortRefusedUpdateLeaksNothing, "leave "+healthPort.what+" free", check.Claiming(spec.FeatureHealthCheckNodePort), healthPort.leavesFree)
+	check.It(spec.AllocNodePortRefusedUpdateLeaksNothing, "leaves "+healthPort.what+" free if the update is not persisted", check.Claiming(spec.FeatureHealthCheckNodePort), healthPort.leavesFree)
 })
 
 // wants is what the update asks for: a free address or the free port, and whatever node port its second port names.

@@ -23,7 +23,7 @@ const (
 )
 
 var _ = ginkgo.Describe("release", func() {
-	check.It(spec.AllocDeleteReleases, "lets an address be named again when its Service is deleted", check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, svc := range []*corev1.Service{createOnChosen(ctx, cp, primaryRange(cp)), cp.Arrange(ctx, check.Service("dynamic"))} {
 				object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
@@ -32,7 +32,7 @@ var _ = ginkgo.Describe("release", func() {
 			}
 		})
 
-	check.It(spec.AllocDeleteReleases, "hands addresses out again when their Services are deleted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocDeleteReleases, "allocates the cluster IPs of deleted Services dynamically again", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, svc := range exhaust(ctx, cp) {
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("release", func() {
 			})
 		})
 
-	check.It(spec.AllocDeleteCollectionReleases, "frees the addresses of a collection that is deleted", check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocDeleteCollectionReleases, "releases the cluster IPs of Services removed by deletecollection", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			var ips []string
 			var objects []types.UID
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("release", func() {
 			}
 		})
 
-	check.It(spec.AllocExternalNameReleases, "frees the address of a Service that becomes an alias", check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosen(ctx, cp, primaryRange(cp))
 			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("release", func() {
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
 		})
 
-	check.It(spec.AllocUpdateToClusterIP, "never gives the new address of a Service that has just been an alias to another one",
+	check.It(spec.AllocUpdateToClusterIP, "rejects requests for the cluster IP of a Service just changed from ExternalName to ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			belongsToOne(ctx, cp, cp.PrimaryFamily(), func() string {
 				name := cp.Name("alias")
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("release", func() {
 			})
 		})
 
-	check.It(spec.AllocUpdateToClusterIP, "gives a Service that was an alias the address that it names, unless that is taken",
+	check.It(spec.AllocUpdateToClusterIP, "assigns the requested clusterIP on a change from ExternalName unless it is in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("release", func() {
 			Expect(a.Service.Spec.ClusterIP).To(Equal(free))
 		})
 
-	check.It(spec.AllocFinalizerKeeps, "keeps the address and the node port of a Service until it is gone", check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := heldDeleted(ctx, cp)
 			port := svc.Spec.Ports[0].NodePort
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("release", func() {
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
 		})
 
-	check.It(spec.AllocFinalizerKeeps, "gives back the address and the node port when a write of the status takes the last finalizer away", check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocFinalizerKeeps, "releases the cluster IP and node port when a status patch removes the last finalizer", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := heldDeleted(ctx, cp)
 			port := svc.Spec.Ports[0].NodePort

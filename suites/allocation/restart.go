@@ -16,7 +16,7 @@ import (
 )
 
 var _ = ginkgo.Describe("restart", func() {
-	check.It(spec.AllocRecordSurvivesRestart, "has every address of before allocated afterwards", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRecordSurvivesRestart, "keeps cluster IPs allocated across an API server restart", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			static := cp.Arrange(ctx, check.Service("static", check.WithClusterIP("10.96.0.6")))
 			dynamic := cp.Arrange(ctx, check.Service("dynamic"))
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("restart", func() {
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 		})
 
-	check.It(spec.AllocNodePortRecordSurvivesRestart, "has every node port of before in use afterwards", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps node ports allocated across an API server restart", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("static", onNodePort(30063)))
 			dynamic := cp.Arrange(ctx, check.Service("dynamic", manyPorts(62)))
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("restart", func() {
 		})
 
 	// kube-apiserver rebuilds its record of node ports in a repair pass before it becomes ready.
-	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps a healthCheckNodePort allocated", check.NodePorts(fewPorts), check.Claiming(spec.FeatureHealthCheckNodePort),
+	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps a healthCheckNodePort allocated across an API server restart", check.NodePorts(fewPorts), check.Claiming(spec.FeatureHealthCheckNodePort),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			local := func(name string, port int32) *corev1.Service {
 				return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("restart", func() {
 			cp.Arrange(ctx, local("control", 0))
 		})
 
-	check.It(spec.AllocRestartDuringCreates, "leaves Services created around it with addresses of their own", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocRestartDuringCreates, "allocates unique cluster IPs to Services created before, during and after an API server restart", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createMeanwhile(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
 			services := cp.List(ctx)

@@ -31,7 +31,7 @@ const (
 )
 
 var _ = ginkgo.Describe("bands of a range in use", func() {
-	check.It(spec.AllocUpperBandFirst, "gives no address of the lower band to Services that come and go, a few at a time", check.OnEachServiceCIDR("10.96.0.0/24"),
+	check.It(spec.AllocUpperBandFirst, "allocates cluster IPs only from the upper band while Services are repeatedly created and deleted", check.OnEachServiceCIDR("10.96.0.0/24"),
 		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom), check.Long(), check.Timeout(fillTimeout),
 		check.AloneUnless(spec.ExhaustibleRange), // only there are samples large, and other checks would prolong the churn
 		func(ctx context.Context, cp *check.ControlPlane) {
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			}, spec.AllocDynamicRandom)
 		})
 
-	check.It(spec.AllocNodePortUpperBandFirst, "gives no node port of the lower band to Services that come and go, a few at a time", check.Also(spec.AllocNodePortRandom), check.Long(),
+	check.It(spec.AllocNodePortUpperBandFirst, "allocates node ports only from the upper band while Services are repeatedly created and deleted", check.Also(spec.AllocNodePortRandom), check.Long(),
 		check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			}, spec.AllocNodePortRandom)
 		})
 
-	check.It(spec.AllocStaticUpperBand, "gives the addresses at the edges of the bands to who names them, unless they are taken", check.OnEachServiceCIDR("10.96.0.0/24"),
+	check.It(spec.AllocStaticUpperBand, "assigns a free requested clusterIP at the band edges and rejects one outside the Service CIDR", check.OnEachServiceCIDR("10.96.0.0/24"),
 		check.Also(spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.AllocStaticOutOfRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := primaryRange(cp)
@@ -142,7 +142,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			}
 		})
 
-	check.It(spec.AllocNodePortStaticAnyBand, "gives ports of both bands to who names them, one at a time",
+	check.It(spec.AllocNodePortStaticAnyBand, "assigns a requested nodePort from either the lower or the upper band",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
 			if check.NodePortBand(first, last) == 0 {
@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			createOnChosenPort(ctx, cp)
 		})
 
-	check.It(spec.AllocNodePortDeleteReleases, "lets a node port of the lower band be named again when its Service is deleted",
+	check.It(spec.AllocNodePortDeleteReleases, "releases a node port of the lower band for reuse when its Service is deleted",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
 			Expect(cp.Create(ctx, check.Service("first", onNodePort(port)))).To(check.BeAccepted())
@@ -166,7 +166,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			})
 		})
 
-	check.It(spec.AllocNodePortConcurrentStatic, "gives a node port of the lower band that 32 clients name at a time to one of them",
+	check.It(spec.AllocNodePortConcurrentStatic, "assigns a lower-band nodePort that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
 			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }, Not(check.BeAccepted()))

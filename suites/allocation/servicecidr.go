@@ -21,7 +21,7 @@ import (
 )
 
 var _ = ginkgo.Describe("ServiceCIDR", func() {
-	check.It(spec.AllocServiceCIDRDefault, "is there, ready, with the configured ranges",
+	check.It(spec.AllocServiceCIDRDefault, "provides a Ready ServiceCIDR named kubernetes with the configured Service CIDRs",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr, err := cp.Client().NetworkingV1().ServiceCIDRs().Get(ctx, "kubernetes", metav1.GetOptions{})
 			Expect(check.Responded(err)).NotTo(HaveOccurred())
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultRestored, "comes back when it is deleted", check.Exclusive(), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(deleted),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			old, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultEdited, "does not become what no API server is configured with", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocServiceCIDRDefaultEdited, "rejects, reverts or marks not Ready an edit that adds a CIDR to the default ServiceCIDR", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(deleted),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			was, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("later"))).To(check.BeAccepted(), "creating a Service after an attempt to modify the default ServiceCIDR")
 		})
 
-	check.It(spec.AllocNoRangeNoAddress, "refuses a Service while the only ServiceCIDR is being deleted, but one without an address", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocNoRangeNoAddress, "rejects Services that need a cluster IP while the only ServiceCIDR is terminating", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(deleted),
 		check.Also(spec.AllocRefusedCreateLeaksNothing),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const hold = "service-conformance/hold"
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}, spec.AllocRefusedCreateLeaksNothing)
 		})
 
-	check.It(spec.AllocServiceCIDRAddsRange, "makes its addresses available to who names them and to dynamic allocation", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRAddsRange, "allocates addresses of an added ServiceCIDR both dynamically and on request", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("dynamic"))).To(check.BeExhausted())
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocServiceCIDROwnBands, "has bands of its own", check.Exclusive(), check.OnServiceCIDR(small), check.Aside(spec.AllocLowerBandAfterUpper),
+	check.It(spec.AllocServiceCIDROwnBands, "allocates the upper band of an added ServiceCIDR before its lower band", check.Exclusive(), check.OnServiceCIDR(small), check.Aside(spec.AllocLowerBandAfterUpper),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			second := netip.MustParsePrefix("10.97.0.0/27")
@@ -142,7 +142,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 		})
 
-	check.It(spec.AllocServiceCIDROverlapUnique, "gives an address of two ranges to one Service only", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/28"),
+	check.It(spec.AllocServiceCIDROverlapUnique, "allocates each address of overlapping ServiceCIDRs to only one Service", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/28"),
 		check.Aside(spec.AllocLowerBandAfterUpper),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "10.96.0.0/27")
@@ -161,7 +161,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 		})
 
-	check.It(spec.AllocRangeIPv430, "gives the two addresses of a /30, and no other", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRangeIPv430, "allocates exactly the two usable addresses of an added /30 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
@@ -174,7 +174,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocRangeIPv43132, "has no address to give in a /31 or a /32", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRangeIPv43132, "allocates no address from a /31 or /32 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.2/31")
@@ -188,7 +188,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocRangeIPv6Shorter, "does no harm with an IPv6 range larger than a /64", check.Exclusive(), check.Needs(spec.DualStack), check.OnServiceCIDR("10.96.0.0/29,fd00:10:96::/124"),
+	check.It(spec.AllocRangeIPv6Shorter, "keeps allocating valid IPv6 cluster IPs after a ServiceCIDR larger than a /64 is added", check.Exclusive(), check.Needs(spec.DualStack), check.OnServiceCIDR("10.96.0.0/29,fd00:10:96::/124"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "fd00:20::/60")
 			for range 4 {
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocServiceCIDRDeletionWaits, "stays while a Service has an address of it, gives no more, and goes with the Service", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRDeletionWaits, "keeps a deleted ServiceCIDR, without allocating from it, until its last Service is deleted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
@@ -222,7 +222,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 		})
 
-	check.It(spec.AllocServiceCIDRDryRun, "accepts an address of either range, and none", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRDryRun, "accepts a dry-run create with a clusterIP from either of two ServiceCIDRs or with none", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			createOnceAdded(ctx, cp, check.Service("added", check.WithClusterIP("10.97.0.7")))
@@ -237,7 +237,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocServiceCIDRDryRun, "accepts a Service without an address while another ServiceCIDR is being deleted", check.Exclusive(),
+	check.It(spec.AllocServiceCIDRDryRun, "accepts a dry-run create without a clusterIP while one of two ServiceCIDRs is terminating", check.Exclusive(),
 		check.Needs(spec.ManageServiceCIDRs, spec.ServiceCIDRController), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
@@ -257,7 +257,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("made"))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocOutOfRangeKept, "keeps the addresses of its Services from others when it is removed by force and comes back", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocOutOfRangeKept, "keeps cluster IPs allocated when their ServiceCIDR is force-deleted and re-created", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			second := netip.MustParsePrefix("10.97.0.0/29")
@@ -290,7 +290,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocServiceCIDRValidation, "refuses what is no list of one CIDR, or one of each family, in canonical form",
+	check.It(spec.AllocServiceCIDRValidation, "requires spec.cidrs of a ServiceCIDR to be one canonical CIDR or one of each IP family",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, cidrs := range [][]string{
 				{}, {""}, {"10.97.0.0"}, {"10.97.0.1/24"}, {"010.97.0.0/24"}, {"FD00::/112"}, {"10.97.0.0/33"},
@@ -305,7 +305,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocServiceCIDRImmutable, "lets a range of the other family be added, and nothing be changed", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRImmutable, "rejects any change to spec.cidrs of a ServiceCIDR except appending the other IP family", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			patch := func(cidrs string) check.Response {

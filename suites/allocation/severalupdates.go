@@ -36,10 +36,10 @@ const (
 // What updates give back.
 var (
 	addressOfAlias = returned{
-		what: "the address", patch: `"type":"ExternalName","externalName":"example.org"`, free: freeAddress, owner: onAddress, next: onAddress,
+		what: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, free: freeAddress, owner: onAddress, next: onAddress,
 	}
 	addressOfSecondFamily = returned{
-		what: "the address of the second family", patch: `"ipFamilyPolicy":"SingleStack"`,
+		what: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
 			return freeAddressOf(ctx, cp, cp.CIDROf(cp.OtherFamily()))
 		},
@@ -73,9 +73,9 @@ func onPort(_ *check.ControlPlane, which string) []check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("several updates at the same time", func() {
-	check.It(spec.AllocUpdateFreesOwn, "free "+addressOfAlias.what+" of the Service once", check.Claiming(spec.FeatureExternalName), addressOfAlias.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "free "+addressOfSecondFamily.what+" of the Service once", check.DualStack(), addressOfSecondFamily.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "free "+portOfOtherType.what+" of the Service once", check.Claiming(spec.FeatureNodePort), portOfOtherType.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfAlias.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), addressOfAlias.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfSecondFamily.what+" only once on concurrent changes to SingleStack", check.DualStack(), addressOfSecondFamily.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+portOfOtherType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), portOfOtherType.isFreedOnce)
 })
 
 // isFreedOnce has clients update a Service at the same time while another one waits for what the Service gives back. Whoever gets it keeps it. A round is decided if

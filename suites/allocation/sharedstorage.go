@@ -11,7 +11,7 @@ import (
 )
 
 var _ = ginkgo.Describe("two API servers on one storage", func() {
-	check.It(spec.AllocRecordShared, "refuse addresses that the other one has allocated, and give away those that it has freed", check.Exclusive(), check.OnServiceCIDR(shared),
+	check.It(spec.AllocRecordShared, "shares cluster IP allocations and releases between two API servers", check.Exclusive(), check.OnServiceCIDR(shared),
 		check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, first *check.ControlPlane) {
 			before := first.Arrange(ctx, check.Service("before"))
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 		})
 
-	check.It(spec.AllocRecordShared, "give an address that clients of both name at a time to one of them", check.Exclusive(), check.OnServiceCIDR(shared),
+	check.It(spec.AllocRecordShared, "assigns a clusterIP requested concurrently through two API servers to exactly one Service", check.Exclusive(), check.OnServiceCIDR(shared),
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			for _, ip := range []string{"10.96.0.6", "10.96.0.7", "10.96.0.8"} {
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 		})
 
-	check.It(spec.AllocRecordShared, "hand out each address once while clients of both fill the range", check.Exclusive(), check.OnServiceCIDR(shared),
+	check.It(spec.AllocRecordShared, "allocates each cluster IP once while clients of two API servers fill the Service CIDR", check.Exclusive(), check.OnServiceCIDR(shared),
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			free := int(check.BandsOf(first.CIDR()).Usable.Int64()) - len(first.AddressesInUse(ctx, first.CIDR()))
@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			check.Record("Services with a cluster IP", "%d of %d concurrent creates across both API servers", len(owner), free)
 		})
 
-	check.It(spec.AllocRecordMigrates, "refuse each other's addresses where one keeps a bitmap and the other IPAddress objects, and those from before a restart",
+	check.It(spec.AllocRecordMigrates, "shares cluster IP allocations between the bitmap and IPAddress allocators, also after a restart",
 		check.Exclusive(), check.OnServiceCIDR(shared),
 		func(ctx context.Context, first *check.ControlPlane) {
 			before := first.Arrange(ctx, check.Service("before"))
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 		})
 
-	check.It(spec.AllocNodePortRecordShared, "refuse node ports that the other one has allocated", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRecordShared, "keeps node ports unique across two API servers that share storage", check.NodePorts(fewPorts),
 		func(ctx context.Context, first *check.ControlPlane) {
 			second := first.Another(ctx, nil)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 		})
 
-	check.It(spec.AllocRepairKeepsUsed, "keep the addresses of Services that are created through one while the other starts", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocRepairKeepsUsed, "keeps the cluster IPs of Services created through one API server while another starts", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, first *check.ControlPlane) {
 			createMeanwhile(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
 			services := first.List(ctx)

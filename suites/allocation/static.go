@@ -15,13 +15,13 @@ import (
 )
 
 var _ = ginkgo.Describe("static assignment", func() {
-	check.It(spec.AllocStaticExact, "assigns the address that is named",
+	check.It(spec.AllocStaticExact, "assigns the requested clusterIP to a Service of type ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			assignExactly(ctx, cp, corev1.ServiceTypeClusterIP)
 		})
 
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the address that is named to type %s", t),
+		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the requested clusterIP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				if a := cp.Create(ctx, check.Service("unnamed", check.OfType(t))); !a.Accepted() { // that there is the type is another requirement
 					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 			})
 	}
 
-	check.It(spec.AllocStaticNetworkOrBroadcast, "refuses the network address and the broadcast address",
+	check.It(spec.AllocStaticNetworkOrBroadcast, "rejects the network or broadcast address of the Service CIDR as a clusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(primaryRange(cp))
 			for _, addr := range []netip.Addr{b.Network, b.Broadcast} {
@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 			}
 		})
 
-	check.It(spec.AllocStaticOutOfRange, "refuses addresses far outside the range",
+	check.It(spec.AllocStaticOutOfRange, "rejects a clusterIP far outside the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			far := []string{"192.0.2.1", "198.51.100.7"}
 			if primaryRange(cp).Addr().Is6() {
@@ -51,14 +51,14 @@ var _ = ginkgo.Describe("static assignment", func() {
 			}
 		})
 
-	check.It(spec.AllocNoRangeNoAddress, "refuses a Service of an IP family that has no range", check.SingleStack(),
+	check.It(spec.AllocNoRangeNoAddress, "rejects a Service of an IP family that has no Service CIDR", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily())))
 			Expect(a).To(check.BeRefused())
 			Expect(cp.Get(ctx, "other").Code).To(Equal(404), "the status code of a GET for the rejected Service")
 		})
 
-	check.It(spec.AllocStaticWholeLowerBand, "assigns every address of the lower band but that of the Service kubernetes", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
+	check.It(spec.AllocStaticWholeLowerBand, "assigns every free address of the lower band on request", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			used := cp.AddressesInUse(ctx, cp.CIDR())
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 			}
 		})
 
-	check.It(spec.AllocStaticUpperBand, "assigns every address of the upper band", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
+	check.It(spec.AllocStaticUpperBand, "assigns every address of the upper band on request", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			for addr := b.DynamicFirst; addr.Compare(b.Last) <= 0; addr = addr.Next() {
@@ -96,7 +96,7 @@ func refuseAddress(ctx context.Context, cp *check.ControlPlane, addr netip.Addr)
 
 // declareBandEdges declares the check that needs an API server for each Service CIDR of the matrix.
 func declareBandEdges() {
-	check.It(spec.AllocStaticExact, "assigns the addresses at the edges of the bands, and none beyond the range", check.Exclusive(), check.OnEachServiceCIDR(check.ServiceCIDRMatrix(check.Sample)...),
+	check.It(spec.AllocStaticExact, "assigns a requested clusterIP at the band edges and rejects those just beyond the usable addresses", check.Exclusive(), check.OnEachServiceCIDR(check.ServiceCIDRMatrix(check.Sample)...),
 		check.Also(spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand, spec.AllocStaticNetworkOrBroadcast, spec.AllocStaticOutOfRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())

@@ -30,7 +30,7 @@ func tenthAddress(cp *check.ControlPlane) string {
 }
 
 var _ = ginkgo.Describe("well-known addresses", func() {
-	check.It(spec.AllocDNSManifest, "creates the DNS Service on 10.96.0.10 as it is sent", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSManifest, "creates the cluster DNS Service with clusterIP 10.96.0.10 as its manifest specifies", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			sent := dnsService(cp)
 			a := cp.Create(ctx, sent)
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			Expect(got.Labels).To(Equal(sent.Labels))
 		})
 
-	check.It(spec.AllocDNSAddressNotReserved, "lets the DNS Service have the tenth address after as many dynamic Services as the upper band holds", check.Exclusive(),
+	check.It(spec.AllocDNSAddressNotReserved, "keeps the tenth address free for the DNS Service while dynamic allocation fills the upper band", check.Exclusive(),
 		check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
@@ -53,21 +53,21 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocDNSAddressNotReserved, "lets any Service in any namespace have the tenth address", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 			Expect(a).To(check.BeAccepted())
 			Expect(a.Service.Spec.ClusterIP).To(Equal(tenthAddress(cp)))
 		})
 
-	check.It(spec.AllocDNSAddressConflict, "refuses the DNS Service while another Service has its address", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSAddressConflict, "rejects the DNS Service when another Service already uses its clusterIP", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeRefused())
 			Expect(cp.Get(ctx, "kube-dns").Code).To(Equal(404), "the status code of a GET for the rejected Service")
 		})
 
-	check.It(spec.AllocDNSAddressDynamic, "hands out the tenth address once the upper band is exhausted, and not before", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
+	check.It(spec.AllocDNSAddressDynamic, "allocates the tenth address dynamically only after the upper band is exhausted", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			f := fillRange(ctx, cp)
 			at := slices.Index(f.all(), netip.MustParseAddr(tenthAddress(cp)))
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			Expect(at).To(BeNumerically(">=", f.freeIn(check.Upper)), "addresses allocated before the tenth address of the Service CIDR")
 		})
 
-	check.It(spec.AllocWellKnownStays, "keeps the address through updates with and without it",
+	check.It(spec.AllocWellKnownStays, "keeps a statically assigned clusterIP across updates that include or omit it",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosen(ctx, cp, primaryRange(cp))
 			ip := svc.Spec.ClusterIP
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			refuseTaken(ctx, cp, ip)
 		})
 
-	check.It(spec.AllocWellKnownStays, "keeps the address when the manifest is applied again",
+	check.It(spec.AllocWellKnownStays, "keeps a statically assigned clusterIP when the manifest is applied again",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			apply := func(ip string) check.Response {
 				manifest, err := json.Marshal(map[string]any{

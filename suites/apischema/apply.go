@@ -43,7 +43,7 @@ func applied(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 }
 
 var _ = ginkgo.Describe("server-side apply", func() {
-	check.It(spec.APIApplyCreates, "creates a Service that there is not",
+	check.It(spec.APIApplyCreates, "creates a Service that does not exist on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))
 			Expect(a).To(check.BeAccepted())
@@ -51,20 +51,20 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(applied(ctx, cp).Spec.Ports).To(HaveExactElements(HaveField("Port", int32(80))))
 		})
 
-	check.It(spec.APIApplyYaml, "reads YAML",
+	check.It(spec.APIApplyYaml, "accepts a YAML configuration in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			configuration := fmt.Sprintf("# a comment\napiVersion: v1\nkind: Service\nmetadata:\n  name: %s\n  labels: {quoted: \"true\"}\nspec:\n  ports:\n  - port: 80\n", applyName)
 			Expect(cp.Apply(ctx, "first", applyName, configuration)).To(check.BeAccepted())
 			Expect(applied(ctx, cp).Labels).To(HaveKeyWithValue("quoted", "true"))
 		})
 
-	check.It(spec.APIApplyManagerRequired, "needs a field manager",
+	check.It(spec.APIApplyManagerRequired, "rejects a server-side apply without a fieldManager",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Patch(ctx, applyName, types.ApplyPatchType, applySpec(`"ports":[{"port":80}]`))).To(check.BeRefused())
 			objectAbsent(ctx, cp, applyName)
 		})
 
-	check.It(spec.APIApplyManagedFields, "records who owns what",
+	check.It(spec.APIApplyManagedFields, "records the manager, operation and fields of each write in managedFields",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, check.Service(applyName), check.Query("fieldManager", "creator"))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "applier", applyName, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"`+applyName+`","labels":{"a":"b"}}}`)).To(check.BeAccepted())
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 				managed("applier", metav1.ManagedFieldsOperationApply, `"f:a"`)))
 		})
 
-	check.It(spec.APIApplyConflict, "refuses another value for a field of another manager",
+	check.It(spec.APIApplyConflict, "rejects a server-side apply that changes a field owned by another field manager",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(applyConflict(".spec.sessionAffinity"))
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "a rejected apply changed the field")
 		})
 
-	check.It(spec.APIApplyForce, "takes a field over by force",
+	check.It(spec.APIApplyForce, "transfers ownership of a conflicting field on a forced server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const first = `"sessionAffinity":"ClientIP","ports":[{"port":80}]`
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(check.BeAccepted())
@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(applyConflict(".spec.sessionAffinity"), "apply by the former owner")
 		})
 
-	check.It(spec.APIApplyShared, "keeps a shared field until its last owner leaves it out",
+	check.It(spec.APIApplyShared, "keeps a shared field until its last field manager omits it from a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const shared = `"publishNotReadyAddresses":true`
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(applied(ctx, cp).Spec.PublishNotReadyAddresses).To(BeFalse(), "the field is still set although no manager owns it")
 		})
 
-	check.It(spec.APIApplyRemovesOwn, "removes what a manager leaves out, and nothing of others",
+	check.It(spec.APIApplyRemovesOwn, "removes the fields that a manager omits from a server-side apply and keeps those of others",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"publishNotReadyAddresses":true,"externalIPs":["192.0.2.4"],"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
 		})
 
-	check.It(spec.APIApplyUpdateConflict, "refuses another value for a field that an update has set",
+	check.It(spec.APIApplyUpdateConflict, "rejects a server-side apply that changes a field set by another manager's update",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, applyName, `{"spec":{"sessionAffinity":"None","selector":{"app":"updated"}}}`, check.Query("fieldManager", "updater"))).To(check.BeAccepted())
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(applied(ctx, cp).Spec.Selector).To(HaveKeyWithValue("app", "updated"))
 		})
 
-	check.It(spec.APIApplyAtomicLists, "replaces an atomic list and the selector as a whole",
+	check.It(spec.APIApplyAtomicLists, "treats selector and externalIPs as atomic in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"a":"1","b":"2"},"externalIPs":["192.0.2.4","192.0.2.5"],"ports":[{"port":80}]`))).To(check.BeAccepted())
 			const other = `"selector":{"c":"3"},"externalIPs":["192.0.2.6"]`
@@ -141,7 +141,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 var _ = ginkgo.Describe("server-side apply of ports", func() {
 	const tcp, udp = `{"name":"dns-tcp","port":53,"protocol":"TCP"}`, `{"name":"dns","port":53,"protocol":"UDP"}`
 
-	check.It(spec.APIApplyPortKeys, "lets two managers own ports with the same number",
+	check.It(spec.APIApplyPortKeys, "lets two field managers apply ports with the same number and different protocols",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
@@ -150,7 +150,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 				applyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
 		})
 
-	check.It(spec.APIApplyPortKeys, "removes one of two ports with the same number",
+	check.It(spec.APIApplyPortKeys, "removes only the omitted one of two ports with the same number on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
@@ -158,7 +158,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS))
 		})
 
-	check.It(spec.APIApplyPortProtocolDefault, "takes a port without a protocol for TCP",
+	check.It(spec.APIApplyPortProtocolDefault, "treats a port without a protocol as TCP when merging a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
@@ -167,7 +167,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNSTCP))
 		})
 
-	check.It(spec.APIApplyPortDuplicate, "refuses a port that is named twice",
+	check.It(spec.APIApplyPortDuplicate, "rejects a server-side apply that lists the same port and protocol twice",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			for _, again := range []string{`{"name":"again","port":53,"protocol":"TCP"}`, `{"name":"again","port":53}`} {
@@ -178,7 +178,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 })
 
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
-	check.It(spec.APIApplyClientError, "is the mistake of the client",
+	check.It(spec.APIApplyClientError, "returns a client error for a server-side apply that does not match the schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for what, fields := range map[string]string{
 				"a duplicate port":           `"ports":[{"name":"a","port":80},{"name":"b","port":80}]`,
@@ -190,7 +190,7 @@ var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 })
 
 var _ = ginkgo.Describe("server-side apply of conditions", func() {
-	check.It(spec.APIApplyConditionsKeys, "lets two managers own conditions of different types",
+	check.It(spec.APIApplyConditionsKeys, "lets two field managers apply status conditions of different types",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service(applyName))
 			apply := func(manager, condition, status string) check.Response {

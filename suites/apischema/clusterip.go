@@ -131,7 +131,7 @@ func clusterIPPatch(ip string) string {
 }
 
 var _ = ginkgo.Describe("clusterIP", func() {
-	check.It(spec.APIClusterIPAssigned, "is assigned if it is absent or empty", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPAssigned, "allocates a cluster IP when clusterIP is unset or empty", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, value := range map[string]string{"absent": `"clusterIP":null`, "empty": `"clusterIP":""`} {
 			a := typeCreate(ctx, cp, name, value)
 			Expect(a).To(check.BeAccepted(), "clusterIP %s", name)
@@ -139,7 +139,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPRandom, "does not come in the order of the range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPRandom, "allocates cluster IPs in neither ascending nor descending order", func(ctx context.Context, cp *check.ControlPlane) {
 		var ips []netip.Addr
 		for range check.OrderedBy() {
 			ip, err := netip.ParseAddr(cp.Arrange(ctx, check.Service(cp.Name("a"))).Spec.ClusterIP)
@@ -151,32 +151,32 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		Expect(slices.IsSortedFunc(ips, func(a, b netip.Addr) int { return b.Compare(a) })).To(BeFalse(), "assigned in descending order: %v", ips)
 	})
 
-	check.It(spec.APIClusterIPChosen, "is the one that the client names", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPChosen, "assigns the clusterIP that the client requests", func(ctx context.Context, cp *check.ControlPlane) {
 		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.ClusterIP).To(Equal(ip))
 	})
 
-	check.It(spec.APIClusterIPOutOfRange, "is refused out of the range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP outside the Service CIDR", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := clusterIPOutside(cp, cp.PrimaryFamily())
 		Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
 		typeNotStored(ctx, cp, "a")
 	})
 
-	check.It(spec.APIClusterIPOutOfRange, "is refused if it is of a family that the cluster does not have", check.SingleStack(),
+	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP of an IP family that the cluster does not have", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := clusterIPOutside(cp, cp.OtherFamily())
 			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
 			typeNotStored(ctx, cp, "a")
 		})
 
-	check.It(spec.APIClusterIPInUse, "is refused if another Service has it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPInUse, "rejects a clusterIP that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := cp.Arrange(ctx, check.Service("a")).Spec.ClusterIP
 		Expect(cp.Create(ctx, check.Service("b", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
 		typeNotStored(ctx, cp, "b")
 	})
 
-	check.It(spec.APIClusterIPSyntax, "is refused if it is no address", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPSyntax, "rejects a clusterIP that is neither an IP address nor None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, ip := range []string{"256.1.1.1", "10.96.0", "10.96.0.300", "abc", " ", "none", "NONE", "10.96.0.10/24", "fd00::g"} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %q", ip)
@@ -184,7 +184,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPStrict, "is refused in a form that parsers disagree on", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPStrict, "rejects a clusterIP with leading zeros or in IPv4-mapped IPv6 form", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := netip.MustParseAddr("10.96.0.10") // a cluster without IPv4 refuses every form
 		if cp.CIDROf(corev1.IPv4Protocol).IsValid() {
 			ip = netip.MustParseAddr(clusterIPUnused(ctx, cp, corev1.IPv4Protocol))
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPImmutable, "cannot be changed to another address", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP to another address", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		for _, patch := range []string{
@@ -212,14 +212,14 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		clusterIPFree(ctx, cp, ip)
 	})
 
-	check.It(spec.APIClusterIPImmutable, "cannot be changed to None", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP from an address to None", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(corev1.ClusterIPNone))).To(check.BeInvalid(clusterIPFields...))
 		typeUnchanged(ctx, cp, before)
 		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
 	})
 
-	check.It(spec.APIClusterIPImmutable, "cannot be changed from None to an address", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP from None to an address", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(ip))).To(check.BeInvalid(clusterIPFields...))
@@ -234,7 +234,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		{"an address", func(*corev1.Service) {}},
 		{"None", check.Headless()},
 	} {
-		check.It(spec.APIClusterIPKept, "stays "+c.what+" if an update leaves it out", func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIClusterIPKept, "keeps a clusterIP that is "+c.what+" when an update omits it", func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a", c.option))
 			for what, update := range map[string]func() check.Response{
 				"a PUT without cluster IPs":                     func() check.Response { return cp.Update(ctx, check.Service("a")) },
@@ -252,7 +252,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 })
 
 var _ = ginkgo.Describe("a headless Service", func() {
-	check.It(spec.APIClusterIPNone, "has None instead of an address", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPNone, "stores clusterIP None for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, option := range map[string]check.ServiceOption{
 			"singular": check.Headless(),
 			"plural":   check.WithClusterIPs(corev1.ClusterIPNone),
@@ -264,7 +264,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 		}
 	})
 
-	check.It(spec.APIHeadlessType, "cannot be created as NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHeadlessType, "rejects a new headless Service of type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, option := range map[string]check.ServiceOption{
 			"nodeport":     check.OfType(corev1.ServiceTypeNodePort),
 			"loadbalancer": typeLoadBalancer(),
@@ -274,7 +274,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 		}
 	})
 
-	check.It(spec.APIHeadlessType, "cannot be changed to NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHeadlessType, "rejects a change of a headless Service to type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
 		for _, typ := range []string{`"NodePort"`, `"LoadBalancer","loadBalancerClass":"` + typeClass + `"`} {
 			Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":`+typ+`}}`)).To(check.BeInvalid(clusterIPFields...), "type %s", typ)

@@ -49,19 +49,19 @@ func clusterIPsDemandFamilies(svc *corev1.Service, families ...corev1.IPFamily) 
 }
 
 var _ = ginkgo.Describe("clusterIPs", func() {
-	check.It(spec.APIClusterIPsAssigned, "lists the address", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsAssigned, "lists the allocated cluster IP in clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
 		svc := typeStored(ctx, cp, "a")
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
 		Expect(svc.Spec.ClusterIPs).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
-	check.It(spec.APIClusterIPsAssigned, "lists None for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsAssigned, "lists None in clusterIPs for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
 		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
-	check.It(spec.APIClusterIPsAssigned, "lists both addresses of a dual-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsAssigned, "lists both cluster IPs of a dual-stack Service in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		svc := typeStored(ctx, cp, "a")
 		if len(svc.Spec.IPFamilies) != 2 {
@@ -71,13 +71,13 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		Expect(svc.Spec.ClusterIPs[0]).To(Equal(svc.Spec.ClusterIP))
 	})
 
-	check.It(spec.APIClusterIPsFromClusterIP, "is initialized from clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsFromClusterIP, "initializes clusterIPs from the requested clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.ClusterIPs).To(Equal([]string{ip}))
 	})
 
-	check.It(spec.APIClusterIPsFirst, "is refused if it contradicts clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsFirst, "rejects clusterIPs whose first entry does not match clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		other := check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()
 		for what, set := range map[string]func(*corev1.ServiceSpec){
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsValues, "is refused with entries that are no addresses", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsValues, "rejects clusterIPs with a malformed entry or with None beside another entry", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		for _, ips := range [][]string{{"abc"}, {"10.96.0.10/24"}, {"none"}, {corev1.ClusterIPNone, ip}, {ip, corev1.ClusterIPNone}, {corev1.ClusterIPNone, corev1.ClusterIPNone}} {
 			name := cp.Name("a")
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsEmptyEntry, "never keeps an empty entry", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsEmptyEntry, "rejects an empty entry in clusterIPs or replaces it with an allocated address", func(ctx context.Context, cp *check.ControlPlane) {
 		a := typeCreate(ctx, cp, "a", `"clusterIP":"","clusterIPs":[""]`)
 		if !a.Accepted() {
 			Expect(a).To(check.BeInvalid(clusterIPFields...))
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		Expect(svc.Spec.ClusterIPs).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
-	check.It(spec.APIClusterIPsAtMostTwo, "has at most two entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsAtMostTwo, "rejects clusterIPs with more than two entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		four, six := clusterIPUnused(ctx, cp, corev1.IPv4Protocol), clusterIPUnused(ctx, cp, corev1.IPv6Protocol)
 		third := check.AddressPlus(netip.MustParseAddr(four), big.NewInt(1)).String()
 		svc := check.Service("a", check.WithClusterIPs(four, six, third), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
@@ -123,7 +123,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		typeNotStored(ctx, cp, "a")
 	})
 
-	check.It(spec.APIClusterIPsOnePerFamily, "is refused with two addresses of a family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsOnePerFamily, "rejects clusterIPs with two addresses of the same IP family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for _, family := range []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol} {
 			ip := clusterIPUnused(ctx, cp, family)
 			svc := check.Service("a", check.WithClusterIPs(ip, check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()),
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsOnePerFamily, "takes the families in either order", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsOnePerFamily, "accepts an IPv4 and an IPv6 address in clusterIPs in either order", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for name, families := range map[string][]corev1.IPFamily{
 			"four-six": {corev1.IPv4Protocol, corev1.IPv6Protocol},
 			"six-four": {corev1.IPv6Protocol, corev1.IPv4Protocol},
@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsChosen, "are the addresses that the client names", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsChosen, "assigns both addresses that the client requests in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		ips, a := clusterIPsClaim(ctx, cp, "a", cp.PrimaryFamily(), cp.OtherFamily())
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.ClusterIPs).To(Equal(ips))
@@ -153,7 +153,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsChosen, "is refused if the second address is in use or out of range", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsChosen, "rejects clusterIPs whose second address is in use or outside the Service CIDR", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
 		for what, second := range map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())} {
 			ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), second}
@@ -163,7 +163,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsMatchFamilies, "is refused if it contradicts ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsMatchFamilies, "rejects clusterIPs that do not match ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		first, second := clusterIPUnused(ctx, cp, p), clusterIPUnused(ctx, cp, o)
 		for what, options := range map[string][]check.ServiceOption{
@@ -176,7 +176,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsMatchFamilies, "says which families there are if the client does not", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsMatchFamilies, "infers ipFamilies from the requested cluster IPs when it is unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		_, a := clusterIPClaim(ctx, cp, o, func(ip string) *corev1.Service { return check.Service("one", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
@@ -186,7 +186,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		clusterIPsDemandFamilies(a.Service, o, p)
 	})
 
-	check.It(spec.APIClusterIPsPolicy, "has one entry unless the policy allows two", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsPolicy, "rejects two clusterIPs when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), clusterIPUnused(ctx, cp, cp.OtherFamily())}
 		for what, option := range map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
@@ -197,7 +197,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPsSecondaryImmutable, "cannot have its second entry replaced", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPsSecondaryImmutable, "rejects a change of the secondary address in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		ip := clusterIPUnused(ctx, cp, cp.OtherFamily())

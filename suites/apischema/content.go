@@ -57,7 +57,7 @@ func contentProtobuf() runtime.Serializer {
 }
 
 var _ = ginkgo.Describe("the content type", func() {
-	check.It(spec.APIContentJSON, "JSON is read and written",
+	check.It(spec.APIContentJSON, "accepts and returns a Service as JSON",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := objectBody(`"apiVersion":"v1","kind":"Service",`, "encoded")
 			for _, accept := range []string{"application/json", "*/*", "text/html, application/json;q=0.9"} {
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			}
 		})
 
-	check.It(spec.APIContentYaml, "YAML is read and written",
+	check.It(spec.APIContentYaml, "accepts and returns a Service as YAML",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := "# a comment\napiVersion: v1\nkind: Service\nmetadata: {name: encoded, labels: {quoted: 'yes'}}\nspec:\n  ports:\n  - port: 80\n"
 			a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), "application/yaml", "application/yaml", []byte(body))
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(cp.Get(ctx, "encoded").Service).To(And(HaveField("Labels", Equal(map[string]string{"quoted": "yes"})), HaveField("Spec", svc.Spec)))
 		})
 
-	check.It(spec.APIContentProtobuf, "protobuf is read and written without loss",
+	check.It(spec.APIContentProtobuf, "accepts and returns a Service as protobuf without losing fields",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			sent := check.Service("encoded", check.WithPorts(
 				check.Port("dns", corev1.ProtocolUDP, 53, 5353), check.Port("dns-tcp", corev1.ProtocolTCP, 53, 5354)), check.With(func(s *corev1.Service) {
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(stored.Annotations).To(Equal(sent.Annotations))
 		})
 
-	check.It(spec.APIContentProtobuf, "protobuf carries lists and refusals",
+	check.It(spec.APIContentProtobuf, "returns Service lists and error statuses as protobuf",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("encoded"))
 			const media = runtime.ContentTypeProtobuf
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(status).To(HaveField("Reason", BeEquivalentTo("NotFound")))
 		})
 
-	check.It(spec.APIContentUnsupported, "of a body may not be any other",
+	check.It(spec.APIContentUnsupported, "returns 415 Unsupported Media Type for a request with an unsupported Content-Type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("encoded"))
 			for _, c := range []struct{ method, path, media string }{
@@ -142,7 +142,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(cp.Patch(ctx, "encoded", types.MergePatchType, `{}`)).To(check.BeAccepted())
 		})
 
-	check.It(spec.APIAcceptUnsupported, "of an answer may not be any other",
+	check.It(spec.APIAcceptUnsupported, "returns 406 Not Acceptable for a request that accepts only unsupported media types",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, accept := range []string{"text/csv", "application/xml"} {
 				Expect(contentRequest(ctx, cp, http.MethodGet, objectCollection(cp), "", accept, nil).code).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)

@@ -24,7 +24,7 @@ func dryRunUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1
 }
 
 var _ = ginkgo.Describe("a dry run", func() {
-	check.It(spec.APIDryRunCreate, "of a create stores nothing",
+	check.It(spec.APIDryRunCreate, "returns the defaulted Service but stores nothing on a dry-run create",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("dry"), check.DryRun())
 			Expect(a).To(check.BeAccepted())
@@ -35,19 +35,19 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.Create(ctx, check.Service("dry"))).To(check.BeAccepted(), "the name must still be free")
 		})
 
-	check.It(spec.APIDryRunCreate, "of an update that creates stores nothing",
+	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run update of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Update(ctx, check.Service("dry"), check.DryRun())).To(check.BeAccepted())
 			objectAbsent(ctx, cp, "dry")
 		})
 
-	check.It(spec.APIDryRunCreate, "of an apply that creates stores nothing",
+	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run server-side apply of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`), check.DryRun())).To(check.BeAccepted())
 			objectAbsent(ctx, cp, applyName)
 		})
 
-	check.It(spec.APIDryRunUpdate, "of an update changes nothing",
+	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run update",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
 			changed := before.DeepCopy()
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 
-	check.It(spec.APIDryRunUpdate, "of a patch changes nothing",
+	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run patch of any type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service(applyName))
 			for patch, body := range map[types.PatchType]string{
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			}
 		})
 
-	check.It(spec.APIDryRunUpdate, "of an update with node ports that are named, and one that is not, is answered with those", check.NodePorts("30000-30063"),
+	check.It(spec.APIDryRunUpdate, "returns the requested node ports on a dry-run update that leaves another nodePort unset", check.NodePorts("30000-30063"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
 			for _, named := range [][2]int32{{30020, 30040}, {30040, 30020}, {30020, 30021}} {
@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			}
 		})
 
-	check.It(spec.APIDryRunUpdate, "of a change of the status changes nothing",
+	check.It(spec.APIDryRunUpdate, "stores nothing on a dry-run patch of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
 			a := cp.PatchStatus(ctx, "dry", `{"metadata":{"labels":{"a":"b"}}}`, check.DryRun())
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 
-	check.It(spec.APIDryRunDelete, "of a delete deletes nothing",
+	check.It(spec.APIDryRunDelete, "keeps the Service on a dry-run delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 
-	check.It(spec.APIDryRunDelete, "of a delete starts no deletion of a Service with finalizers",
+	check.It(spec.APIDryRunDelete, "sets no deletionTimestamp on a dry-run delete of a Service with finalizers",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry", check.With(func(s *corev1.Service) { s.Finalizers = []string{metadataFinalizer} })))
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.MergePatch(ctx, "dry", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		})
 
-	check.It(spec.APIDryRunDelete, "of a deletecollection deletes nothing",
+	check.It(spec.APIDryRunDelete, "keeps all Services on a dry-run deletecollection",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, second := cp.Arrange(ctx, check.Service("first")), cp.Arrange(ctx, check.Service("second"))
 			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil, check.DryRun())).To(check.BeAccepted())
@@ -123,7 +123,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			dryRunUnchanged(ctx, cp, second, "a dry run")
 		})
 
-	check.It(spec.APIDryRunSilent, "is not seen by a watch",
+	check.It(spec.APIDryRunSilent, "sends no watch event for a dry-run create, patch or delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("dry"))
 			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion})
@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			w.next("ADDED", "last") // and nothing before it
 		})
 
-	check.It(spec.APIDryRunValidation, "is refused where the request is refused",
+	check.It(spec.APIDryRunValidation, "rejects an invalid or conflicting dry-run request with the same error as a real one",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("taken"))
 			Expect(cp.Create(ctx, check.Service("invalid", check.WithPorts(check.Port("", "", 70000, 0))), check.DryRun())).To(check.BeInvalid("spec.ports[0].port"))
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.Update(ctx, svc, check.DryRun())).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict), "an update with a stale resourceVersion")
 		})
 
-	check.It(spec.APIDryRunValue, "is asked for with All alone",
+	check.It(spec.APIDryRunValue, "rejects a dryRun value other than All",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("there"))
 			some := check.Query("dryRun", "some")

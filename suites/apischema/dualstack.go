@@ -19,7 +19,7 @@ var dualStackPolicies = []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualS
 var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {
-			check.It(spec.APIDualStackUpgrade, "to "+string(policy)+" adds the second family and address "+c.where, c.on,
+			check.It(spec.APIDualStackUpgrade, "adds a second cluster IP on a change to "+string(policy)+" "+c.where, c.on,
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
 					for first, second := range map[corev1.IPFamily]corev1.IPFamily{p: o, o: p} {
@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		}
 	}
 
-	check.It(spec.APIDualStackUpgrade, "takes the families that the client spells out", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIDualStackUpgrade, "upgrades a Service to dual-stack when the update lists both ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"RequireDualStack","ipFamilies":%s}}`, ipFamiliesJSON(p, o))
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 	})
 
-	check.It(spec.APIDualStackUpgrade, "takes the second address that the client names", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIDualStackUpgrade, "assigns the requested secondary cluster IP on an upgrade to dual-stack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		var ips []string
 		var a check.Response
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		Expect(after.Spec.ClusterIPs).To(Equal(ips))
 	})
 
-	check.It(spec.APIDualStackUpgradeRefused, "changes nothing if the second address is in use or out of range", check.DualStack(),
+	check.It(spec.APIDualStackUpgradeRefused, "rejects a dual-stack upgrade whose secondary cluster IP is in use or outside the Service CIDR", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
 			before := cp.Arrange(ctx, check.Service("a"))
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 			typeUnchanged(ctx, cp, before)
 		})
 
-	check.It(spec.APIDualStackUpgradeRefused, "keeps no second address if something else is wrong", check.DualStack(),
+	check.It(spec.APIDualStackUpgradeRefused, "leaves the secondary cluster IP free when a dual-stack upgrade is rejected for another field", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a"))
 			ip := clusterIPUnused(ctx, cp, cp.OtherFamily())
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 			clusterIPFree(ctx, cp, ip)
 		})
 
-	check.It(spec.APIIPFamiliesSecondaryNeedsPolicy, "is refused without a dual-stack policy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesSecondaryNeedsPolicy, "rejects adding a second IP family or cluster IP without a dual-stack ipFamilyPolicy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		for what, patch := range map[string]string{
 			"a second family":  ipFamiliesPatch(cp.PrimaryFamily(), cp.OtherFamily()),
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {
-			check.It(spec.APIDualStackDowngrade, "from "+string(policy)+" removes the second family and frees the address "+c.where, c.on, check.Aside(spec.AllocFreedStaysFree),
+			check.It(spec.APIDualStackDowngrade, "releases the second cluster IP on a downgrade from "+string(policy)+" "+c.where, c.on, check.Aside(spec.AllocFreedStaysFree),
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
 					for first, second := range map[corev1.IPFamily]corev1.IPFamily{p: o, o: p} {
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 		}
 	}
 
-	check.It(spec.APIDualStackDowngrade, "takes the lists that the client spells out", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIDualStackDowngrade, "downgrades a Service to SingleStack when the update also shortens ipFamilies and clusterIPs", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
@@ -130,7 +130,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 	})
 
 	for _, policy := range dualStackPolicies {
-		check.It(spec.APIIPFamiliesRemovalNeedsSingleStack, "is refused while the policy is "+string(policy), check.DualStack(),
+		check.It(spec.APIIPFamiliesRemovalNeedsSingleStack, "rejects removing the secondary IP family or cluster IP while ipFamilyPolicy is "+string(policy), check.DualStack(),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(policy)))
 				Expect(before.Spec.ClusterIPs).To(HaveLen(2))
@@ -147,7 +147,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 })
 
 var _ = ginkgo.Describe("a change of the dual-stack policy", func() {
-	check.It(spec.APIDualStackPolicyChange, "keeps families and addresses", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIDualStackPolicyChange, "keeps ipFamilies and clusterIPs on a change between PreferDualStack and RequireDualStack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for from, to := range map[corev1.IPFamilyPolicy]corev1.IPFamilyPolicy{
 			corev1.IPFamilyPolicyPreferDualStack:  corev1.IPFamilyPolicyRequireDualStack,
 			corev1.IPFamilyPolicyRequireDualStack: corev1.IPFamilyPolicyPreferDualStack,

@@ -21,7 +21,7 @@ const (
 )
 
 var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
-	check.It(spec.APIDualStackEnabledExisting, "leaves Services that exist as they are", check.Exclusive(), check.OnServiceCIDR(enabledRange),
+	check.It(spec.APIDualStackEnabledExisting, "leaves existing Services unchanged when dual-stack is enabled on the cluster", check.Exclusive(), check.OnServiceCIDR(enabledRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := []*corev1.Service{
 				cp.Arrange(ctx, check.Service("default")),
@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			}
 		})
 
-	check.It(spec.APIDualStackEnabledNew, "gives new Services that prefer it two addresses", check.Exclusive(), check.OnServiceCIDR(enabledRange),
+	check.It(spec.APIDualStackEnabledNew, "allocates two cluster IPs to a new PreferDualStack Service after dual-stack is enabled", check.Exclusive(), check.OnServiceCIDR(enabledRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			becomeDualStack(ctx, cp)
 			check.Converge(ctx, "allocation from the secondary Service CIDR", rangeUsed, func(g Gomega) {

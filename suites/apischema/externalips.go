@@ -21,19 +21,19 @@ func externalIPsRefused(ctx context.Context, cp *check.ControlPlane, values ...s
 }
 
 var _ = ginkgo.Describe("external IPs", func() {
-	check.It(spec.APIExternalIPsUnmanaged, "may be shared and repeated", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsUnmanaged, "accepts externalIPs that repeat an address or share it with another Service", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Create(ctx, check.Service("one", trafficExternalIPs("192.0.2.10", "192.0.2.10")))).To(check.BeAccepted(), "a duplicate address")
 		a := cp.Create(ctx, check.Service("other", trafficExternalIPs("192.0.2.10")))
 		Expect(a).To(check.BeAccepted(), "an address of another Service")
 		Expect(a.Service.Spec.ExternalIPs).To(Equal([]string{"192.0.2.10"}))
 	})
 
-	check.It(spec.APIExternalIPsUnmanaged, "may be cluster IPs of other Services", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsUnmanaged, "accepts the cluster IP of another Service in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		owner := cp.Arrange(ctx, check.Service("owner"))
 		Expect(cp.Create(ctx, check.Service("guest", trafficExternalIPs(owner.Spec.ClusterIP)))).To(check.BeAccepted())
 	})
 
-	check.It(spec.APIExternalIPsUnmanaged, "are not taken from the Service range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsUnmanaged, "assigns a requested clusterIP that another Service lists in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		var last check.Response
 		for i := range 10 { // somebody else may take an address as soon as it is free; that all of them are taken is no accident
 			// An address that nobody has: as an external IP, that of another Service would take traffic away from it.
@@ -55,22 +55,22 @@ var _ = ginkgo.Describe("external IPs", func() {
 		Expect(last).To(check.BeAccepted(), "the cluster IP is an external IP of another Service")
 	})
 
-	check.It(spec.APIExternalIPsValues, "may be addresses of either family", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsValues, "accepts IPv4 and IPv6 addresses in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		ips := []string{"192.0.2.10", "2001:db8::10"}
 		a := cp.Create(ctx, check.Service("external", trafficExternalIPs(ips...)))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.ExternalIPs).To(Equal(ips))
 	})
 
-	check.It(spec.APIExternalIPsValues, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsValues, "rejects externalIPs that are not IP addresses", func(ctx context.Context, cp *check.ControlPlane) {
 		externalIPsRefused(ctx, cp, "", "example.com", "192.0.2.0/24", "192.0.2.256")
 	})
 
-	check.It(spec.APIExternalIPsValues, "may be no addresses that never arrive at a node", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsValues, "rejects unspecified, loopback, link-local and link-local multicast addresses in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		externalIPsRefused(ctx, cp, "0.0.0.0", "::", "127.0.0.1", "::1", "169.254.1.1", "fe80::1", "224.0.0.5", "ff02::1")
 	})
 
-	check.It(spec.APIExternalIPsStrict, "are written without leading zeros and not as IPv4 in IPv6", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalIPsStrict, "rejects externalIPs with leading zeros or in IPv4-mapped IPv6 form", func(ctx context.Context, cp *check.ControlPlane) {
 		externalIPsRefused(ctx, cp, "192.0.02.10", "::ffff:192.0.2.10")
 	})
 })

@@ -40,25 +40,25 @@ var externalNameOtherFields = map[string]func(*corev1.ServiceSpec){
 }
 
 var _ = ginkgo.Describe("externalName", func() {
-	check.It(spec.APIExternalNameRequired, "is needed to create an alias", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameRequired, "rejects a new ExternalName Service without externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Create(ctx, check.Service("a", check.ExternalName("")))).To(check.BeInvalid("spec.externalName"))
 		typeNotStored(ctx, cp, "a")
 	})
 
-	check.It(spec.APIExternalNameRequired, "is needed to change a Service to an alias", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameRequired, "rejects a change to type ExternalName without externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":"ExternalName"}}`)).To(check.BeInvalid("spec.externalName"))
 		typeUnchanged(ctx, cp, before)
 		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
 	})
 
-	check.It(spec.APIExternalNameRequired, "cannot be taken from an alias", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameRequired, "rejects removing externalName from an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"externalName":null}}`)).To(check.BeInvalid("spec.externalName"))
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APIExternalNameSyntax, "is a lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameSyntax, "accepts a lower-case hostname of up to 253 characters as externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		longest := strings.Repeat(strings.Repeat("a", 62)+".", 4) + "a" // 253 characters
 		for _, host := range []string{externalNameHost, "localhost", "a", "1.example.com", "xn--bcher-kva.example", "a-b.c-d", longest} {
 			a := cp.Create(ctx, check.Service(cp.Name("a"), check.ExternalName(host)))
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("externalName", func() {
 		}
 	})
 
-	check.It(spec.APIExternalNameTrailingDot, "may end in a dot, and keeps it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameTrailingDot, "accepts and preserves a trailing dot in externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("a", check.ExternalName(externalNameHost+".")))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.ExternalName).To(Equal(externalNameHost + "."))
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("externalName", func() {
 		Expect(changed.Service.Spec.ExternalName).To(Equal(externalNameHost + "."))
 	})
 
-	check.It(spec.APIExternalNameSyntax, "is refused if it is no lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameSyntax, "rejects a new Service whose externalName is not a lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
 		tooLong := strings.Repeat(strings.Repeat("a", 62)+".", 4) + "ab"
 		for _, host := range []string{
 			"DB.example.com", "db_1.example.com", "*.example.com", "db..example.com", ".example.com", "-db.example.com", "db-.example.com",
@@ -89,20 +89,20 @@ var _ = ginkgo.Describe("externalName", func() {
 		}
 	})
 
-	check.It(spec.APIExternalNameSyntax, "is refused by an update if it is no lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameSyntax, "rejects an update to an externalName that is not a lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"DB.example.com"}}`)).To(check.BeInvalid("spec.externalName"))
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APIExternalNameType, "is refused, or said to be ignored, on a new Service of another type", check.Claiming(spec.FeatureWarnings), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameType, "rejects or warns about externalName on a new ClusterIP or NodePort Service", check.Claiming(spec.FeatureWarnings), func(ctx context.Context, cp *check.ControlPlane) {
 		for _, option := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort)} {
 			svc := check.Service(cp.Name("a"), option, func(s *corev1.Service) { s.Spec.ExternalName = externalNameHost })
 			externalNameDemandObjection(cp.Create(ctx, svc), svc.Spec.Type)
 		}
 	})
 
-	check.It(spec.APIExternalNameType, "is refused, or said to be ignored, if it is given to a Service of another type", check.Claiming(spec.FeatureWarnings), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameType, "rejects or warns about adding externalName to a ClusterIP Service", check.Claiming(spec.FeatureWarnings), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
 		externalNameDemandObjection(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"`+externalNameHost+`"}}`), corev1.ServiceTypeClusterIP)
 	})
@@ -117,7 +117,7 @@ func externalNameDemandObjection(a check.Response, typ corev1.ServiceType) {
 var _ = ginkgo.Describe("an alias", func() {
 	for _, field := range slices.Sorted(maps.Keys(externalNameOtherFields)) {
 		set := externalNameOtherFields[field]
-		check.It(spec.APIExternalNameOtherFields, "cannot be created with "+field, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIExternalNameOtherFields, "rejects a new ExternalName Service with "+field, func(ctx context.Context, cp *check.ControlPlane) {
 			// kube-apiserver spells the path of the source ranges with a capital letter.
 			paths := []string{"spec." + field, "spec." + strings.ToUpper(field[:1]) + field[1:]}
 			svc := check.Service("a", check.ExternalName(externalNameHost), func(s *corev1.Service) { set(&s.Spec) })
@@ -130,11 +130,11 @@ var _ = ginkgo.Describe("an alias", func() {
 		what   string
 		option func(ip string) check.ServiceOption
 	}{
-		{"a cluster IP", check.WithClusterIP},
-		{"cluster IPs", func(ip string) check.ServiceOption { return check.WithClusterIPs(ip) }},
-		{"None", func(string) check.ServiceOption { return check.Headless() }},
+		{"an address in clusterIP", check.WithClusterIP},
+		{"an address in clusterIPs", func(ip string) check.ServiceOption { return check.WithClusterIPs(ip) }},
+		{"clusterIP None", func(string) check.ServiceOption { return check.Headless() }},
 	} {
-		check.It(spec.APIClusterIPExternalNameRefused, "cannot be created with "+c.what, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIClusterIPExternalNameRefused, "rejects a new ExternalName Service with "+c.what, func(ctx context.Context, cp *check.ControlPlane) {
 			ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 			svc := check.Service("a", check.ExternalName(externalNameHost), c.option(ip))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...))
@@ -142,7 +142,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		})
 	}
 
-	check.It(spec.APIIPFamiliesExternalName, "cannot be created with ipFamilies or ipFamilyPolicy", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesExternalName, "rejects a new ExternalName Service with ipFamilies or ipFamilyPolicy", func(ctx context.Context, cp *check.ControlPlane) {
 		for field, option := range map[string]check.ServiceOption{
 			"spec.ipFamilies":     check.WithFamilies(cp.PrimaryFamily()),
 			"spec.ipFamilyPolicy": check.WithPolicy(corev1.IPFamilyPolicySingleStack),
@@ -153,7 +153,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		}
 	})
 
-	check.It(spec.APIClusterIPToExternalName, "cannot be made with a new cluster IP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPToExternalName, "rejects a change to type ExternalName that also sets a new clusterIP and clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		patch := fmt.Sprintf(`{"spec":{"type":"ExternalName","externalName":%q,"clusterIP":%q,"clusterIPs":[%q]}}`, externalNameHost, ip, ip)
@@ -172,7 +172,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		{"type NodePort", check.OfType(corev1.ServiceTypeNodePort)},
 		{"type LoadBalancer", typeLoadBalancer()},
 	} {
-		check.It(spec.APIClusterIPToExternalName, "cannot be made of "+c.from+" by an update that names a new clusterIP alone", func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIClusterIPToExternalName, "rejects a change from "+c.from+" to ExternalName with a new clusterIP and no clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a", c.option))
 			ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 			changed := check.Service("a", check.ExternalName(externalNameHost), func(s *corev1.Service) {
@@ -184,7 +184,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		})
 	}
 
-	check.It(spec.APIClusterIPCleared, "loses the cluster IP, which is free again", check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPCleared, "clears and releases the cluster IP on a patch to type ExternalName", check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		object := cp.AddressObject(ctx, before.Spec.ClusterIP)
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
@@ -194,7 +194,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		clusterIPFreed(ctx, cp, before.Spec.ClusterIP, object)
 	})
 
-	check.It(spec.APIClusterIPCleared, "loses the cluster IP that the client sends back", check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPCleared, "clears and releases the cluster IP on an update to type ExternalName that still includes it", check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a"))
 		ip := svc.Spec.ClusterIP
 		object := cp.AddressObject(ctx, ip)
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		clusterIPFreed(ctx, cp, ip, object)
 	})
 
-	check.It(spec.APIClusterIPCleared, "loses both cluster IPs, which are free again", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPCleared, "clears and releases both cluster IPs of a dual-stack Service on a change to type ExternalName", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		var objects []types.UID
@@ -220,7 +220,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		}
 	})
 
-	check.It(spec.APIIPFamiliesCleared, "loses families and policy", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesCleared, "clears ipFamilies and ipFamilyPolicy on a change to type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.WithFamilies(cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
@@ -228,7 +228,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		Expect(after.Spec.IPFamilyPolicy).To(BeNil(), "ipFamilyPolicy")
 	})
 
-	check.It(spec.APIClusterIPFromExternalName, "can get a cluster IP that the client names", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPFromExternalName, "assigns the requested clusterIP on a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		var ip string
 		var a check.Response
@@ -242,14 +242,14 @@ var _ = ginkgo.Describe("an alias", func() {
 		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(Equal([]string{ip}))
 	})
 
-	check.It(spec.APIClusterIPFromExternalName, "is assigned a cluster IP if the client names none", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPFromExternalName, "allocates a cluster IP on a change from ExternalName to ClusterIP that requests none", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, ""))).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
 		clusterIPDemandAddress(after.Spec.ClusterIP)
 	})
 
-	check.It(spec.APIClusterIPFromExternalName, "can become headless", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
@@ -257,13 +257,13 @@ var _ = ginkgo.Describe("an alias", func() {
 		Expect(after.Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
-	check.It(spec.APIClusterIPFromExternalName, "can become dual-stack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a dual-stack ClusterIP Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"ipFamilyPolicy":"RequireDualStack"`))).To(check.BeAccepted())
 		clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily(), cp.OtherFamily())
 	})
 
-	check.It(spec.APIClusterIPFromExternalName, "stays one if the cluster IP that the client names is in use", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIClusterIPFromExternalName, "rejects a change from ExternalName to ClusterIP that requests a clusterIP in use", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := cp.Arrange(ctx, check.Service("other")).Spec.ClusterIP
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		a := cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`))

@@ -31,8 +31,8 @@ func healthCheckAssigned(ctx context.Context, cp *check.ControlPlane, a check.Re
 
 // healthCheckSuperfluous are updates of a Service with a health check node port after which it needs none.
 var healthCheckSuperfluous = []struct{ what, patch string }{
-	{"of the policy", `{"spec":{"externalTrafficPolicy":"Cluster"}}`},
-	{"of the type", `{"spec":{"type":"NodePort"}}`},
+	{"to externalTrafficPolicy Cluster", `{"spec":{"externalTrafficPolicy":"Cluster"}}`},
+	{"to type NodePort", `{"spec":{"type":"NodePort"}}`},
 }
 
 // healthCheckless are kinds of Services that need no health check node port.
@@ -48,7 +48,7 @@ var healthCheckless = []trafficCase{
 }
 
 var _ = ginkgo.Describe("the health check node port", func() {
-	check.It(spec.APIHealthCheckNodePortApplies, "is absent where it is not needed", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortApplies, "leaves healthCheckNodePort unset except on a LoadBalancer with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range casesOf(cp, healthCheckless) {
 			a := cp.Create(ctx, check.Service(cp.Name("unchecked"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
@@ -56,30 +56,30 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		}
 	})
 
-	check.It(spec.APIHealthCheckNodePortApplies, "is set for type LoadBalancer with policy Local", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortApplies, "sets healthCheckNodePort on a LoadBalancer Service with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Arrange(ctx, check.Service("checked", healthChecked(0))).Spec.HealthCheckNodePort).NotTo(BeZero())
 	})
 
-	check.It(spec.APIHealthCheckNodePortAssigned, "is assigned to a new Service", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortAssigned, "allocates a healthCheckNodePort from the node port range to a new Service that needs one", func(ctx context.Context, cp *check.ControlPlane) {
 		healthCheckAssigned(ctx, cp, cp.Create(ctx, check.Service("checked", healthChecked(0))), "with node ports")
 		healthCheckAssigned(ctx, cp, cp.Create(ctx, check.Service("portless", healthChecked(0), balancerAllocate(false))), "without node ports")
 	})
 
-	check.It(spec.APIHealthCheckNodePortAssigned, "is assigned by an update that makes it necessary", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortAssigned, "allocates a healthCheckNodePort when an update of type or externalTrafficPolicy requires one", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("policy", typeLoadBalancer()))
 		healthCheckAssigned(ctx, cp, cp.MergePatch(ctx, "policy", `{"spec":{"externalTrafficPolicy":"Local"}}`), "after a change of externalTrafficPolicy")
 		cp.Arrange(ctx, check.Service("type"))
 		healthCheckAssigned(ctx, cp, cp.Update(ctx, check.Service("type", healthChecked(0))), "after a type change")
 	})
 
-	check.It(spec.APIHealthCheckNodePortChosen, "is the one that the client names", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortChosen, "assigns the healthCheckNodePort that the client requests", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		a := cp.Create(ctx, check.Service("checked", healthChecked(port)))
 		healthCheckAssigned(ctx, cp, a, "requested explicitly")
 		Expect(a.Service.Spec.HealthCheckNodePort).To(Equal(port))
 	})
 
-	check.It(spec.APIHealthCheckNodePortOutOfRange, "makes the creation fail if it is out of range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortOutOfRange, "rejects a healthCheckNodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
 			svc := check.Service(cp.Name("outside"), healthChecked(port))
 			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "healthCheckNodePort %d", port)
@@ -87,13 +87,13 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		}
 	})
 
-	check.It(spec.APIHealthCheckNodePortClientError, "is told if it is out of range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortClientError, "returns a client error for a healthCheckNodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
 			Expect(cp.Create(ctx, check.Service(cp.Name("outside"), healthChecked(port)))).To(check.BeRefused(), "healthCheckNodePort %d", port)
 		}
 	})
 
-	check.It(spec.APIHealthCheckNodePortInUse, "makes the creation fail if it is in use", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortInUse, "rejects a healthCheckNodePort that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
 		owner := cp.Arrange(ctx, check.Service("owner", healthChecked(0)))
 		taken := []int32{owner.Spec.HealthCheckNodePort}
 		if cp.Claims(spec.FeatureNodePort) {
@@ -106,12 +106,12 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		}
 	})
 
-	check.It(spec.APIHealthCheckNodePortClientError, "is told if it is in use", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortClientError, "returns a client error for a healthCheckNodePort that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("owner", healthChecked(0))).Spec.HealthCheckNodePort
 		Expect(cp.Create(ctx, check.Service("second", healthChecked(taken)))).To(check.BeRefused())
 	})
 
-	check.It(spec.APIHealthCheckNodePortUnneeded, "is refused where it is not needed", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortUnneeded, "rejects a healthCheckNodePort except on a LoadBalancer with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		for _, c := range casesOf(cp, healthCheckless) {
 			svc := check.Service(cp.Name("unchecked"), c.option)
@@ -122,14 +122,14 @@ var _ = ginkgo.Describe("the health check node port", func() {
 	})
 
 	for _, change := range healthCheckSuperfluous {
-		check.It(spec.APIHealthCheckNodePortCleared, "is cleared by a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHealthCheckNodePortCleared, "clears healthCheckNodePort on a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
 			a := cp.MergePatch(ctx, "checked", change.patch)
 			Expect(a).To(check.BeAccepted())
 			Expect(a.Service.Spec.HealthCheckNodePort).To(BeZero())
 		})
 
-		check.It(spec.APIHealthCheckNodePortCleared, "is freed by a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHealthCheckNodePortCleared, "releases the healthCheckNodePort on a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
 			port := cp.FreeNodePorts(ctx, 1)[0]
 			cp.Arrange(ctx, check.Service("checked", healthChecked(port)))
 			Expect(cp.MergePatch(ctx, "checked", change.patch)).To(check.BeAccepted())
@@ -137,14 +137,14 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		})
 	}
 
-	check.It(spec.APIHealthCheckNodePortReleased, "is free when its Service is deleted", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortReleased, "releases the healthCheckNodePort when its Service is deleted", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		cp.Arrange(ctx, check.Service("checked", healthChecked(port)))
 		Expect(cp.Delete(ctx, "checked")).To(check.BeAccepted())
 		nodePortFree(ctx, cp, port, "its Service was deleted")
 	})
 
-	check.It(spec.APIHealthCheckNodePortImmutable, "cannot be changed", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortImmutable, "rejects a change of healthCheckNodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		other := cp.FreeNodePorts(ctx, 1)[0]
 		svc := cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
 		Expect(cp.Update(ctx, check.Service("checked", healthChecked(other)))).To(check.BeRefused())
@@ -152,14 +152,14 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		nodePortFree(ctx, cp, other, "the update that requested it was rejected")
 	})
 
-	check.It(spec.APIHealthCheckNodePortImmutable, "is kept by an update that leaves it out", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortImmutable, "keeps healthCheckNodePort when an update omits it", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
 		a := cp.Update(ctx, check.Service("checked", healthChecked(0)))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.HealthCheckNodePort).To(Equal(svc.Spec.HealthCheckNodePort))
 	})
 
-	check.It(spec.APIHealthCheckNodePortRefusedWhole, "is free when the Service that named it is refused", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHealthCheckNodePortRefusedWhole, "leaves the requested healthCheckNodePort free when a create is rejected", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("refused", healthChecked(port), affinityOf("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))
 		nodePortFree(ctx, cp, port, "the Service that requested it was rejected")

@@ -25,7 +25,7 @@ type dualStackCluster struct {
 // checked in both.
 var dualStackClusters = []dualStackCluster{
 	{"on a dual-stack cluster", check.DualStack()},
-	{"on a dual-stack cluster with IPv6 as the default family", func(d *check.Declaration) {
+	{"on an IPv6-primary dual-stack cluster", func(d *check.Declaration) {
 		check.DualStack()(d)
 		check.OnServiceCIDR("fd00:10:96::/112,10.96.0.0/16")(d)
 	}},
@@ -47,25 +47,25 @@ func ipFamiliesJSON(families ...corev1.IPFamily) string {
 }
 
 var _ = ginkgo.Describe("ipFamilies", func() {
-	check.It(spec.APIIPFamiliesDefault, "is the family of the cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the IP family of a single-stack cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
 		clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily())
 	})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIIPFamiliesDefault, "is the default family "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the primary IP family "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
 			clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily())
 		})
 
-		check.It(spec.APIIPFamiliesDefault, "puts the default family first "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy)))
 				clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 			}
 		})
 
-		check.It(spec.APIIPFamiliesChosen, "is the family that the client names "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesChosen, "allocates a cluster IP of the family in ipFamilies "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, family := range []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()} {
 				a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithFamilies(family)))
 				Expect(a).To(check.BeAccepted(), "ipFamilies [%s]", family)
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			}
 		})
 
-		check.It(spec.APIIPFamiliesChosen, "has the order that the client names "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesChosen, "allocates clusterIPs in the order of ipFamilies "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			for _, families := range [][]corev1.IPFamily{{p, o}, {o, p}} {
 				for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		})
 	}
 
-	check.It(spec.APIIPFamiliesNotConfigured, "is refused with a family that the cluster does not have", check.SingleStack(),
+	check.It(spec.APIIPFamiliesNotConfigured, "rejects ipFamilies with an IP family that the cluster does not have", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			prefer := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			}
 		})
 
-	check.It(spec.APIIPFamiliesPolicy, "has one entry unless the policy allows two", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesPolicy, "rejects two ipFamilies when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for what, option := range map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		}
 	})
 
-	check.It(spec.APIIPFamiliesValues, "is refused with anything but IPv4 and IPv6", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesValues, "rejects ipFamilies with a value other than IPv4 or IPv6", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, family := range []corev1.IPFamily{"IPv5", "ipv4", "IPV6", "inet", ""} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithFamilies(family)))).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies [%q]", family)
@@ -120,13 +120,13 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		}
 	})
 
-	check.It(spec.APIIPFamiliesAtMostTwo, "is refused with a family twice", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies that list the same IP family twice", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := check.Service("a", check.WithFamilies(cp.PrimaryFamily(), cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...))
 		typeNotStored(ctx, cp, "a")
 	})
 
-	check.It(spec.APIIPFamiliesAtMostTwo, "is refused with three entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies with three entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		for _, families := range [][]corev1.IPFamily{{p, o, p}, {p, o, o}} {
 			svc := check.Service("a", check.WithFamilies(families...), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
@@ -135,13 +135,13 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		}
 	})
 
-	check.It(spec.APIIPFamiliesPrimaryImmutable, "cannot be replaced", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects a change of the IP family of a single-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", ipFamiliesPatch(cp.OtherFamily()))).To(check.BeInvalid())
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APIIPFamiliesPrimaryImmutable, "cannot be swapped", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects swapping the ipFamilies of a dual-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APIIPFamiliesPrimaryImmutable, "cannot lose its first entry with the policy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects a downgrade to SingleStack that keeps only the secondary IP family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":%s}}`, ipFamiliesJSON(cp.OtherFamily()))
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
@@ -164,13 +164,13 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 })
 
 var _ = ginkgo.Describe("the families of a headless Service", func() {
-	check.It(spec.APIHeadlessFamilies, "are that of the cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHeadlessFamilies, "defaults a headless Service to SingleStack and the IP family of a single-stack cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
 		headlessDemandFamilies(typeStored(ctx, cp, "a"), corev1.IPFamilyPolicySingleStack, cp.PrimaryFamily())
 	})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIHeadlessFamilies, "follow policy and families "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHeadlessFamilies, "honors ipFamilyPolicy and ipFamilies of a headless Service "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			single, prefer, require := corev1.IPFamilyPolicySingleStack, corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack
 			headlessDemandFamilies(cp.Arrange(ctx, check.Service("default", check.Headless())), single, p)
@@ -180,26 +180,26 @@ var _ = ginkgo.Describe("the families of a headless Service", func() {
 		})
 	}
 
-	check.It(spec.APIHeadlessSelectorlessFamilies, "are both without selector on a single-stack cluster", check.SingleStack(),
+	check.It(spec.APIHeadlessSelectorlessFamilies, "defaults a selectorless headless Service to RequireDualStack on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), headlessSelectorless()))
 			headlessDemandFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
 		})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIHeadlessSelectorlessFamilies, "are both without selector "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHeadlessSelectorlessFamilies, "defaults a selectorless headless Service to RequireDualStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), headlessSelectorless()))
 			headlessDemandFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
 		})
 	}
 
-	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "cannot be replaced", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "rejects a change of the primary IP family of a headless Service with a selector", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
 		Expect(cp.MergePatch(ctx, "a", ipFamiliesPatch(cp.OtherFamily()))).To(check.BeInvalid())
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "stay if an update leaves them out", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "keeps the ipFamilies of a headless Service when an update omits them", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless(), check.WithFamilies(cp.OtherFamily())))
 		a := cp.Update(ctx, check.Service("a", check.Headless()))
 		Expect(a).To(check.BeAccepted())

@@ -23,7 +23,7 @@ func ipFamilyPolicyDemand(svc *corev1.Service, policy corev1.IPFamilyPolicy) {
 
 var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	for _, c := range append([]dualStackCluster{{"on a single-stack cluster", check.SingleStack()}}, dualStackClusters...) {
-		check.It(spec.APIIPFamilyPolicyDefault, "is SingleStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamilyPolicyDefault, "defaults ipFamilyPolicy to SingleStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
 			svc := typeStored(ctx, cp, "a")
 			ipFamilyPolicyDemand(svc, corev1.IPFamilyPolicySingleStack)
@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		})
 	}
 
-	check.It(spec.APIIPFamilyPolicyKept, "stays dual-stack if an update leaves it out", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamilyPolicyKept, "keeps a Service dual-stack when an update omits ipFamilyPolicy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 			name := cp.Name("a")
 			before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(policy)))
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIIPFamilyPolicyKept, "stays of the other family if an update leaves it out", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamilyPolicyKept, "keeps a SingleStack Service in the secondary IP family when an update omits ipFamilyPolicy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithFamilies(cp.OtherFamily())))
 		a := cp.Update(ctx, check.Service("a"))
 		Expect(a).To(check.BeAccepted())
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs))
 	})
 
-	check.It(spec.APIIPFamilyPolicyValues, "is one of three", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamilyPolicyValues, "accepts ipFamilyPolicy SingleStack, PreferDualStack and RequireDualStack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.IPFamilyPolicy{
 			corev1.IPFamilyPolicySingleStack, corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack,
 		} {
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIIPFamilyPolicyValues, "is refused if it is none of the three", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamilyPolicyValues, "rejects an ipFamilyPolicy other than SingleStack, PreferDualStack or RequireDualStack", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.IPFamilyPolicy{"Bogus", "singlestack", "DualStack", "PreferDualstack", ""} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithPolicy(policy)))).To(check.BeInvalid("spec.ipFamilyPolicy"), "ipFamilyPolicy %q", policy)
@@ -71,13 +71,13 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		}
 	})
 
-	check.It(spec.APISingleStack, "of SingleStack gives one address", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISingleStack, "allocates one cluster IP to a SingleStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		single := check.WithPolicy(corev1.IPFamilyPolicySingleStack)
 		clusterIPsDemandFamilies(cp.Arrange(ctx, check.Service("default", single)), cp.PrimaryFamily())
 		clusterIPsDemandFamilies(cp.Arrange(ctx, check.Service("other", single, check.WithFamilies(cp.OtherFamily()))), cp.OtherFamily())
 	})
 
-	check.It(spec.APIPreferDualStack, "of PreferDualStack gives an address of each family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPreferDualStack, "allocates a cluster IP of each family to a PreferDualStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 		clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 		for _, ip := range svc.Spec.ClusterIPs {
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIPreferDualStackOnSingleStack, "of PreferDualStack gives one address where there is one family", check.SingleStack(),
+	check.It(spec.APIPreferDualStackOnSingleStack, "allocates one cluster IP to a PreferDualStack Service on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 			Expect(a).To(check.BeAccepted())
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			clusterIPsDemandFamilies(a.Service, cp.PrimaryFamily())
 		})
 
-	check.It(spec.APIPreferDualStackOnSingleStack, "can be changed to PreferDualStack where there is one family", check.SingleStack(),
+	check.It(spec.APIPreferDualStackOnSingleStack, "accepts a change to PreferDualStack on a single-stack cluster and keeps clusterIPs", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a"))
 			a := cp.MergePatch(ctx, "a", ipFamilyPolicyPatch(corev1.IPFamilyPolicyPreferDualStack))
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs))
 		})
 
-	check.It(spec.APIRequireDualStack, "of RequireDualStack gives an address of each family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIRequireDualStack, "allocates a cluster IP of each family to a RequireDualStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 		for _, ip := range svc.Spec.ClusterIPs {
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIRequireDualStackOnSingleStack, "of RequireDualStack is refused where there is one family", check.SingleStack(),
+	check.It(spec.APIRequireDualStackOnSingleStack, "rejects a new RequireDualStack Service on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			require := check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
 			for name, options := range map[string][]check.ServiceOption{
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			}
 		})
 
-	check.It(spec.APIRequireDualStackOnSingleStack, "cannot be changed to RequireDualStack where there is one family", check.SingleStack(),
+	check.It(spec.APIRequireDualStackOnSingleStack, "rejects a change to RequireDualStack on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a"))
 			Expect(cp.MergePatch(ctx, "a", ipFamilyPolicyPatch(corev1.IPFamilyPolicyRequireDualStack))).To(check.BeInvalid("spec.ipFamilyPolicy"))
@@ -132,7 +132,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIDualStackCompletesFamilies, "adds the family that is missing "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIDualStackCompletesFamilies, "adds the missing family to ipFamilies of a dual-stack Service "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				for first, second := range map[corev1.IPFamily]corev1.IPFamily{p: o, o: p} {

@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("a list", func() {
 	labels := func(selector string) check.RequestOption { return check.Query("labelSelector", selector) }
 	fields := func(selector string) check.RequestOption { return check.Query("fieldSelector", selector) }
 
-	check.It(spec.APIListNamespace, "holds the Services of its namespace",
+	check.It(spec.APIListNamespace, "lists only the Services of the requested namespace",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("here"))
@@ -52,7 +52,7 @@ var _ = ginkgo.Describe("a list", func() {
 			Expect(listNames(listPart(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items)).To(Equal([]string{"there"}))
 		})
 
-	check.It(spec.APIListNamespace, "holds the Services of all namespaces",
+	check.It(spec.APIListNamespace, "lists Services across all namespaces",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("here"))
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("a list", func() {
 			Expect(listNames(of)).To(ConsistOf("here", "there"))
 		})
 
-	check.It(spec.APIListLabels, "holds the Services that match its label selector",
+	check.It(spec.APIListLabels, "lists only the Services that match a labelSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("red", metadataLabelled("team", "red")))
 			cp.Arrange(ctx, check.Service("blue", metadataLabelled("team", "blue")))
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("a list", func() {
 			}
 		})
 
-	check.It(spec.APIListFields, "holds the Services that match its field selector",
+	check.It(spec.APIListFields, "lists only the Services that match a fieldSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			plain := cp.Arrange(ctx, check.Service("plain"))
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("a list", func() {
 			}
 		})
 
-	check.It(spec.APIListFieldsUnsupported, "refuses a selector on another field",
+	check.It(spec.APIListFieldsUnsupported, "rejects a fieldSelector on an unsupported field",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, selector := range []string{"spec.sessionAffinity=None", "metadata.uid=1", "unheardOf=1"} {
 				a := cp.Do(ctx, http.MethodGet, objectCollection(cp), "", nil, fields(selector))
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("a list", func() {
 			}
 		})
 
-	check.It(spec.APIListChunks, "comes in parts that hold each Service once",
+	check.It(spec.APIListChunks, "returns each Service exactly once in a list paginated with limit and continue",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			want := []string{}
 			for i := range 5 {
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("a list", func() {
 			Expect(got).To(Equal(want))
 		})
 
-	check.It(spec.APIListContinueInvalid, "refuses a continue token that no list gave",
+	check.It(spec.APIListContinueInvalid, "rejects a list request with an invalid continue token",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, token := range []string{"nonsense", "e30"} {
 				a := cp.Do(ctx, http.MethodGet, objectCollection(cp), "", nil, check.Query("limit", "1"), check.Query("continue", token))

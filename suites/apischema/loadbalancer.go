@@ -57,14 +57,14 @@ func balancerClears(a check.Response, path string, kind corev1.ServiceType) {
 }
 
 var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
-	check.It(spec.APILoadBalancerNodePortsDefault, "is true if it is not set", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsDefault, "defaults allocateLoadBalancerNodePorts to true and allocates node ports", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer()))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.AllocateLoadBalancerNodePorts).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
 		nodePortsAssigned(cp, a.Service)
 	})
 
-	check.It(spec.APILoadBalancerNodePortsDefault, "is true if it is set to null", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsDefault, "resets allocateLoadBalancerNodePorts to true when a patch sets it to null", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer(), balancerAllocate(false)))
 		a := cp.MergePatch(ctx, "balanced", `{"spec":{"allocateLoadBalancerNodePorts":null}}`)
 		Expect(a).To(check.BeAccepted())
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		nodePortsAssigned(cp, a.Service)
 	})
 
-	check.It(spec.APILoadBalancerNodePortsDisabled, "set to false assigns no node ports", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsDisabled, "allocates no node ports when allocateLoadBalancerNodePorts is false", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer(), balancerAllocate(false)))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.AllocateLoadBalancerNodePorts).To(HaveValue(BeFalse()), "allocateLoadBalancerNodePorts is true")
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		}
 	})
 
-	check.It(spec.APILoadBalancerNodePortsExplicit, "does not touch node ports that are named", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsExplicit, "assigns a requested nodePort whether allocateLoadBalancerNodePorts is true or false", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		for i, allocate := range []bool{false, true} {
 			a := cp.Create(ctx, check.Service(cp.Name("balanced"), nodePortsOf(0, ports[i]), typeLoadBalancer(), balancerAllocate(allocate)))
@@ -92,14 +92,14 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		nodePortTaken(ctx, cp, ports[0], "a LoadBalancer Service uses it")
 	})
 
-	check.It(spec.APILoadBalancerNodePortsDisabledLater, "set to false leaves node ports that are there", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsDisabledLater, "keeps existing node ports when allocateLoadBalancerNodePorts changes to false", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		a := cp.MergePatch(ctx, "balanced", `{"spec":{"allocateLoadBalancerNodePorts":false}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.Ports).To(Equal(svc.Spec.Ports))
 	})
 
-	check.It(spec.APILoadBalancerNodePortsType, "is refused on other types", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsType, "rejects allocateLoadBalancerNodePorts on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			for _, allocate := range []bool{false, true} {
 				a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), balancerAllocate(allocate)))
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		}
 	})
 
-	check.It(spec.APILoadBalancerNodePortsCleared, "is cleared by a change to another type", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerNodePortsCleared, "clears allocateLoadBalancerNodePorts on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)
@@ -119,39 +119,39 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 })
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
-	check.It(spec.APILoadBalancerClassMeaning, "comes back as it was set", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("classified", typeLoadBalancer()))
 		Expect(typeStored(ctx, cp, svc.Name).Spec.LoadBalancerClass).To(HaveValue(Equal(typeClass)))
 	})
 
-	check.It(spec.APILoadBalancerClassMeaning, "is absent unless it is set", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassMeaning, "leaves loadBalancerClass unset by default", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("unclassified", check.OfType(corev1.ServiceTypeLoadBalancer)), check.DryRun())
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.LoadBalancerClass).To(BeNil())
 	})
 
-	check.It(spec.APILoadBalancerClassSyntax, "may be whatever has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassSyntax, "accepts a loadBalancerClass that has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, class := range []string{"internal-vip", "example.com/internal-vip", "UPPER", "a_b.c", strings.Repeat("a", 63)} {
 			a := cp.Create(ctx, check.Service(cp.Name("class"), typeLoadBalancer(), balancerClass(class)), check.DryRun())
 			Expect(a).To(check.BeAccepted(), "loadBalancerClass %q", class)
 		}
 	})
 
-	check.It(spec.APILoadBalancerClassSyntax, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassSyntax, "rejects a loadBalancerClass that does not have the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, class := range []string{"", "a b", "/x", "a/", "a/b/c", "Upper.com/x", "-a", strings.Repeat("a", 64)} {
 			a := cp.Create(ctx, check.Service(cp.Name("class"), typeLoadBalancer(), balancerClass(class)))
 			Expect(a).To(check.BeInvalid(balancerClassPath), "loadBalancerClass %q", class)
 		}
 	})
 
-	check.It(spec.APILoadBalancerClassType, "is refused on other types", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassType, "rejects loadBalancerClass on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), balancerClass(typeClass)))
 			Expect(a).To(check.BeInvalid(balancerClassPath), "type %s", kind)
 		}
 	})
 
-	check.It(spec.APILoadBalancerClassWhenSet, "can be set when the Service becomes a load balancer", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassWhenSet, "accepts loadBalancerClass in an update that changes the type to LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("becoming"), check.OfType(kind)))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+typeClass+`"}}`)
@@ -160,14 +160,14 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		}
 	})
 
-	check.It(spec.APILoadBalancerClassWhenSet, "cannot be set once the Service is a load balancer", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
 		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+typeClass+`"}}`)
 		Expect(a).To(check.BeInvalid(balancerClassPath))
 		Expect(typeStored(ctx, cp, svc.Name).Spec.LoadBalancerClass).To(BeNil())
 	})
 
-	check.It(spec.APILoadBalancerClassImmutable, "can neither be changed nor removed", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassImmutable, "rejects changing or removing the loadBalancerClass of a LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		for _, class := range []string{`"service-conformance.example/other"`, `null`} {
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":`+class+`}}`)
@@ -176,7 +176,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		typeUnchanged(ctx, cp, svc)
 	})
 
-	check.It(spec.APILoadBalancerClassCleared, "is cleared by a change to another type", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassCleared, "clears loadBalancerClass on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)
@@ -187,35 +187,35 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 })
 
 var _ = ginkgo.Describe("other fields of a load balancer", func() {
-	check.It(spec.APILoadBalancerIP, "include loadBalancerIP, which is kept", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerIP, "stores loadBalancerIP as it was set", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := check.Service("balanced", typeLoadBalancer())
 		svc.Spec.LoadBalancerIP = "192.0.2.10"
 		Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		Expect(typeStored(ctx, cp, svc.Name).Spec.LoadBalancerIP).To(Equal("192.0.2.10"))
 	})
 
-	check.It(spec.APILoadBalancerSourceRanges, "include source ranges, which are CIDRs", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerSourceRanges, "accepts IPv4 and IPv6 CIDRs in loadBalancerSourceRanges", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("ranges", typeLoadBalancer(), balancerRanges("10.0.0.0/8", " 192.0.2.0/24 ", "2001:db8::/32", "0.0.0.0/0")))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.LoadBalancerSourceRanges).To(HaveLen(4))
 	})
 
-	check.It(spec.APILoadBalancerSourceRanges, "refuse source ranges that are no CIDRs", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerSourceRanges, "rejects loadBalancerSourceRanges that are not CIDRs", func(ctx context.Context, cp *check.ControlPlane) {
 		balancerRangesRefused(ctx, cp, "10.0.0.1", "10.0.0.0/33", "2001:db8::/129", "anywhere", "")
 	})
 
-	check.It(spec.APILoadBalancerSourceRangesStrict, "refuse source ranges with host bits, leading zeros and IPv4 in IPv6", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerSourceRangesStrict, "rejects loadBalancerSourceRanges with host bits, leading zeros or IPv4-mapped IPv6 addresses", func(ctx context.Context, cp *check.ControlPlane) {
 		balancerRangesRefused(ctx, cp, "10.0.0.1/8", "010.0.0.0/8", "::ffff:10.0.0.0/104")
 	})
 
-	check.It(spec.APILoadBalancerSourceRangesType, "refuse source ranges on other types", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerSourceRangesType, "rejects loadBalancerSourceRanges on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), balancerRanges("10.0.0.0/8")))
 			Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges", "spec.LoadBalancerSourceRanges"), "type %s", kind)
 		}
 	})
 
-	check.It(spec.APILoadBalancerMixedProtocols, "may include ports of different protocols", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerMixedProtocols, "accepts a LoadBalancer Service with ports of different protocols", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("mixed", typeLoadBalancer(), check.WithPorts(
 			check.Port("http", corev1.ProtocolTCP, 80, 0), check.Port("quic", corev1.ProtocolUDP, 443, 0), check.Port("signal", corev1.ProtocolSCTP, 2905, 0))))
 		Expect(a).To(check.BeAccepted())

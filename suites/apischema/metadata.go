@@ -25,7 +25,7 @@ func metadataLabelled(key, value string) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("the metadata", func() {
-	check.It(spec.APIMetadataPreserved, "comes back as it was set",
+	check.It(spec.APIMetadataPreserved, "stores labels, annotations, finalizers and ownerReferences as they were set",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			owner := cp.Arrange(ctx, check.Service("owner"))
 			svc := check.Service("metadata", check.With(func(s *corev1.Service) {
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.MergePatch(ctx, "metadata", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		})
 
-	check.It(spec.APISystemMetadata, "has a uid, a creation time and a resourceVersion of the server",
+	check.It(spec.APISystemMetadata, "sets uid, creationTimestamp and resourceVersion itself when it creates a Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			long := metav1.Date(2001, 2, 3, 4, 5, 6, 0, metav1.Now().UTC().Location())
 			sent := func(name string) *corev1.Service {
@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(second.UID).NotTo(Equal(first.UID))
 		})
 
-	check.It(spec.APIUidImmutable, "keeps its uid",
+	check.It(spec.APIUidImmutable, "rejects a change of metadata.uid",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("uid"))
 			uid := svc.UID
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Get(ctx, "uid").Service).To(HaveField("UID", uid))
 		})
 
-	check.It(spec.APIGenerateName, "gets different names from the same generateName",
+	check.It(spec.APIGenerateName, "generates distinct names from the same generateName",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			seen := map[string]bool{}
 			for range 3 {
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			}
 		})
 
-	check.It(spec.APIGenerateName, "gets a name of at most 63 characters from a long generateName",
+	check.It(spec.APIGenerateName, "generates a name of at most 63 characters from a long generateName",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			long := strings.Repeat("m", 62) + "-"
 			svc := cp.Arrange(ctx, check.Service("", check.With(func(s *corev1.Service) { s.GenerateName, s.Spec.Selector = long, nil })))
@@ -90,21 +90,21 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(len(svc.Name)).To(BeNumerically("<=", 63), "name %q", svc.Name)
 		})
 
-	check.It(spec.APINameRequired, "needs a name or generateName",
+	check.It(spec.APINameRequired, "rejects an ExternalName Service without name or generateName",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, check.Service("", check.ExternalName("example.com")))).To(check.BeInvalid("metadata.name"))
 			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
 	// On a small range, for an implementation that takes the address first may try all of them.
-	check.It(spec.APINameRequired, "needs a name or generateName where an address is allocated", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
+	check.It(spec.APINameRequired, "rejects a ClusterIP Service without name or generateName", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			Expect(a).To(check.BeInvalid()) // the field is that of the address where the allocation fails first
 			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
-	check.It(spec.APINameUnique, "has a name that is unique in its namespace",
+	check.It(spec.APINameUnique, "rejects a Service name in use in the same namespace but accepts it in another",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("unique"))
 			Expect(cp.Create(ctx, check.Service("unique"))).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonAlreadyExists))
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Create(ctx, check.Service("unique", check.InNamespace(cp.NewNamespace(ctx))))).To(check.BeAccepted(), "in another namespace")
 		})
 
-	check.It(spec.APINameMatchesUrl, "has the name of the URL",
+	check.It(spec.APINameMatchesUrl, "rejects an update whose metadata.name differs from the name in the URL",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("url"))
 			body := objectBody(`"apiVersion":"v1","kind":"Service",`, "other")
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Get(ctx, "url")).To(check.BeAccepted())
 		})
 
-	check.It(spec.APINameMatchesUrl, "has the namespace of the URL",
+	check.It(spec.APINameMatchesUrl, "rejects a create whose metadata.namespace differs from the namespace in the URL",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			elsewhere := cp.NewNamespace(ctx)
 			body := fmt.Appendf(nil, `{"metadata":{"name":"url","namespace":%q},"spec":{"ports":[{"port":80}]}}`, elsewhere)
@@ -132,13 +132,13 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "in the namespace given in the request body")
 		})
 
-	check.It(spec.APINamespaceExists, "names a namespace that exists",
+	check.It(spec.APINamespaceExists, "rejects a Service in a namespace that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("homeless", check.InNamespace(cp.Namespace()+"-missing")))
 			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound))
 		})
 
-	check.It(spec.APILabelSyntax, "has labels of label syntax",
+	check.It(spec.APILabelSyntax, "rejects labels with an invalid key or value",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for key, value := range map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)} {
 				Expect(cp.Create(ctx, check.Service("labels", metadataLabelled(key, value)))).To(check.BeInvalid("metadata.labels"), "label %q=%q", key, value)
@@ -148,7 +148,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.MergePatch(ctx, "labels", `{"metadata":{"labels":{"with space":"v"}}}`)).To(check.BeInvalid("metadata.labels"), "in an update")
 		})
 
-	check.It(spec.APIAnnotationSyntax, "has annotations whose keys have the syntax of label keys",
+	check.It(spec.APIAnnotationSyntax, "requires annotation keys to have the syntax of label keys",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			annotated := func(key string) check.ServiceOption {
 				return check.With(func(s *corev1.Service) { s.Annotations = map[string]string{key: "any value: {} \n"} })
@@ -161,7 +161,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.MergePatch(ctx, "annotated", `{"metadata":{"annotations":{"with space":"v"}}}`)).To(check.BeInvalid("metadata.annotations"), "in an update")
 		})
 
-	check.It(spec.APIAnnotationsSize, "has annotations of 256 KiB at most",
+	check.It(spec.APIAnnotationsSize, "limits the total size of annotations to 256 KiB",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const limit = 256 << 10
 			annotated := func(bytes int) check.ServiceOption {
@@ -174,7 +174,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Create(ctx, check.Service("large", annotated(limit)))).To(check.BeAccepted(), "exactly at the size limit")
 		})
 
-	check.It(spec.APIOwnerOneController, "has one managing controller at most",
+	check.It(spec.APIOwnerOneController, "rejects ownerReferences with more than one controller",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			// Owners exist: a cluster deletes what belongs to nothing.
 			owners := []*corev1.Service{cp.Arrange(ctx, check.Service("a")), cp.Arrange(ctx, check.Service("b"))}
@@ -193,7 +193,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Update(ctx, check.Service("owned", owned(true, true)))).To(check.BeInvalid("metadata.ownerReferences"), "in an update")
 		})
 
-	check.It(spec.APIFinalizerQualified, "has finalizers with a domain",
+	check.It(spec.APIFinalizerQualified, "requires finalizers to be standard or domain-qualified names",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, finalizer := range []string{"unqualified", "example.com/with space", "/"} {
 				a := cp.Create(ctx, check.Service("finalizer", check.With(func(s *corev1.Service) { s.Finalizers = []string{finalizer} })))
@@ -207,7 +207,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.MergePatch(ctx, "finalizer", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		})
 
-	check.It(spec.APIFinalizerHolds, "keeps a deleted Service until its finalizers are gone",
+	check.It(spec.APIFinalizerHolds, "keeps a deleted Service until its finalizers are removed",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("held", check.With(func(s *corev1.Service) { s.Finalizers = []string{metadataFinalizer} })))
 			Expect(cp.Delete(ctx, "held")).To(check.BeAccepted())
@@ -221,7 +221,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 })
 
 var _ = ginkgo.Describe("concurrent change", func() {
-	check.It(spec.APIStaleUpdate, "refuses an update of an older state",
+	check.It(spec.APIStaleUpdate, "returns 409 Conflict for an update with a stale resourceVersion",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			stale := cp.Arrange(ctx, check.Service("stale"))
 			Expect(cp.MergePatch(ctx, "stale", `{"spec":{"selector":{"app":"newer"}}}`)).To(check.BeAccepted())
@@ -234,7 +234,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.Update(ctx, current)).To(check.BeAccepted(), "with the current resourceVersion")
 		})
 
-	check.It(spec.APIStalePatch, "refuses a patch of an older state",
+	check.It(spec.APIStalePatch, "returns 409 Conflict for a patch with a stale resourceVersion",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			stale := cp.Arrange(ctx, check.Service("stale"))
 			Expect(cp.MergePatch(ctx, "stale", `{"spec":{"selector":{"app":"newer"}}}`)).To(check.BeAccepted())
@@ -245,7 +245,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.Get(ctx, "stale").Service).To(HaveField("Spec.Selector", HaveKeyWithValue("app", "newer")))
 		})
 
-	check.It(spec.APIUnconditionalUpdate, "takes an update without a resourceVersion",
+	check.It(spec.APIUnconditionalUpdate, "accepts an update without a resourceVersion unconditionally",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("unconditional"))
 			Expect(cp.MergePatch(ctx, "unconditional", `{"spec":{"selector":{"app":"newer"}}}`)).To(check.BeAccepted())
@@ -254,7 +254,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.Get(ctx, "unconditional").Service).To(HaveField("Spec.Selector", HaveKeyWithValue("app", "last")))
 		})
 
-	check.It(spec.APIResourceVersionChanges, "gives every changed state a version of its own",
+	check.It(spec.APIResourceVersionChanges, "assigns a new resourceVersion on every change to a Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			seen := []string{cp.Arrange(ctx, check.Service("version")).ResourceVersion}
 			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"selector":{"app":"other"}}}`} {
@@ -269,7 +269,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.Get(ctx, "version").Service).To(HaveField("ResourceVersion", a.Service.ResourceVersion))
 		})
 
-	check.It(spec.APIResourceVersionChanges, "leaves the version when nothing changes",
+	check.It(spec.APIResourceVersionChanges, "keeps the resourceVersion when an update or patch changes nothing",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("version"))
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
@@ -277,14 +277,14 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.Get(ctx, "version").Service).To(HaveField("ResourceVersion", svc.ResourceVersion))
 		})
 
-	check.It(spec.APIResourceVersionOnCreate, "refuses a new Service with a resourceVersion",
+	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service with a resourceVersion",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("versioned", check.With(func(s *corev1.Service) { s.ResourceVersion = "1" })))
 			Expect(a).NotTo(check.BeAccepted())
 			objectAbsent(ctx, cp, "versioned")
 		})
 
-	check.It(spec.APIResourceVersionOnCreate, "refuses a new Service whose resourceVersion is 0 or no number",
+	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service whose resourceVersion is 0 or not a number",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for name, version := range map[string]string{"zero": "0", "text": "abc"} {
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
@@ -293,7 +293,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			}
 		})
 
-	check.It(spec.APIResourceVersionClientError, "calls a version that is no number the mistake of the client",
+	check.It(spec.APIResourceVersionClientError, "returns a client error for a resourceVersion that is not a number",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("version"))
 			changed := svc.DeepCopy()
@@ -303,7 +303,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(cp.Do(ctx, http.MethodGet, cp.Path("version"), "", nil, check.Query("resourceVersion", "abc"))).To(check.BeRefused(), "a GET request")
 		})
 
-	check.It(spec.APIConcurrentPatches, "loses none of many patches",
+	check.It(spec.APIConcurrentPatches, "applies all of several concurrent patches to one Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const patches = 8
 			cp.Arrange(ctx, check.Service("shared"))
@@ -317,7 +317,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			}
 		})
 
-	check.It(spec.APIDeletePreconditions, "deletes only the object that the preconditions name",
+	check.It(spec.APIDeletePreconditions, "deletes a Service only if its uid and resourceVersion match the preconditions",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("precious"))
 			deletion := func(preconditions string) check.Response {

@@ -18,7 +18,7 @@ func namesService(name string) *corev1.Service {
 }
 
 var _ = ginkgo.Describe("a name", func() {
-	check.It(spec.APINameLabel, "may be any DNS label",
+	check.It(spec.APINameLabel, "accepts a Service name that is a DNS label",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{"a", "with-dash", "a--b", "a1", "z9-z", strings.Repeat("l", 63)} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeAccepted(), "name %q", name)
@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("a name", func() {
 			}
 		})
 
-	check.It(spec.APINameLabel, "may be nothing but a DNS label",
+	check.It(spec.APINameLabel, "rejects a Service name that is not a DNS label",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{strings.Repeat("l", 64), "-dash", "dash-", "-", "Upper", "with.dot", "under_score", "with space", "ünïcode", "*"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeInvalid("metadata.name"), "name %q", name)
@@ -34,14 +34,14 @@ var _ = ginkgo.Describe("a name", func() {
 			Expect(cp.List(ctx)).To(BeEmpty(), "rejected Services must not be stored")
 		})
 
-	check.It(spec.APINameLeadingDigit, "may begin with a digit", check.Versions(">=1.36"),
+	check.It(spec.APINameLeadingDigit, "accepts a Service name that begins with a digit", check.Versions(">=1.36"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{"1", "0abc", "9-9"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeAccepted(), "name %q", name)
 			}
 		})
 
-	check.It(spec.APINameLeadingDigit, "begins with a letter", check.Versions("<1.36"),
+	check.It(spec.APINameLeadingDigit, "rejects a Service name that begins with a digit", check.Versions("<1.36"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{"1", "0abc", "9-9"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeInvalid("metadata.name"), "name %q", name)

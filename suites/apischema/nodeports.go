@@ -66,7 +66,7 @@ func nodePortsOutside(cp *check.ControlPlane) []int32 {
 }
 
 var _ = ginkgo.Describe("a node port that nobody names", func() {
-	check.It(spec.APINodePortAssigned, "is assigned to each port of a new Service", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortAssigned, "allocates a node port to each port of a new NodePort or LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer()} {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("new"), nodePortsOf(0, 0, 0), o))
 			nodePortsAssigned(cp, svc)
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("a node port that nobody names", func() {
 		}
 	})
 
-	check.It(spec.APINodePortAssigned, "is assigned by an update that makes it necessary", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortAssigned, "allocates a node port when an update changes the type to NodePort or adds a port", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("late"))
 		svc.Spec.Type = corev1.ServiceTypeNodePort
 		changed := cp.Update(ctx, svc)
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("a node port that nobody names", func() {
 })
 
 var _ = ginkgo.Describe("a node port that the client names", func() {
-	check.It(spec.APINodePortChosen, "is used", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortChosen, "assigns the nodePort that the client requests on create", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		a := cp.Create(ctx, check.Service("chosen", nodePortsOf(ports[0], 0, ports[1])))
 		Expect(a).To(check.BeAccepted())
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		nodePortsAssigned(cp, a.Service)
 	})
 
-	check.It(spec.APINodePortChosen, "is used by an update that leaves another one to the server", check.NodePorts("30000-30063"),
+	check.It(spec.APINodePortChosen, "assigns the requested nodePort in an update that also needs a dynamically allocated one", check.NodePorts("30000-30063"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
 			cp.Arrange(ctx, check.Service("filler", nodePortsOf(make([]int32, last-first-2)...)))
@@ -130,14 +130,14 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 			}
 		})
 
-	check.It(spec.APINodePortOutOfRange, "is refused by a create if it is out of range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortOutOfRange, "rejects a new Service with a nodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
 			svc := check.Service(cp.Name("outside"), nodePortOf(port))
 			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "node port %d", port)
 		}
 	})
 
-	check.It(spec.APINodePortOutOfRange, "is refused by an update if it is out of range", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortOutOfRange, "rejects an update to a nodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("outside", nodePortOf(0)))
 		for _, port := range nodePortsOutside(cp) {
 			wanted := svc.DeepCopy()
@@ -147,14 +147,14 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		typeUnchanged(ctx, cp, svc)
 	})
 
-	check.It(spec.APINodePortInUse, "is refused by a create if another Service has it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortInUse, "rejects a new Service with a nodePort that a Service in any namespace uses", func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("owner", nodePortOf(0))).Spec.Ports[0].NodePort
 		nodePortTaken(ctx, cp, taken, "a Service in the same namespace uses it")
 		elsewhere := check.Service("second", check.InNamespace(cp.NewNamespace(ctx)), nodePortOf(taken))
 		Expect(cp.Create(ctx, elsewhere)).NotTo(check.BeAccepted(), "a Service in another namespace uses node port %d", taken)
 	})
 
-	check.It(spec.APINodePortInUse, "is refused by an update if another Service has it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortInUse, "rejects an update to a nodePort that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("owner", nodePortOf(0))).Spec.Ports[0].NodePort
 		svc := cp.Arrange(ctx, check.Service("second", nodePortOf(0)))
 		wanted := svc.DeepCopy()
@@ -163,13 +163,13 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		typeUnchanged(ctx, cp, svc)
 	})
 
-	check.It(spec.APINodePortDistinct, "is refused by a create if two ports have it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortDistinct, "rejects a new Service with the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("twice", nodePortsOf(port, port)))).NotTo(check.BeAccepted())
 		typeNotStored(ctx, cp, "twice")
 	})
 
-	check.It(spec.APINodePortDistinct, "is not given to two ports by an update", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortDistinct, "rejects an update that sets the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("twice", nodePortsOf(0, 0)))
 		wanted := svc.DeepCopy()
 		wanted.Spec.Ports[1].NodePort = svc.Spec.Ports[0].NodePort
@@ -177,20 +177,20 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		typeUnchanged(ctx, cp, svc)
 	})
 
-	check.It(spec.APINodePortClientError, "is told by a create if two ports have it or another Service does", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortClientError, "returns a client error for a new Service whose nodePort is repeated or in use", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("twice", nodePortsOf(port, port)))).To(check.BeRefused())
 		taken := cp.Arrange(ctx, check.Service("owner", nodePortOf(0))).Spec.Ports[0].NodePort
 		Expect(cp.Create(ctx, check.Service("second", nodePortOf(taken)))).To(check.BeRefused())
 	})
 
-	check.It(spec.APINodePortClientError, "is told by an update if two ports have it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortClientError, "returns a client error for an update that sets the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("twice", nodePortsOf(0, 0)))
 		svc.Spec.Ports[1].NodePort = svc.Spec.Ports[0].NodePort
 		Expect(cp.Update(ctx, svc)).To(check.BeRefused())
 	})
 
-	check.It(spec.APINodePortShared, "may serve several protocols of one port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortShared, "accepts the same nodePort for TCP and UDP on one port number", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		ports := []corev1.ServicePort{{Name: "t", Protocol: corev1.ProtocolTCP, Port: 53, NodePort: port}, {Name: "u", Protocol: corev1.ProtocolUDP, Port: 53, NodePort: port}}
 		Expect(cp.Create(ctx, check.Service("dns", nodePortOf(0), check.WithPorts(ports...)))).To(check.BeAccepted())
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 })
 
 var _ = ginkgo.Describe("node ports of several protocols", func() {
-	check.It(spec.APINodePortShared, "are assigned as one number to one port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortShared, "allocates the same node port to TCP and UDP on one port number", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("dns", nodePortOf(0),
 			check.WithPorts(check.Port("t", corev1.ProtocolTCP, 53, 0), check.Port("u", corev1.ProtocolUDP, 53, 0))))
 		Expect(svc.Spec.Ports[0].NodePort).NotTo(BeZero())
@@ -207,7 +207,7 @@ var _ = ginkgo.Describe("node ports of several protocols", func() {
 })
 
 var _ = ginkgo.Describe("a node port that is not needed", func() {
-	check.It(spec.APINodePortUnneeded, "is refused for type ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortUnneeded, "rejects a nodePort on a Service of type ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		for _, o := range []check.ServiceOption{check.OfType(""), check.OfType(corev1.ServiceTypeClusterIP), check.Headless()} {
 			svc := check.Service(cp.Name("inside"), nodePortOf(port), check.OfType(""), o)
@@ -216,7 +216,7 @@ var _ = ginkgo.Describe("a node port that is not needed", func() {
 		}
 	})
 
-	check.It(spec.APINodePortUnneeded, "is refused for type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortUnneeded, "rejects a nodePort on a Service of type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		svc := check.Service("alias", check.ExternalName("example.com"), check.WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
 		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(nodePortPath))
@@ -224,7 +224,7 @@ var _ = ginkgo.Describe("a node port that is not needed", func() {
 })
 
 var _ = ginkgo.Describe("a node port in use", func() {
-	check.It(spec.APINodePortOwner, "is not freed by a Service of type ExternalName that names it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortOwner, "keeps a node port allocated when an ExternalName Service that also specifies it is deleted", func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("owner", nodePortOf(0))).Spec.Ports[0].NodePort
 		stranger := check.Service("stranger", check.ExternalName("example.com"), check.WithPorts(corev1.ServicePort{Port: 80, NodePort: taken}))
 		if cp.Create(ctx, stranger).Accepted() {
@@ -233,7 +233,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		nodePortTaken(ctx, cp, taken, "its Service exists")
 	})
 
-	check.It(spec.APINodePortOwner, "is not freed by its former owner", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortOwner, "keeps a node port allocated when the Service that used it previously is deleted", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		cp.Arrange(ctx, check.Service("former", nodePortOf(port)))
 		Expect(cp.MergePatch(ctx, "former", `{"spec":{"type":"ClusterIP"}}`)).To(check.BeAccepted())
@@ -242,7 +242,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		nodePortTaken(ctx, cp, port, "its new Service exists")
 	})
 
-	check.It(spec.APINodePortOwner, "stays so while a finalizer holds its owner", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortOwner, "keeps the node port of a deleted Service allocated until its finalizers are removed", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		svc := check.Service("leaving", nodePortOf(port))
 		svc.Finalizers = []string{"service-conformance.example/hold"}
@@ -263,7 +263,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		{corev1.ServiceTypeClusterIP, `{"spec":{"type":"ClusterIP"}}`},
 		{corev1.ServiceTypeExternalName, `{"spec":{"type":"ExternalName","externalName":"example.com"}}`},
 	} {
-		check.It(spec.APINodePortCleared, fmt.Sprintf("to type %s clears them", to.kind), func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APINodePortCleared, fmt.Sprintf("clears every nodePort on a change from NodePort to %s", to.kind), func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("changing", nodePortsOf(0, 0)))
 			a := cp.MergePatch(ctx, "changing", to.patch)
 			Expect(a).To(check.BeAccepted())
@@ -273,7 +273,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 			}
 		})
 
-		check.It(spec.APINodePortCleared, fmt.Sprintf("to type %s frees them", to.kind), func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APINodePortCleared, fmt.Sprintf("releases the node port on a change from NodePort to %s", to.kind), func(ctx context.Context, cp *check.ControlPlane) {
 			port := cp.FreeNodePorts(ctx, 1)[0]
 			cp.Arrange(ctx, check.Service("changing", nodePortOf(port)))
 			Expect(cp.MergePatch(ctx, "changing", to.patch)).To(check.BeAccepted())
@@ -281,7 +281,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		})
 	}
 
-	check.It(spec.APINodePortKept, "keeps those that it leaves out", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortKept, "keeps the allocated node ports when an update omits them", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("applied", nodePortsOf(0, 0)))
 		again := cp.Update(ctx, check.Service("applied", nodePortsOf(0, 0)))
 		Expect(again).To(check.BeAccepted())
@@ -291,7 +291,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		Expect(grown.Service.Spec.Ports).To(Equal(before.Spec.Ports), "after a change to type LoadBalancer")
 	})
 
-	check.It(spec.APINodePortKept, "keeps those that it leaves out, beside one for a port that it adds", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortKept, "keeps the allocated node ports when an update omits them and adds a port", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("applied", nodePortsOf(0, 0)))
 		grown := cp.Update(ctx, check.Service("applied", nodePortsOf(0, 0, 0)))
 		Expect(grown).To(check.BeAccepted())
@@ -300,7 +300,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		Expect(grown.Service.Spec.Ports[2].NodePort).NotTo(BeZero(), "the node port of the port that was added")
 	})
 
-	check.It(spec.APINodePortChanged, "uses the number that it names", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortChanged, "assigns the new nodePort that an update requests", func(ctx context.Context, cp *check.ControlPlane) {
 		wanted := cp.FreeNodePorts(ctx, 1)[0]
 		cp.Arrange(ctx, check.Service("changing", nodePortOf(0)))
 		a := cp.Update(ctx, check.Service("changing", nodePortOf(wanted)))
@@ -309,7 +309,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		nodePortTaken(ctx, cp, wanted, "an update allocated it")
 	})
 
-	check.It(spec.APINodePortChanged, "frees the number that it replaces", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortChanged, "releases the old node port when an update changes nodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		cp.Arrange(ctx, check.Service("changing", nodePortOf(ports[0])))
 		Expect(cp.Update(ctx, check.Service("changing", nodePortOf(ports[1])))).To(check.BeAccepted())
@@ -318,20 +318,20 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 })
 
 var _ = ginkgo.Describe("a request that is refused", func() {
-	check.It(spec.APINodePortRefusedWhole, "takes no node port when another one is in use", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortRefusedWhole, "leaves a requested nodePort free when a create is rejected because another one is in use", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		cp.Arrange(ctx, check.Service("owner", nodePortOf(ports[1])))
 		Expect(cp.Create(ctx, check.Service("refused", nodePortsOf(ports...)))).NotTo(check.BeAccepted())
 		nodePortFree(ctx, cp, ports[0], "the Service that requested it was rejected")
 	})
 
-	check.It(spec.APINodePortRefusedWhole, "takes no node port when another field is invalid", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortRefusedWhole, "leaves a requested nodePort free when a create is rejected for an invalid field", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("refused", nodePortOf(port), affinityOf("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))
 		nodePortFree(ctx, cp, port, "the Service that requested it was rejected")
 	})
 
-	check.It(spec.APINodePortRefusedWhole, "frees no node port when it would have replaced one", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APINodePortRefusedWhole, "keeps the old node port and leaves the new one free when an update is rejected", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		before := cp.Arrange(ctx, check.Service("steady", nodePortOf(ports[0])))
 		Expect(cp.Update(ctx, check.Service("steady", nodePortOf(ports[1]), affinityOf("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))

@@ -44,7 +44,7 @@ func objectAbsentAfter(ctx context.Context, cp *check.ControlPlane, name, becaus
 }
 
 var _ = ginkgo.Describe("the type of the object", func() {
-	check.It(spec.APIVersionReturned, "comes back as v1 whether it was sent or not",
+	check.It(spec.APIVersionReturned, "returns apiVersion v1 whether or not the request includes it",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for name, typeMeta := range map[string]string{
 				"sent":    `"apiVersion":"v1","kind":"Service",`,
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			}
 		})
 
-	check.It(spec.APIVersionUnrecognized, "is refused, or read as v1",
+	check.It(spec.APIVersionUnrecognized, "rejects a Service with an unrecognized apiVersion or stores it as v1",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := objectPost(ctx, cp, objectBody(`"apiVersion":"v2","kind":"Service",`, "unrecognized"))
 			if !a.Accepted() {
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			Expect(cp.Get(ctx, "unrecognized").Service).To(HaveField("TypeMeta.APIVersion", "v1"))
 		})
 
-	check.It(spec.APIKindInferred, "is Service where the client leaves the kind out",
+	check.It(spec.APIKindInferred, "infers kind Service when a create omits kind, or rejects the request",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := objectPost(ctx, cp, objectBody(`"apiVersion":"v1",`, "inferred"))
 			if !a.Accepted() {
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			Expect(cp.Get(ctx, "inferred").Service).NotTo(BeNil())
 		})
 
-	check.It(spec.APIKindMatchesEndpoint, "must be Service at the endpoint of Services",
+	check.It(spec.APIKindMatchesEndpoint, "rejects a create at the services endpoint with a kind other than Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, kind := range []string{"Pod", "Foo", "service"} {
 				a := objectPost(ctx, cp, objectBody(`"apiVersion":"v1","kind":"`+kind+`",`, "other-kind"))
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			}
 		})
 
-	check.It(spec.APIKindImmutable, "is refused in an update",
+	check.It(spec.APIKindImmutable, "rejects an update that changes kind",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("kind"))
 			for _, kind := range []string{"Pod", "Foo"} {
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			}
 		})
 
-	check.It(spec.APIKindImmutable, "survives a patch",
+	check.It(spec.APIKindImmutable, "keeps kind Service when a patch tries to change it",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("kind"))
 			for patch, body := range map[types.PatchType]string{
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 })
 
 var _ = ginkgo.Describe("the spec", func() {
-	check.It(spec.APISpecPreserved, "comes back as it was set",
+	check.It(spec.APISpecPreserved, "stores the fields of spec as they were set",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			timeout, appProtocol, class := int32(120), "example.com/protocol", "example.com/class"
 			sent := check.Service("preserved", check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("the spec", func() {
 			Expect(stored.Spec).To(Equal(want))
 		})
 
-	check.It(spec.APIUpdateReplaces, "loses the optional fields that an update leaves out",
+	check.It(spec.APIUpdateReplaces, "removes the optional spec fields that an update omits",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("replaced", check.With(func(s *corev1.Service) {
 				s.Spec.Ports = append(s.Spec.Ports, check.Port("second", corev1.ProtocolTCP, 81, 0))
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("the spec", func() {
 			Expect(stored.Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
 		})
 
-	check.It(spec.APIUnknownFieldDropped, "has no field that the schema does not know",
+	check.It(spec.APIUnknownFieldDropped, "drops fields that are not in the Service schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"unknown"},"spec":{"unheardOf":"value","ports":[{"port":80,"unheardOf":"value"}]}}`)
 			Expect(objectPost(ctx, cp, body, check.FieldValidation("Ignore"))).To(check.BeAccepted())
@@ -196,20 +196,20 @@ var _ = ginkgo.Describe("the status", func() {
 		return svc.Status.LoadBalancer.Ingress
 	}
 
-	check.It(spec.APIStatusIgnored, "is ignored in a create",
+	check.It(spec.APIStatusIgnored, "ignores status when a Service is created",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, withIngress(balancer("status")))).To(check.BeAccepted())
 			Expect(ingressOf(ctx, cp, "status")).To(BeEmpty())
 		})
 
-	check.It(spec.APIStatusIgnored, "is ignored in an update",
+	check.It(spec.APIStatusIgnored, "ignores status in an update of the Service itself",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
 			Expect(cp.Update(ctx, withIngress(svc))).To(check.BeAccepted())
 			Expect(ingressOf(ctx, cp, "status")).To(BeEmpty())
 		})
 
-	check.It(spec.APIStatusIgnored, "is ignored in a patch",
+	check.It(spec.APIStatusIgnored, "ignores status in a patch of the Service itself",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, balancer("status"))
 			for _, patch := range []types.PatchType{types.MergePatchType, types.StrategicMergePatchType} {
@@ -218,21 +218,21 @@ var _ = ginkgo.Describe("the status", func() {
 			}
 		})
 
-	check.It(spec.APIStatusStored, "is stored by an update of the status",
+	check.It(spec.APIStatusStored, "stores status from an update of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
 			Expect(cp.UpdateStatus(ctx, withIngress(svc))).To(check.BeAccepted())
 			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
 		})
 
-	check.It(spec.APIStatusStored, "is stored by a patch of the status",
+	check.It(spec.APIStatusStored, "stores status from a patch of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, balancer("status"))
 			Expect(cp.PatchStatus(ctx, "status", statusPatch)).To(check.BeAccepted())
 			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
 		})
 
-	check.It(spec.APIStatusKeepsSpec, "takes no spec with it",
+	check.It(spec.APIStatusKeepsSpec, "ignores spec in an update or patch of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
 			before := svc.Spec.DeepCopy()
@@ -243,7 +243,7 @@ var _ = ginkgo.Describe("the status", func() {
 			Expect(cp.Get(ctx, "status").Service).To(HaveField("Spec", *before), "after a status patch")
 		})
 
-	check.It(spec.APISpecKeepsStatus, "stays when the spec changes",
+	check.It(spec.APISpecKeepsStatus, "keeps status when an update changes spec",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
 			Expect(cp.PatchStatus(ctx, "status", statusPatch)).To(check.BeAccepted())
@@ -253,7 +253,7 @@ var _ = ginkgo.Describe("the status", func() {
 			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
 		})
 
-	check.It(spec.APIStatusMetadata, "comes with labels and annotations",
+	check.It(spec.APIStatusMetadata, "stores labels and annotations from a patch of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("status"))
 			Expect(cp.PatchStatus(ctx, "status", `{"metadata":{"labels":{"a":"b"},"annotations":{"c":"d"}}}`)).To(check.BeAccepted())

@@ -105,13 +105,13 @@ var openAPIFields = map[string]map[string]string{
 }
 
 var _ = ginkgo.Describe("the schema", func() {
-	check.It(spec.APIOpenapiPublished, "of Service is published",
+	check.It(spec.APIOpenapiPublished, "publishes the OpenAPI v3 schema of Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(openAPIOf(openAPI(ctx, cp), "Service").Kinds).To(ContainElement(And(
 				HaveField("Group", ""), HaveField("Version", "v1"), HaveField("Kind", "Service"))))
 		})
 
-	check.It(spec.APIOpenapiIPMode, "has the mode of ingress points",
+	check.It(spec.APIOpenapiIPMode, "declares ipMode of LoadBalancerIngress as a string in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			properties := openAPIOf(openAPI(ctx, cp), "LoadBalancerIngress").Properties
 			Expect(properties).To(HaveKey("ipMode"))
@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("the schema", func() {
 			Expect(mode.kind()).To(Equal("string"))
 		})
 
-	check.It(spec.APIOpenapiFields, "has every field with its type",
+	check.It(spec.APIOpenapiFields, "declares every Service field with its type in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
 			for name, fields := range openAPIFields {
@@ -132,7 +132,7 @@ var _ = ginkgo.Describe("the schema", func() {
 			}
 		})
 
-	check.It(spec.APIOpenapiRequired, "says what is required",
+	check.It(spec.APIOpenapiRequired, "declares the required Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
 			Expect(openAPIOf(schemas, "ServicePort").Required).To(ConsistOf("port"))
@@ -142,7 +142,7 @@ var _ = ginkgo.Describe("the schema", func() {
 			}
 		})
 
-	check.It(spec.APIOpenapiListTypes, "says which lists are maps and which are atomic",
+	check.It(spec.APIOpenapiListTypes, "declares which Service lists are keyed and which are atomic in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
 			service, status := openAPIOf(schemas, "ServiceSpec"), openAPIOf(schemas, "ServiceStatus")
@@ -160,14 +160,14 @@ var _ = ginkgo.Describe("the schema", func() {
 			Expect(openAPIOf(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"))
 		})
 
-	check.It(spec.APIOpenapiPatchStrategy, "says what a strategic merge patch merges",
+	check.It(spec.APIOpenapiPatchStrategy, "declares the patch strategy and merge key of ports and conditions in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
 			Expect(openAPIOf(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")))
 			Expect(openAPIOf(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")))
 		})
 
-	check.It(spec.APIOpenapiEnums, "lists the values of fields that have few",
+	check.It(spec.APIOpenapiEnums, "declares the values of enumerated Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
 			for field, values := range map[string][]any{
@@ -182,7 +182,7 @@ var _ = ginkgo.Describe("the schema", func() {
 			Expect(openAPIOf(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")))
 		})
 
-	check.It(spec.APIOpenapiDefaults, "says that a port is TCP by default",
+	check.It(spec.APIOpenapiDefaults, "declares TCP as the default port protocol in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(openAPIOf(openAPI(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"))
 		})

@@ -55,7 +55,7 @@ func patchArrangeDNS(ctx context.Context, cp *check.ControlPlane) {
 }
 
 var _ = ginkgo.Describe("a JSON patch", func() {
-	check.It(spec.APIJSONPatch, "changes what its operations name, in their order",
+	check.It(spec.APIJSONPatch, "applies the operations of a JSON patch in order",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched", check.With(func(s *corev1.Service) {
 				s.Labels = map[string]string{"kept": "yes", "removed": "yes", "moved": "yes"}
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 			Expect(patchPorts(ctx, cp, "patched")).To(Equal([]patchedPort{patchPort("", corev1.ProtocolTCP, 80, 8080)}))
 		})
 
-	check.It(spec.APIJSONPatchAtomic, "changes nothing if one of its operations fails",
+	check.It(spec.APIJSONPatchAtomic, "applies no part of a JSON patch if one operation fails",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
 			for _, failing := range []string{
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 			Expect(cp.Get(ctx, "patched").Service).To(HaveField("Spec.Selector", Equal(map[string]string{"app": "patched"})))
 		})
 
-	check.It(spec.APIJSONPatchValue, "is refused without a value of a field that is added or replaced",
+	check.It(spec.APIJSONPatchValue, "rejects a JSON patch whose add or replace operation has no value",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
 			for _, incomplete := range []string{`{"op":"add","path":"/metadata/labels"}`, `{"op":"replace","path":"/spec/selector/app"}`} {
@@ -99,14 +99,14 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 			Expect(cp.Get(ctx, "patched").Service).To(HaveField("Spec.Selector", Equal(map[string]string{"app": "patched"})))
 		})
 
-	check.It(spec.APIJSONPatchSameNumber, "changes one of two ports with the same number",
+	check.It(spec.APIJSONPatchSameNumber, "changes only the targeted one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"replace","path":"/spec/ports/0/targetPort","value":5353}]`)).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, "dns")).To(Equal([]patchedPort{patchPort("dns", corev1.ProtocolUDP, 53, 5353), patchDNSTCP, patchMetrics}))
 		})
 
-	check.It(spec.APIJSONPatchSameNumber, "adds and removes one of two ports with the same number",
+	check.It(spec.APIJSONPatchSameNumber, "removes and adds one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"remove","path":"/spec/ports/0"}]`)).To(check.BeAccepted())
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 })
 
 var _ = ginkgo.Describe("a JSON merge patch", func() {
-	check.It(spec.APIMergePatch, "sets, removes and leaves fields",
+	check.It(spec.APIMergePatch, "sets, removes and preserves fields as a JSON merge patch specifies",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched", check.With(func(s *corev1.Service) {
 				s.Labels = map[string]string{"kept": "yes", "removed": "yes"}
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("a JSON merge patch", func() {
 			Expect(patchPorts(ctx, cp, "patched")).To(HaveLen(1))
 		})
 
-	check.It(spec.APIMergePatchSameNumber, "replaces the list of ports",
+	check.It(spec.APIMergePatchSameNumber, "replaces the whole list of ports in a JSON merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.MergePatch(ctx, "dns", `{"spec":{"ports":[
@@ -143,35 +143,35 @@ var _ = ginkgo.Describe("a JSON merge patch", func() {
 })
 
 var _ = ginkgo.Describe("a strategic merge patch", func() {
-	check.It(spec.APIStrategicMergePorts, "changes the port that it names",
+	check.It(spec.APIStrategicMergePorts, "changes only the port with the matching number in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"targetPort":1234}]}}`)).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchPort("metrics", corev1.ProtocolTCP, 9153, 1234)))
 		})
 
-	check.It(spec.APIStrategicMergePorts, "adds a port that there is not",
+	check.It(spec.APIStrategicMergePorts, "adds a port with a new number in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchMetrics, patchPort("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
-	check.It(spec.APIStrategicMergePorts, "obeys the directive delete",
+	check.It(spec.APIStrategicMergePorts, "removes a port that has the delete directive in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"$patch":"delete"}]}}`)).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNS, patchDNSTCP))
 		})
 
-	check.It(spec.APIStrategicMergePorts, "obeys the directive replace",
+	check.It(spec.APIStrategicMergePorts, "replaces all ports when a strategic merge patch has the replace directive",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"$patch":"replace"},{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchPort("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
-	check.It(spec.APIStrategicMergeMap, "merges labels and selector",
+	check.It(spec.APIStrategicMergeMap, "merges labels and selector by key in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched", metadataLabelled("kept", "yes"), metadataLabelled("removed", "yes")))
 			Expect(cp.Patch(ctx, "patched", types.StrategicMergePatchType,
@@ -182,7 +182,7 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 			Expect(svc.Spec.Selector).To(Equal(map[string]string{"app": "patched", "tier": "back"}))
 		})
 
-	check.It(spec.APIStrategicMergeSameNumber, "loses none of two ports with the same number when it names one",
+	check.It(spec.APIStrategicMergeSameNumber, "keeps both ports with the same number when a strategic merge patch targets one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, c := range []struct {
 				body    string
@@ -205,7 +205,7 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 })
 
 var _ = ginkgo.Describe("a patch that changes nothing", func() {
-	check.It(spec.APIStrategicMergeSameNumber, "leaves a Service as it is whose node port is that of two protocols", check.Claiming(spec.FeatureNodePort),
+	check.It(spec.APIStrategicMergeSameNumber, "leaves a Service whose TCP and UDP ports share a nodePort unchanged on a no-op patch", check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := cp.FreeNodePorts(ctx, 1)[0]
 			both := fmt.Sprintf(`[{"name":"dns","port":53,"protocol":"UDP","nodePort":%[1]d},{"name":"dns-tcp","port":53,"protocol":"TCP","nodePort":%[1]d}]`, port)
@@ -223,7 +223,7 @@ var _ = ginkgo.Describe("a patch that changes nothing", func() {
 })
 
 var _ = ginkgo.Describe("a patch", func() {
-	check.It(spec.APIPatchValidation, "is refused if its result breaks a rule",
+	check.It(spec.APIPatchValidation, "rejects a patch that would make the Service invalid",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("patched"))
 			for patch, body := range map[types.PatchType]string{
@@ -237,7 +237,7 @@ var _ = ginkgo.Describe("a patch", func() {
 			Expect(cp.Get(ctx, "patched").Service).To(HaveField("ResourceVersion", svc.ResourceVersion))
 		})
 
-	check.It(spec.APIPatchMalformed, "is refused if it is none of its type",
+	check.It(spec.APIPatchMalformed, "returns 400 Bad Request for a patch that is malformed for its patch type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
 			for _, c := range []struct {
@@ -252,7 +252,7 @@ var _ = ginkgo.Describe("a patch", func() {
 			}
 		})
 
-	check.It(spec.APIStrategicMergeClientError, "that merges strategically and cannot be applied is the mistake of the client",
+	check.It(spec.APIStrategicMergeClientError, "returns a client error for a strategic merge patch that cannot be applied",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
 			for what, body := range map[string]string{

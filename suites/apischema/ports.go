@@ -75,7 +75,7 @@ func portsKept(ctx context.Context, cp *check.ControlPlane, appProtocols ...stri
 }
 
 var _ = ginkgo.Describe("ports", func() {
-	check.It(spec.APIPortsList, "come back as they were sent, in their order", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortsList, "stores ports as they were sent and in the same order", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int{1, 2, 100} {
 			var sent []corev1.ServicePort
 			for _, i := range cp.Rand().Perm(n) {
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("ports", func() {
 		}
 	})
 
-	check.It(spec.APIPortsNeeded, "are needed where there is a virtual address", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortsNeeded, "rejects a ClusterIP, NodePort or LoadBalancer Service without ports", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, o := range []check.ServiceOption{
 			check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer(),
 		} {
@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("ports", func() {
 		}
 	})
 
-	check.It(spec.APIPortsNeeded, "may be missing of a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortsNeeded, "accepts a headless Service without ports", func(ctx context.Context, cp *check.ControlPlane) {
 		withPort := check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, 0))
 		headless := func(more check.ServiceOption) check.ServiceOption {
 			return check.With(func(s *corev1.Service) { check.Headless()(s); more(s) })
@@ -106,12 +106,12 @@ var _ = ginkgo.Describe("ports", func() {
 		acceptedUnlike(ctx, cp, headless(check.WithPorts()), headless(withPort), func(s *corev1.Service) bool { return s.Spec.ClusterIP == corev1.ClusterIPNone })
 	})
 
-	check.It(spec.APIPortsNeeded, "may be missing of an alias", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortsNeeded, "accepts an ExternalName Service without ports", func(ctx context.Context, cp *check.ControlPlane) {
 		alias := check.ExternalName("example.com")
 		acceptedUnlike(ctx, cp, alias, check.With(func(s *corev1.Service) { alias(s); s.Spec.Ports = portsNamed("a") }), nil)
 	})
 
-	check.It(spec.APIPortsDistinct, "are refused if a number and protocol occur twice", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortsDistinct, "rejects two ports with the same number and protocol", func(ctx context.Context, cp *check.ControlPlane) {
 		twice := []corev1.ServicePort{check.Port("a", corev1.ProtocolTCP, 53, 0), check.Port("b", corev1.ProtocolTCP, 53, 0)}
 		Expect(portsOf(ctx, cp, twice...)).To(check.BeInvalid("spec.ports[1]"), "on create")
 		svc := cp.Arrange(ctx, check.Service("once"))
@@ -119,16 +119,16 @@ var _ = ginkgo.Describe("ports", func() {
 		Expect(cp.Update(ctx, svc)).To(check.BeInvalid("spec.ports[1]"), "on update")
 	})
 
-	check.It(spec.APIPortsDistinct, "may have the same number with different protocols", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortsDistinct, "accepts ports with the same number and different protocols", func(ctx context.Context, cp *check.ControlPlane) {
 		a := portsOf(ctx, cp, check.Port("a", corev1.ProtocolTCP, 53, 0), check.Port("b", corev1.ProtocolUDP, 53, 0), check.Port("c", corev1.ProtocolSCTP, 53, 0))
 		Expect(a).To(check.BeAccepted())
 	})
 
-	check.It(spec.APIPortRequired, "are refused without a port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortRequired, "rejects an entry in ports without a port number", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(portsAsJSON(ctx, cp, `[{"name":"a","protocol":"TCP"}]`)).To(check.BeInvalid("spec.ports[0].port"))
 	})
 
-	check.It(spec.APIPortValues, "are numbers up to 65535", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortValues, "accepts the port numbers 1 and 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range []int32{1, 65535} {
 			a := portsOf(ctx, cp, corev1.ServicePort{Port: port})
 			Expect(a).To(check.BeAccepted(), "port %d", port)
@@ -136,7 +136,7 @@ var _ = ginkgo.Describe("ports", func() {
 		}
 	})
 
-	check.It(spec.APIPortValues, "are refused outside 1 to 65535 and as text", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortValues, "rejects a port number outside 1 to 65535 or given as a string", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(portsAsJSON(ctx, cp, `[{"port":"80"}]`)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), `port "80"`)
 		for _, port := range []int32{-1, 0, 65536} {
 			Expect(portsOf(ctx, cp, corev1.ServicePort{Port: port})).To(check.BeInvalid("spec.ports[0].port"), "port %d", port)
@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("ports", func() {
 })
 
 var _ = ginkgo.Describe("the protocol of a port", func() {
-	check.It(spec.APIPortProtocolValues, "may be TCP, UDP or SCTP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortProtocolValues, "accepts TCP, UDP and SCTP as the protocol of a port", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP} {
 			a := portsOf(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})
 			Expect(a).To(check.BeAccepted(), "protocol %s", p)
@@ -153,13 +153,13 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 		}
 	})
 
-	check.It(spec.APIPortProtocolValues, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortProtocolValues, "rejects a port protocol other than TCP, UDP or SCTP", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []corev1.Protocol{"tcp", "udp", "ICMP", "HTTP"} {
 			Expect(portsOf(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})).To(check.BeInvalid("spec.ports[0].protocol"), "protocol %s", p)
 		}
 	})
 
-	check.It(spec.APIPortProtocolDefault, "is TCP if none is named", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortProtocolDefault, "defaults the protocol of a port to TCP", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, ports := range []string{`[{"port":80}]`, `[{"port":80,"protocol":""}]`} {
 			a := portsAsJSON(ctx, cp, ports)
 			Expect(a).To(check.BeAccepted(), "ports %s", ports)
@@ -169,27 +169,27 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 })
 
 var _ = ginkgo.Describe("the name of a port", func() {
-	check.It(spec.APIPortNameSyntax, "may be any DNS label", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortNameSyntax, "accepts a port name that is a DNS label", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"a", "a-b", "1a", "80", strings.Repeat("a", 63)} {
 			Expect(portsOf(ctx, cp, portsNamed(name)...)).To(check.BeAccepted(), "name %q", name)
 		}
 	})
 
-	check.It(spec.APIPortNameSyntax, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortNameSyntax, "rejects a port name that is not a DNS label", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"A", "a_b", "a.b", "a b", "-a", "a-", strings.Repeat("a", 64)} {
 			Expect(portsOf(ctx, cp, portsNamed(name)...)).To(check.BeInvalid("spec.ports[0].name"), "name %q", name)
 		}
 	})
 
-	check.It(spec.APIPortNamesUnique, "occurs once", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortNamesUnique, "rejects two ports with the same name", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(portsOf(ctx, cp, portsNamed("a", "b", "a")...)).To(check.BeInvalid("spec.ports[2].name"))
 	})
 
-	check.It(spec.APIPortNameOptional, "may be missing if there is one port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortNameOptional, "accepts an unnamed port when it is the only port", func(ctx context.Context, cp *check.ControlPlane) {
 		acceptedUnlike(ctx, cp, check.WithPorts(portsNamed("")...), check.WithPorts(portsNamed("a")...), nil)
 	})
 
-	check.It(spec.APIPortNameOptional, "is needed if there are several ports", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPortNameOptional, "rejects an unnamed port when the Service has several ports", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("one", check.WithPorts(portsNamed("a")...)))
 		if !a.Accepted() {
 			check.Abort("the Service is rejected regardless of its port names: %s", a)
@@ -203,7 +203,7 @@ var _ = ginkgo.Describe("the name of a port", func() {
 })
 
 var _ = ginkgo.Describe("targetPort", func() {
-	check.It(spec.APITargetPortKinds, "is kept as a number or as a name", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortKinds, "stores targetPort as the number or name that was sent", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, target := range []intstr.IntOrString{intstr.FromInt32(8080), intstr.FromString("http")} {
 			a := portsOf(ctx, cp, portsTarget(target))
 			Expect(a).To(check.BeAccepted(), "targetPort %v", target)
@@ -211,31 +211,31 @@ var _ = ginkgo.Describe("targetPort", func() {
 		}
 	})
 
-	check.It(spec.APITargetPortNumber, "may be a number up to 65535", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortNumber, "accepts the targetPort numbers 1 and 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int32{1, 65535} {
 			Expect(portsOf(ctx, cp, portsTarget(intstr.FromInt32(n)))).To(check.BeAccepted(), "targetPort %d", n)
 		}
 	})
 
-	check.It(spec.APITargetPortNumber, "may be no other number", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortNumber, "rejects a targetPort number that is negative or above 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int32{-1, 65536} {
 			Expect(portsOf(ctx, cp, portsTarget(intstr.FromInt32(n)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %d", n)
 		}
 	})
 
-	check.It(spec.APITargetPortName, "may be any IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortName, "accepts a targetPort name that is a valid IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"a", "http", "1a", "a-1-b", strings.Repeat("a", 15)} {
 			Expect(portsOf(ctx, cp, portsTarget(intstr.FromString(name)))).To(check.BeAccepted(), "targetPort %q", name)
 		}
 	})
 
-	check.It(spec.APITargetPortName, "may be no other text", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortName, "rejects a targetPort name that is not a valid IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"HTTP", "80", "a--b", "-a", "a-", "a_b", "a.b", strings.Repeat("a", 16)} {
 			Expect(portsOf(ctx, cp, portsTarget(intstr.FromString(name)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %q", name)
 		}
 	})
 
-	check.It(spec.APITargetPortDefault, "is the port if it is not specified", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortDefault, "defaults targetPort to the value of port", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, target := range []string{``, `,"targetPort":0`, `,"targetPort":""`} {
 			a := portsAsJSON(ctx, cp, `[{"name":"a","port":80,"targetPort":8080},{"name":"b","port":443`+target+`}]`)
 			Expect(a).To(check.BeAccepted(), "port 443%s", target)
@@ -243,7 +243,7 @@ var _ = ginkgo.Describe("targetPort", func() {
 		}
 	})
 
-	check.It(spec.APITargetPortHeadless, "may differ from the port of a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITargetPortHeadless, "accepts a targetPort that differs from port on a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, target := range []int{0, 80, 8080} {
 			a := cp.Create(ctx, check.Service(cp.Name("headless"), check.Headless(), check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, target))))
 			Expect(a).To(check.BeAccepted(), "targetPort %d", target)
@@ -252,25 +252,25 @@ var _ = ginkgo.Describe("targetPort", func() {
 })
 
 var _ = ginkgo.Describe("appProtocol", func() {
-	check.It(spec.APIAppProtocolSyntax, "may be whatever has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIAppProtocolSyntax, "accepts an appProtocol that has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		portsKept(ctx, cp, "HTTP", "a_b.c", strings.Repeat("a", 63), "example.com/x", portsDomain(253)+"/x")
 	})
 
-	check.It(spec.APIAppProtocolSyntax, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIAppProtocolSyntax, "rejects an appProtocol that does not have the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []string{"", "a b", "http*", "-a", "/x", "a/", "a/b/c", "Upper.com/x", strings.Repeat("a", 64), portsDomain(254) + "/x"} {
 			Expect(portsOf(ctx, cp, portsFor(p))).To(check.BeInvalid("spec.ports[0].appProtocol"), "appProtocol %q", p)
 		}
 	})
 
-	check.It(spec.APIAppProtocolStandardNames, "may be an IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIAppProtocolStandardNames, "accepts an IANA service name as appProtocol", func(ctx context.Context, cp *check.ControlPlane) {
 		portsKept(ctx, cp, "http", "https", "dns-sec", "h323hostcall")
 	})
 
-	check.It(spec.APIAppProtocolKubernetesNames, "may be a name that Kubernetes defines", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIAppProtocolKubernetesNames, "accepts kubernetes.io/h2c, kubernetes.io/ws and kubernetes.io/wss as appProtocol", func(ctx context.Context, cp *check.ControlPlane) {
 		portsKept(ctx, cp, "kubernetes.io/h2c", "kubernetes.io/ws", "kubernetes.io/wss")
 	})
 
-	check.It(spec.APIAppProtocolPrefixedNames, "may be a name with the prefix of an implementation", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIAppProtocolPrefixedNames, "accepts an appProtocol with an implementation-defined prefix", func(ctx context.Context, cp *check.ControlPlane) {
 		portsKept(ctx, cp, "mycompany.com/my-custom-protocol")
 	})
 })

@@ -14,11 +14,11 @@ import (
 )
 
 var _ = ginkgo.Describe("publishNotReadyAddresses", func() {
-	check.It(spec.APIPublishNotReadyAddresses, "is false unless it is set", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPublishNotReadyAddresses, "defaults publishNotReadyAddresses to false", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Arrange(ctx, check.Service("ready")).Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
 	})
 
-	check.It(spec.APIPublishNotReadyAddresses, "can be switched on and off", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIPublishNotReadyAddresses, "stores publishNotReadyAddresses as true or false and rejects a string value", func(ctx context.Context, cp *check.ControlPlane) {
 		publish := check.With(func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true })
 		Expect(cp.Arrange(ctx, check.Service("peers", check.Headless(), publish)).Spec.PublishNotReadyAddresses).To(BeTrue(), "publishNotReadyAddresses is set")
 		a := cp.MergePatch(ctx, "peers", `{"spec":{"publishNotReadyAddresses":false}}`)

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a value that older rules let pass", func() {
-	check.It(spec.APIRatcheting, "stays valid while an update changes something else", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/24"),
+	check.It(spec.APIRatcheting, "accepts unrelated updates to a Service stored with an IP or CIDR that strict validation rejects", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/24"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			older := cp.Another(ctx, map[string]bool{"StrictIPCIDRValidation": false})
 			for _, v := range olderValues {

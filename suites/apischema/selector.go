@@ -19,7 +19,7 @@ func selectorOf(selector map[string]string) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("the selector", func() {
-	check.It(spec.APISelectorOptional, "may be absent or empty", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISelectorOptional, "accepts a Service whose selector is unset, empty or removed by an update", func(ctx context.Context, cp *check.ControlPlane) {
 		some := selectorOf(map[string]string{"app": "a"})
 		for _, selector := range []map[string]string{nil, {}} {
 			svc := acceptedUnlike(ctx, cp, selectorOf(selector), some, nil)
@@ -36,19 +36,19 @@ var _ = ginkgo.Describe("the selector", func() {
 		Expect(a.Service.Spec.Selector).To(BeEmpty())
 	})
 
-	check.It(spec.APISelectorExternalName, "does no harm to type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISelectorExternalName, "accepts a selector on an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("alias", check.ExternalName("example.com"), selectorOf(map[string]string{"app": "a"})))
 		Expect(a).To(check.BeAccepted())
 	})
 
-	check.It(spec.APISelectorSyntax, "may have any label", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISelectorSyntax, "accepts a selector with valid label keys and values", func(ctx context.Context, cp *check.ControlPlane) {
 		selector := map[string]string{"app": "", "example.com/tier": "Front_end.1", strings.Repeat("k", 63): strings.Repeat("v", 63)}
 		a := cp.Create(ctx, check.Service("labels", selectorOf(selector)))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.Selector).To(Equal(selector))
 	})
 
-	check.It(spec.APISelectorSyntax, "may have nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISelectorSyntax, "rejects a selector with an invalid label key or value", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, label := range [][2]string{
 			{"a b", "v"}, {"", "v"}, {strings.Repeat("k", 64), "v"}, {"Upper.com/k", "v"},
 			{"k", "a b"}, {"k", "-v"}, {"k", strings.Repeat("v", 64)},

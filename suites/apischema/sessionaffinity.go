@@ -37,7 +37,7 @@ func affinityLasts(a check.Response, seconds int32, when string) {
 }
 
 var _ = ginkgo.Describe("session affinity", func() {
-	check.It(spec.APISessionAffinityValues, "may be ClientIP or None", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityValues, "accepts sessionAffinity ClientIP and None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, affinity := range []corev1.ServiceAffinity{corev1.ServiceAffinityClientIP, corev1.ServiceAffinityNone} {
 			a := cp.Create(ctx, check.Service(cp.Name("affinity"), affinityOf(affinity)))
 			Expect(a).To(check.BeAccepted(), "sessionAffinity %s", affinity)
@@ -45,14 +45,14 @@ var _ = ginkgo.Describe("session affinity", func() {
 		}
 	})
 
-	check.It(spec.APISessionAffinityValues, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityValues, "rejects a sessionAffinity other than ClientIP or None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, affinity := range []corev1.ServiceAffinity{"clientIP", "none", "Cookie"} {
 			a := cp.Create(ctx, check.Service(cp.Name("affinity"), affinityOf(affinity)))
 			Expect(a).To(check.BeInvalid("spec.sessionAffinity"), "sessionAffinity %s", affinity)
 		}
 	})
 
-	check.It(spec.APISessionAffinityDefault, "is None if it is not set", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityDefault, "defaults sessionAffinity to None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, fields := range []string{`"type":"ClusterIP"`, `"sessionAffinity":""`} {
 			a := typeCreate(ctx, cp, cp.Name("affinity"), fields)
 			Expect(a).To(check.BeAccepted(), fields)
@@ -60,13 +60,13 @@ var _ = ginkgo.Describe("session affinity", func() {
 		}
 	})
 
-	check.It(spec.APISessionAffinityConfig, "has a configuration that is kept", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityConfig, "stores and updates timeoutSeconds in sessionAffinityConfig", func(ctx context.Context, cp *check.ControlPlane) {
 		affinityLasts(cp.Create(ctx, check.Service("sticky", affinityFor(600))), 600, "created with timeoutSeconds 600")
 		affinityLasts(cp.Get(ctx, "sticky"), 600, "stored with timeoutSeconds 600")
 		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":700}}}}`), 700, "timeoutSeconds changed to 700")
 	})
 
-	check.It(spec.APISessionAffinityConfigNone, "has no configuration if there is none", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityConfigNone, "rejects or drops sessionAffinityConfig when sessionAffinity is None", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("none", affinityFor(600), affinityOf(corev1.ServiceAffinityNone)))
 		if !a.Accepted() {
 			Expect(a).To(check.BeInvalid("spec.sessionAffinityConfig"))
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		Expect(typeStored(ctx, cp, "none").Spec.SessionAffinityConfig).To(BeNil(), "as stored")
 	})
 
-	check.It(spec.APISessionAffinityConfigCleared, "loses its configuration when it is switched off", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityConfigCleared, "clears sessionAffinityConfig when sessionAffinity changes to None", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
 		a := cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinity":"None"}}`)
 		Expect(a).To(check.BeAccepted())
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 })
 
 var _ = ginkgo.Describe("the timeout of session affinity", func() {
-	check.It(spec.APISessionAffinityTimeoutPositive, "is at least one second", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityTimeoutPositive, "requires a session affinity timeoutSeconds of at least 1", func(ctx context.Context, cp *check.ControlPlane) {
 		affinityLasts(cp.Create(ctx, check.Service("second", affinityFor(1))), 1, "timeoutSeconds 1")
 		for _, seconds := range []int32{0, -1} {
 			a := cp.Create(ctx, check.Service(cp.Name("short"), affinityFor(seconds)))
@@ -94,24 +94,24 @@ var _ = ginkgo.Describe("the timeout of session affinity", func() {
 		}
 	})
 
-	check.It(spec.APISessionAffinityTimeoutMaximum, "may be one day", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityTimeoutMaximum, "accepts a session affinity timeoutSeconds of 86400", func(ctx context.Context, cp *check.ControlPlane) {
 		affinityLasts(cp.Create(ctx, check.Service("day", affinityFor(86400))), 86400, "timeoutSeconds 86400 (one day)")
 	})
 
-	check.It(spec.APISessionAffinityTimeoutMaximum, "may be no longer than one day", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityTimeoutMaximum, "rejects a session affinity timeoutSeconds above 86400", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Create(ctx, check.Service("longer", affinityFor(86401)))).To(check.BeInvalid(affinityTimeoutPath), "on create")
 		svc := cp.Arrange(ctx, check.Service("day", affinityOf(corev1.ServiceAffinityClientIP)))
 		affinityFor(86401)(svc)
 		Expect(cp.Update(ctx, svc)).To(check.BeInvalid(affinityTimeoutPath), "on update")
 	})
 
-	check.It(spec.APISessionAffinityTimeoutDefault, "is three hours if a new Service sets none", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityTimeoutDefault, "defaults the session affinity timeoutSeconds to 10800 on create", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, config := range []string{``, `,"sessionAffinityConfig":{}`, `,"sessionAffinityConfig":{"clientIP":{}}`} {
 			affinityLasts(typeCreate(ctx, cp, cp.Name("sticky"), `"sessionAffinity":"ClientIP"`+config), 10800, "ClientIP"+config)
 		}
 	})
 
-	check.It(spec.APISessionAffinityTimeoutDefault, "is three hours if an update removes it", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APISessionAffinityTimeoutDefault, "defaults timeoutSeconds to 10800 when an update removes it or enables ClientIP affinity", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
 		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":null}}`), 10800, "after removing sessionAffinityConfig")
 		cp.Arrange(ctx, check.Service("fickle"))

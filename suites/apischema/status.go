@@ -56,7 +56,7 @@ func statusAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...stri
 }
 
 var _ = ginkgo.Describe("conditions", func() {
-	check.It(spec.APIStatusConditions, "come back as they were written", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusConditions, "stores status.conditions as they were written", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), typeLoadBalancer()} {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("service"), o))
 			svc.Status.Conditions = []metav1.Condition{
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("conditions", func() {
 		}
 	})
 
-	check.It(spec.APIStatusConditionFields, "are refused when a required field is missing or the status is unknown to the API", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusConditionFields, "rejects a status condition with a missing required field or an invalid status", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("service"))
 		for _, condition := range []string{
 			`{"status":"True","reason":"Up","message":"","lastTransitionTime":"2023-11-14T22:13:20Z"}`,
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("conditions", func() {
 		Expect(typeStored(ctx, cp, svc.Name).Status.Conditions).To(BeEmpty())
 	})
 
-	check.It(spec.APIStatusConditionTypes, "occur once for each type", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusConditionTypes, "rejects or deduplicates status conditions of the same type", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("service"))
 		const condition = `{"type":"Ready","status":"True","reason":"Up","message":"","lastTransitionTime":"2023-11-14T22:13:20Z"}`
 		if a := statusConditions(ctx, cp, svc.Name, `[`+condition+`,`+condition+`]`); !a.Accepted() {
@@ -103,7 +103,7 @@ func statusText(value any) string {
 }
 
 var _ = ginkgo.Describe("ingress points", func() {
-	check.It(spec.APIStatusLoadBalancerType, "are refused on types other than LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusLoadBalancerType, "rejects status.loadBalancer.ingress on a Service that is not of type LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, o := range []check.ServiceOption{
 			check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), check.ExternalName("example.com"),
 		} {
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 		}
 	})
 
-	check.It(spec.APIStatusIngress, "come back as they were written", check.Versions(">=1.30"), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngress, "stores status.loadBalancer.ingress as it was written", check.Versions(">=1.30"), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{
 			{IP: "192.0.2.10", IPMode: new(corev1.LoadBalancerIPModeVIP)},
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 		Expect(statusStored(ctx, cp, svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})
 
-	check.It(spec.APIStatusLoadBalancerCleared, "are cleared by a change to another type", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusLoadBalancerCleared, "clears status.loadBalancer.ingress on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
 			Expect(statusIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeAccepted())
@@ -133,42 +133,42 @@ var _ = ginkgo.Describe("ingress points", func() {
 		}
 	})
 
-	check.It(spec.APIStatusIngressHostname, "may have a DNS name as hostname", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressHostname, "accepts a DNS name as hostname in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
 		statusAccepted(ctx, cp, `{"hostname":"lb.example.com"}`, `{"hostname":"1-a.example"}`)
 	})
 
-	check.It(spec.APIStatusIngressHostname, "may have nothing else as hostname", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressHostname, "rejects a hostname in status.loadBalancer.ingress that is an IP address or not a DNS name", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "hostname", `{"hostname":"192.0.2.10"}`, `{"hostname":"2001:db8::10"}`, `{"hostname":"LB.example.com"}`,
 			`{"hostname":"l_b.example.com"}`, `{"hostname":"-lb.example.com"}`, `{"hostname":"lb..example.com"}`)
 	})
 
-	check.It(spec.APIStatusIngressIP, "may have addresses of either family", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIP, "accepts an IPv4 or IPv6 address as ip in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
 		statusAccepted(ctx, cp, `{"ip":"192.0.2.10"}`, `{"ip":"2001:db8::10"}`)
 	})
 
-	check.It(spec.APIStatusIngressIP, "may have no other text as ip", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIP, "rejects an ip in status.loadBalancer.ingress that is not an IP address", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ip", `{"ip":"lb.example.com"}`, `{"ip":"192.0.2.0/24"}`, `{"ip":"192.0.2.256"}`)
 	})
 
-	check.It(spec.APIStatusIngressIPStrict, "have an ip without leading zeros and not as IPv4 in IPv6", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIPStrict, "rejects an ip in status.loadBalancer.ingress with leading zeros or in IPv4-mapped IPv6 form", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ip", `{"ip":"192.0.02.10"}`, `{"ip":"::ffff:192.0.2.10"}`)
 	})
 })
 
 var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
-	check.It(spec.APIStatusIngressIPMode, "is refused without an IP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIPMode, "rejects ipMode without ip in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ipMode", `{"ipMode":"VIP"}`, `{"hostname":"lb.example.com","ipMode":"Proxy"}`)
 	})
 
-	check.It(spec.APIStatusIngressIPModeValues, "may be VIP or Proxy", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIPModeValues, "accepts ipMode VIP and Proxy in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
 		statusAccepted(ctx, cp, `{"ip":"192.0.2.10","ipMode":"VIP"}`, `{"ip":"192.0.2.10","ipMode":"Proxy"}`)
 	})
 
-	check.It(spec.APIStatusIngressIPModeValues, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIPModeValues, "rejects an ipMode other than VIP or Proxy in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ipMode", `{"ip":"192.0.2.10","ipMode":"vip"}`, `{"ip":"192.0.2.10","ipMode":""}`, `{"ip":"192.0.2.10","ipMode":"DSR"}`)
 	})
 
-	check.It(spec.APIStatusIngressIPModeDefault, "is VIP if it is not set", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressIPModeDefault, "defaults ipMode to VIP only for status.loadBalancer.ingress entries with an ip", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		Expect(statusIngress(ctx, cp, "balanced", `[{"ip":"192.0.2.10"},{"hostname":"lb.example.com"}]`)).To(check.BeAccepted())
 		stored := statusStored(ctx, cp, "balanced")
@@ -179,7 +179,7 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 })
 
 var _ = ginkgo.Describe("the ports of an ingress point", func() {
-	check.It(spec.APIStatusIngressPorts, "come back as they were written", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPorts, "stores the ports of status.loadBalancer.ingress as they were written", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{Hostname: "lb.example.com", Ports: []corev1.PortStatus{
 			{Port: 80, Protocol: corev1.ProtocolTCP},
@@ -189,23 +189,23 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 		Expect(statusStored(ctx, cp, svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})
 
-	check.It(spec.APIStatusIngressPortRequired, "are refused without a port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPortRequired, "rejects a load balancer port status without a port number", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ports[0].port", `{"ip":"192.0.2.10","ports":[{"protocol":"TCP"}]}`)
 	})
 
-	check.It(spec.APIStatusIngressPortRequired, "are refused without a protocol", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPortRequired, "rejects a load balancer port status without a protocol", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ports[0].protocol", `{"ip":"192.0.2.10","ports":[{"port":80}]}`)
 	})
 
-	check.It(spec.APIStatusIngressPortProtocol, "have TCP, UDP or SCTP as protocol", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPortProtocol, "accepts TCP, UDP and SCTP as the protocol of a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		statusAccepted(ctx, cp, `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP"},{"port":80,"protocol":"UDP"},{"port":80,"protocol":"SCTP"}]}`)
 	})
 
-	check.It(spec.APIStatusIngressPortProtocol, "have no other protocol", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPortProtocol, "rejects a load balancer port status with a protocol other than TCP, UDP or SCTP", func(ctx context.Context, cp *check.ControlPlane) {
 		statusRefused(ctx, cp, "ports[0].protocol", `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"ICMP"}]}`, `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"tcp"}]}`)
 	})
 
-	check.It(spec.APIStatusIngressPortError, "may have a CamelCase error, also with a prefix", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPortError, "accepts a CamelCase error, with or without a domain prefix, in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"MixedProtocolNotSupported", "foo.example.com/CamelCase"} {
 			name := cp.Name("balanced")
 			cp.Arrange(ctx, check.Service(name, typeLoadBalancer()))
@@ -214,7 +214,7 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 		}
 	})
 
-	check.It(spec.APIStatusIngressPortErrorSyntax, "have no other error", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIStatusIngressPortErrorSyntax, "rejects a malformed error value in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"", "not camel case !!", "Foo.example.com/CamelCase", "a/b/C"} {
 			name := cp.Name("balanced")
 			cp.Arrange(ctx, check.Service(name, typeLoadBalancer()))

@@ -40,7 +40,7 @@ func topologyAnnotated(mode, hints string) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("trafficDistribution", func() {
-	check.It(spec.APITrafficDistributionOptional, "is absent unless it is set, and can be removed", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITrafficDistributionOptional, "leaves trafficDistribution unset by default and lets an update remove it", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Arrange(ctx, check.Service("anywhere")).Spec.TrafficDistribution).To(BeNil())
 		cp.Arrange(ctx, check.Service("near", distributionOf(corev1.ServiceTrafficDistributionPreferClose)))
 		a := cp.MergePatch(ctx, "near", `{"spec":{"trafficDistribution":null}}`)
@@ -48,15 +48,15 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 		Expect(a.Service.Spec.TrafficDistribution).To(BeNil())
 	})
 
-	check.It(spec.APITrafficDistributionPreferClose, "may be PreferClose", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITrafficDistributionPreferClose, "accepts trafficDistribution PreferClose", func(ctx context.Context, cp *check.ControlPlane) {
 		distributionKept(ctx, cp, corev1.ServiceTrafficDistributionPreferClose)
 	})
 
-	check.It(spec.APITrafficDistributionPreferSame, "may be PreferSameZone or PreferSameNode", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITrafficDistributionPreferSame, "accepts trafficDistribution PreferSameZone and PreferSameNode", func(ctx context.Context, cp *check.ControlPlane) {
 		distributionKept(ctx, cp, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
 	})
 
-	check.It(spec.APITrafficDistributionUnknown, "may be nothing that Kubernetes does not define", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITrafficDistributionUnknown, "rejects a trafficDistribution that Kubernetes does not define", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []string{"", "preferClose", "PreferFar"} {
 			Expect(cp.Create(ctx, check.Service(cp.Name("far"), distributionOf(p)))).To(check.BeInvalid("spec.trafficDistribution"), "trafficDistribution %q", p)
 		}
@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 })
 
 var _ = ginkgo.Describe("the topology annotation", func() {
-	check.It(spec.APITopologyAnnotation, "is accepted in its present and in its deprecated form", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITopologyAnnotation, "accepts the topology-mode annotation, the deprecated topology-aware-hints annotation, or both", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, form := range [][2]string{{"Auto", ""}, {"", "Auto"}, {"Auto", "Auto"}} {
 			sent := check.Service(cp.Name("topology"), topologyAnnotated(form[0], form[1]))
 			a := cp.Create(ctx, sent)
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("the topology annotation", func() {
 		}
 	})
 
-	check.It(spec.APITopologyAnnotationMismatch, "is refused where its forms differ", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITopologyAnnotationMismatch, "rejects topology-mode and topology-aware-hints annotations with different values", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("topology", topologyAnnotated("Auto", "Disabled")))
 		Expect(a).To(check.BeInvalid("metadata.annotations[" + corev1.AnnotationTopologyMode + "]"))
 		typeNotStored(ctx, cp, "topology")

@@ -69,7 +69,7 @@ func trafficExternalIPs(ips ...string) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("externalTrafficPolicy", func() {
-	check.It(spec.APIExternalTrafficPolicyValues, "may be Cluster or Local", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyValues, "accepts externalTrafficPolicy Cluster and Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceExternalTrafficPolicy{trafficCluster, trafficLocal} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), trafficExternal(policy)))
 			Expect(a).To(check.BeAccepted(), "externalTrafficPolicy %s", policy)
@@ -77,14 +77,14 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIExternalTrafficPolicyValues, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyValues, "rejects an externalTrafficPolicy other than Cluster or Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceExternalTrafficPolicy{"local", "cluster", "Global"} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), trafficExternal(policy)))
 			Expect(a).To(check.BeInvalid(trafficExternalPath), "externalTrafficPolicy %s", policy)
 		}
 	})
 
-	check.It(spec.APIExternalTrafficPolicyDefault, "is Cluster where external traffic is received", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyDefault, "defaults externalTrafficPolicy to Cluster on an externally accessible Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range casesOf(cp, trafficReceivers) {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIExternalTrafficPolicyExternal, "is refused where none is received", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyExternal, "rejects externalTrafficPolicy on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range trafficInsiders {
 			for _, policy := range []corev1.ServiceExternalTrafficPolicy{trafficCluster, trafficLocal} {
 				a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option, trafficExternal(policy)))
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIExternalTrafficPolicyExternal, "is not defaulted where none is received", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyExternal, "leaves externalTrafficPolicy unset on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range trafficInsiders {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
@@ -109,14 +109,14 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIExternalTrafficPolicyCleared, "is cleared when the type no longer has external traffic", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy on a change from NodePort to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("policy", check.OfType(corev1.ServiceTypeNodePort), trafficExternal(trafficLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"type":"ClusterIP"}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.ExternalTrafficPolicy).To(BeEmpty())
 	})
 
-	check.It(spec.APIExternalTrafficPolicyCleared, "is cleared with the last external IP", check.Versions(sincePolicyOfExternalIPs), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy when the externalIPs of a ClusterIP Service are removed", check.Versions(sincePolicyOfExternalIPs), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("policy", trafficExternalIPs("192.0.2.10"), trafficExternal(trafficLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"externalIPs":null}}`)
 		Expect(a).To(check.BeAccepted())
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 })
 
 var _ = ginkgo.Describe("internalTrafficPolicy", func() {
-	check.It(spec.APIInternalTrafficPolicyValues, "may be Cluster or Local", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIInternalTrafficPolicyValues, "accepts internalTrafficPolicy Cluster and Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceInternalTrafficPolicy{corev1.ServiceInternalTrafficPolicyCluster, corev1.ServiceInternalTrafficPolicyLocal} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), trafficInternal(policy)))
 			Expect(a).To(check.BeAccepted(), "internalTrafficPolicy %s", policy)
@@ -133,14 +133,14 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIInternalTrafficPolicyValues, "may be nothing else", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIInternalTrafficPolicyValues, "rejects an internalTrafficPolicy other than Cluster or Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceInternalTrafficPolicy{"", "local", "Global"} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), trafficInternal(policy)))
 			Expect(a).To(check.BeInvalid(trafficInternalPath), "internalTrafficPolicy %q", policy)
 		}
 	})
 
-	check.It(spec.APIInternalTrafficPolicyDefault, "is Cluster for every type that has a cluster IP", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIInternalTrafficPolicyDefault, "defaults internalTrafficPolicy to Cluster on ClusterIP, NodePort and LoadBalancer Services", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer()} {
 			svc := check.Service(cp.Name("policy"), o)
 			a := cp.Create(ctx, svc)
@@ -149,14 +149,14 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		}
 	})
 
-	check.It(spec.APIInternalTrafficPolicyDefault, "is Cluster if it is set to null", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIInternalTrafficPolicyDefault, "resets internalTrafficPolicy to Cluster when a patch sets it to null", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("policy", trafficInternal(corev1.ServiceInternalTrafficPolicyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"internalTrafficPolicy":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.InternalTrafficPolicy).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
 	})
 
-	check.It(spec.APIInternalTrafficPolicyExternalName, "is not shown for type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIInternalTrafficPolicyExternalName, "omits internalTrafficPolicy from an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("alias", check.ExternalName("example.com")))
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.InternalTrafficPolicy).To(BeNil(), "on create")
@@ -165,7 +165,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		Expect(typeStored(ctx, cp, "changed").Spec.InternalTrafficPolicy).To(BeNil(), "after a type change")
 	})
 
-	check.It(spec.APIInternalTrafficPolicyExternalName, "is not shown by a write of the status after a change to type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIInternalTrafficPolicyExternalName, "omits internalTrafficPolicy from the response to a status write after a change to ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("alias"))
 		Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
 		alias := typeStored(ctx, cp, "alias")
@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 })
 
 var _ = ginkgo.Describe("the traffic policies", func() {
-	check.It(spec.APITrafficPoliciesIndependent, "do not change each other", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITrafficPoliciesIndependent, "stores internalTrafficPolicy and externalTrafficPolicy independently", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("policies", check.OfType(corev1.ServiceTypeNodePort), trafficExternal(trafficLocal)))
 		Expect(svc.Spec.InternalTrafficPolicy).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
 		a := cp.MergePatch(ctx, "policies", `{"spec":{"internalTrafficPolicy":"Local","externalTrafficPolicy":"Cluster"}}`)

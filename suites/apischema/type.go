@@ -56,7 +56,7 @@ func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.S
 }
 
 var _ = ginkgo.Describe("the type", func() {
-	check.It(spec.APITypeDefault, "is ClusterIP if none is named", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeDefault, "defaults type to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, typ := range map[string]string{"absent": `"type":null`, "empty": `"type":""`} {
 			a := typeCreate(ctx, cp, name, typ)
 			Expect(a).To(check.BeAccepted(), "type %s", name)
@@ -68,14 +68,14 @@ var _ = ginkgo.Describe("the type", func() {
 		check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer(), check.ExternalName("db.example.com"),
 	} {
 		svc := check.Service("a", option)
-		check.It(spec.APITypeValues, "may be "+string(svc.Spec.Type), func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APITypeValues, "accepts a Service of type "+string(svc.Spec.Type), func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, svc)
 			Expect(a).To(check.BeAccepted())
 			Expect(a.Service.Spec.Type).To(Equal(svc.Spec.Type))
 		})
 	}
 
-	check.It(spec.APITypeValues, "is refused if it is none of the four", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeValues, "rejects a new Service with a type other than ClusterIP, NodePort, LoadBalancer or ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		for i, typ := range []corev1.ServiceType{"Bogus", "clusterip", "nodePort", "ClusterIP ", "None"} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.OfType(typ)))).To(check.BeInvalid("spec.type"), "type %q, case %d", typ, i)
@@ -83,13 +83,13 @@ var _ = ginkgo.Describe("the type", func() {
 		}
 	})
 
-	check.It(spec.APITypeValues, "cannot be changed to a value that is none of the four", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeValues, "rejects an update to a type other than ClusterIP, NodePort, LoadBalancer or ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":"Bogus"}}`)).To(check.BeInvalid("spec.type"))
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APITypeClusterIP, "gives ClusterIP an address and no node port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeClusterIP, "allocates a cluster IP and no node port to a ClusterIP Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.OfType(corev1.ServiceTypeClusterIP)))
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
 		Expect(svc.Spec.Ports).To(HaveLen(1))
@@ -98,13 +98,13 @@ var _ = ginkgo.Describe("the type", func() {
 		Expect(svc.Spec.ExternalTrafficPolicy).To(BeEmpty(), "externalTrafficPolicy")
 	})
 
-	check.It(spec.APITypeNodePort, "gives NodePort an address and a node port for each port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeNodePort, "allocates a cluster IP and one node port per port to a NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.OfType(corev1.ServiceTypeNodePort), typeTwoPorts()))
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
 		typeDemandNodePorts(svc)
 	})
 
-	check.It(spec.APITypeLoadBalancer, "gives LoadBalancer an address and a node port for each port", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeLoadBalancer, "allocates a cluster IP and one node port per port to a LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", typeLoadBalancer(), typeTwoPorts()))
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
 		if cp.Claims(spec.FeatureNodePort) {
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("the type", func() {
 		}
 	})
 
-	check.It(spec.APITypeExternalName, "gives ExternalName neither addresses nor families", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeExternalName, "sets no cluster IP, ipFamilies or ipFamilyPolicy on an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.ExternalName("db.example.com")))
 		Expect(svc.Spec.ClusterIP).To(BeEmpty(), "clusterIP")
 		Expect(svc.Spec.ClusterIPs).To(BeEmpty(), "clusterIPs")

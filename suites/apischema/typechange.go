@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -176,9 +177,9 @@ func typeChangeDemandFields(cp *check.ControlPlane, svc *corev1.Service, typ cor
 var _ = ginkgo.Describe("a change of the type", func() {
 	for _, from := range typeChangeTypes {
 		for _, to := range typeChangeTypes {
-			text := fmt.Sprintf("from %s to %s assigns, keeps and frees what it should", from, to)
+			text := fmt.Sprintf("sets the fields and allocations of the new type on a change from %s to %s", from, to)
 			if from == to {
-				text = fmt.Sprintf("from %s to itself keeps everything", from)
+				text = fmt.Sprintf("keeps the fields and allocations of a Service on a patch that leaves its type %s", from)
 			}
 			check.It(spec.APITypeChange, text, check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 				before := cp.Arrange(ctx, typeChangeService("a", from))
@@ -205,12 +206,12 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		text string
 		sent func(read *corev1.Service, to corev1.ServiceType) *corev1.Service
 	}{
-		{"by a client that sends back all it has read", typeChangeSendBack},
-		{"by a manifest that names no assigned values", func(read *corev1.Service, to corev1.ServiceType) *corev1.Service {
+		{"an update that sends back all the fields it read", typeChangeSendBack},
+		{"an update that omits the allocated values", func(read *corev1.Service, to corev1.ServiceType) *corev1.Service {
 			return typeChangeService(read.Name, to)
 		}},
 	} {
-		check.It(spec.APITypeChange, "works "+c.text, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APITypeChange, "changes between any two Service types with "+c.text, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, from := range typeChangeTypes {
 				for _, to := range typeChangeTypes {
 					before := cp.Arrange(ctx, typeChangeService(cp.Name("a"), from))
@@ -225,7 +226,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		})
 	}
 
-	check.It(spec.APITypeChange, "works by a patch that says nothing but the type, for each of two ports", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeChange, "allocates a node port to each of two ports on a patch to type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, patch := range []types.PatchType{types.StrategicMergePatchType, types.MergePatchType} {
 			for _, to := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 				name := cp.Name("a")
@@ -244,7 +245,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		}
 	})
 
-	check.It(spec.APITypeChangeHoldsClusterIP, "from ExternalName takes the cluster IP for good", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeChangeHoldsClusterIP, "keeps the new cluster IP reserved after a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		const services = 50 // what can go wrong is a race, which is not lost every time
 		ips := make([]string, services)
 		for i := range ips { // a Service changes right after it was made: the repair of one that is a second old waits
@@ -263,7 +264,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		Expect(lost).To(BeZero(), "cluster IPs, out of %d, that a second Service could also allocate", services)
 	})
 
-	check.It(spec.APITypeChangeKeepsClusterIP, "keeps the cluster IP from ClusterIP to LoadBalancer and back", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeChangeKeepsClusterIP, "keeps the cluster IP across changes between ClusterIP, NodePort and LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		was := corev1.ServiceTypeClusterIP
 		for _, typ := range []corev1.ServiceType{
@@ -278,7 +279,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
 	})
 
-	check.It(spec.APITypeChangeKeepsClusterIP, "keeps both cluster IPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeChangeKeepsClusterIP, "keeps both cluster IPs of a dual-stack Service across changes of type", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		was := corev1.ServiceTypeClusterIP
@@ -291,7 +292,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		}
 	})
 
-	check.It(spec.APITypeChangeHeadless, "to an alias clears None, and back gives what is asked for", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APITypeChangeHeadless, "clears clusterIP None on a change to ExternalName and accepts it on the change back", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
 		a := cp.MergePatch(ctx, "a", externalNamePatch)
 		Expect(a).To(check.BeAccepted())
@@ -332,7 +333,7 @@ func typeChangeOtherPort(port int32) int32 {
 
 var _ = ginkgo.Describe("a change of the type together with a field", func() {
 	for _, c := range typeChangeConflicts {
-		check.It(spec.APIUpdateClearsUnchanged, "is refused: "+c.field, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIUpdateClearsUnchanged, "rejects a change from "+string(c.from)+" to "+string(c.to)+" that also changes "+c.field[strings.LastIndex(c.field, ".")+1:], func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, typeChangeService("a", c.from))
 			fields := []string{c.field}
 			if c.field == "spec.clusterIPs" {
@@ -368,7 +369,7 @@ var typeChangeSuperfluous = []struct {
 }
 
 var _ = ginkgo.Describe("a new Service", func() {
-	check.It(spec.APICreateClearsNothing, "is refused with a field that does not apply to its type", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APICreateClearsNothing, "rejects a new Service with a field that does not apply to its type", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range typeChangeSuperfluous {
 			name := cp.Name("a")
 			svc := check.Service(name, check.OfType(c.typ), func(s *corev1.Service) { c.set(&s.Spec) })
@@ -379,7 +380,7 @@ var _ = ginkgo.Describe("a new Service", func() {
 })
 
 var _ = ginkgo.Describe("a refused change of the type", func() {
-	check.It(spec.APIUpdateRefusedWhole, "keeps nothing that it was about to assign", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIUpdateRefusedWhole, "leaves the requested clusterIP free when a change of type is rejected for a nodePort in use", func(ctx context.Context, cp *check.ControlPlane) {
 		taken := typeChangeNodePort(cp.Arrange(ctx, check.Service("other", check.OfType(corev1.ServiceTypeNodePort))))
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
@@ -389,7 +390,7 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		clusterIPFree(ctx, cp, ip)
 	})
 
-	check.It(spec.APIUpdateRefusedWhole, "keeps no node port if something else is wrong", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIUpdateRefusedWhole, "leaves the requested nodePort free when a change of type is rejected for an invalid field", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		port := typeChangeUnusedNodePort(ctx, cp)
 		patch := fmt.Sprintf(`{"spec":{"type":"NodePort","sessionAffinity":"Bogus","ports":[{"port":80,"nodePort":%d}]}}`, port)
@@ -399,7 +400,7 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		typeChangeNodePortFree(ctx, cp, port)
 	})
 
-	check.It(spec.APIUpdateRefusedWhole, "gives up nothing that the Service holds", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIUpdateRefusedWhole, "keeps the cluster IP and node ports allocated when a change to ExternalName is rejected", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, typeChangeService("a", corev1.ServiceTypeLoadBalancer))
 		patch := fmt.Sprintf(`{"spec":{"type":"ExternalName","externalName":%q,"sessionAffinity":"Bogus"}}`, externalNameHost)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())

@@ -23,7 +23,7 @@ var validationBodies = map[string]string{
 var _ = ginkgo.Describe("field validation", func() {
 	const unknownPatch = `{"spec":{"unheardOf":1}}`
 
-	check.It(spec.APIFieldValidationStrict, "Strict refuses unknown and duplicate fields",
+	check.It(spec.APIFieldValidationStrict, "rejects unknown and duplicate fields on create with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
 				Expect(objectPost(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			}
 		})
 
-	check.It(spec.APIFieldValidationStrict, "Strict refuses unknown fields in an update and in patches",
+	check.It(spec.APIFieldValidationStrict, "rejects unknown fields in updates and patches with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("sloppy"))
 			body := validationBodies["spec.unheardOf"]
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			Expect(cp.MergePatch(ctx, "sloppy", `{"metadata":{"labels":{"a":"b"}}}`, check.FieldValidation("Strict"))).To(check.BeAccepted(), "without unknown fields")
 		})
 
-	check.It(spec.APIFieldValidationWarn, "Warn accepts unknown and duplicate fields with a warning", check.Claiming(spec.FeatureWarnings),
+	check.It(spec.APIFieldValidationWarn, "warns about unknown and duplicate fields on create with fieldValidation Warn or unset", check.Claiming(spec.FeatureWarnings),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
 				for _, options := range [][]check.RequestOption{{check.FieldValidation("Warn")}, {}} { // Warn is the default
@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			}
 		})
 
-	check.It(spec.APIFieldValidationWarn, "Warn accepts unknown fields in patches with a warning", check.Claiming(spec.FeatureWarnings),
+	check.It(spec.APIFieldValidationWarn, "warns about unknown fields in a patch when fieldValidation is unset", check.Claiming(spec.FeatureWarnings),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("sloppy"))
 			for _, patch := range []types.PatchType{types.MergePatchType, types.StrategicMergePatchType} {
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			}
 		})
 
-	check.It(spec.APIFieldValidationIgnore, "Ignore accepts unknown and duplicate fields in silence",
+	check.It(spec.APIFieldValidationIgnore, "accepts unknown and duplicate fields without a warning with fieldValidation Ignore",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
 				a := objectPost(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			}
 		})
 
-	check.It(spec.APIFieldValidationValue, "knows no other value",
+	check.It(spec.APIFieldValidationValue, "rejects a fieldValidation other than Ignore, Warn or Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, check.Service("sloppy"), check.FieldValidation("Loose"))).To(check.BeRefused())
 			objectAbsent(ctx, cp, "sloppy")

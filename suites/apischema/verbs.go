@@ -19,7 +19,7 @@ import (
 var _ = ginkgo.Describe("a verb", func() {
 	notFound := check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound)
 
-	check.It(spec.APIPUTCreates, "update creates a Service that there is not",
+	check.It(spec.APIPUTCreates, "creates a Service that does not exist on update (PUT)",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Update(ctx, check.Service("new"))
 			Expect(a).To(check.BeAccepted())
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(stored.UID).NotTo(BeEmpty())
 		})
 
-	check.It(spec.APIStatusNotCreated, "update or apply of the status creates nothing",
+	check.It(spec.APIStatusNotCreated, "creates no Service on an update or server-side apply of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.UpdateStatus(ctx, check.Service("missing"))).To(notFound)
 			objectAbsent(ctx, cp, "missing")
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			objectAbsent(ctx, cp, "applied")
 		})
 
-	check.It(spec.APINotFound, "get, patch and delete need a Service",
+	check.It(spec.APINotFound, "returns 404 Not Found for a get, patch or delete of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Get(ctx, "missing")).To(notFound)
 			Expect(cp.MergePatch(ctx, "missing", `{"metadata":{"labels":{"a":"b"}}}`)).To(notFound)
@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
-	check.It(spec.APIDeleteRemoves, "delete removes a Service",
+	check.It(spec.APIDeleteRemoves, "removes only the named Service on delete and lets its name be reused",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("deleted"))
 			cp.Arrange(ctx, check.Service("other"))
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(again.UID).NotTo(Equal(first.UID))
 		})
 
-	check.It(spec.APIDeleteCollection, "deletecollection removes the Services that match",
+	check.It(spec.APIDeleteCollection, "removes only the matching Services of the namespace on deletecollection",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{"red-1", "red-2"} {
 				cp.Arrange(ctx, check.Service(name, metadataLabelled("team", "red")))
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
-	check.It(spec.APIDeleteCollection, "deletecollection releases addresses",
+	check.It(spec.APIDeleteCollection, "releases the cluster IP of a Service removed by deletecollection",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("holder")).Spec.ClusterIP
 			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil)).To(check.BeAccepted())
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(a).To(check.BeAccepted(), "with the address %s of the deleted Service", ip)
 		})
 
-	check.It(spec.APIMethodNotAllowed, "is refused on a path that does not serve it",
+	check.It(spec.APIMethodNotAllowed, "returns 405 Method Not Allowed for a method that the path does not support",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("there"))
 			body := objectBody("", "there")
@@ -105,7 +105,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			}
 		})
 
-	check.It(spec.APIMalformedBody, "refuses what is no Service",
+	check.It(spec.APIMalformedBody, "returns 400 Bad Request for a body that cannot be decoded as a Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, body := range []string{
 				`{`, `[]`, `"text"`,
@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 		Expect(a.Status).To(HaveField("Reason", metav1.StatusReasonServiceUnavailable))
 	}
 
-	check.It(spec.APIProxyNoEndpoints, "has nothing to offer without endpoints",
+	check.It(spec.APIProxyNoEndpoints, "returns 503 from the proxy subresource of a Service without endpoints",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("empty", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			// Made by hand, for nothing else may: before 1.37 a Service without this object is not found.
@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 			unavailable(ctx, cp, "empty")
 		})
 
-	check.It(spec.APIProxyUnknownPort, "has nothing to offer at a port that there is not",
+	check.It(spec.APIProxyUnknownPort, "returns 503 from the proxy subresource for a port that the Service does not have",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("empty", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			unavailable(ctx, cp, "empty:81")
@@ -177,20 +177,20 @@ func verbsDiscover(ctx context.Context, cp *check.ControlPlane) map[string]metav
 }
 
 var _ = ginkgo.Describe("discovery", func() {
-	check.It(spec.APIDiscoveryVerbs, "lists the verbs of services",
+	check.It(spec.APIDiscoveryVerbs, "lists the verbs of the services resource in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(verbsDiscover(ctx, cp)).To(HaveKeyWithValue("services",
 				HaveField("Verbs", ContainElements("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"))))
 		})
 
-	check.It(spec.APIDiscoveryNames, "gives the names of services",
+	check.It(spec.APIDiscoveryNames, "lists the kind, names, scope and category of the services resource in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(verbsDiscover(ctx, cp)).To(HaveKeyWithValue("services", And(
 				HaveField("Kind", "Service"), HaveField("SingularName", "service"), HaveField("Namespaced", true),
 				HaveField("ShortNames", ContainElement("svc")), HaveField("Categories", ContainElement("all")))))
 		})
 
-	check.It(spec.APIDiscoverySubresources, "lists the subresources and their verbs",
+	check.It(spec.APIDiscoverySubresources, "lists the status and proxy subresources and their verbs in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(verbsDiscover(ctx, cp)).To(And(
 				HaveKeyWithValue("services/status", And(HaveField("Kind", "Service"), HaveField("Verbs", ContainElements("get", "patch", "update")))),

@@ -32,7 +32,7 @@ var _ = ginkgo.Describe("a warning", func() {
 	const sloppyIP, sloppyCIDR = "2001:DB8:0000::1", "2001:DB8:0000::/64"
 	externalIPs := warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{"192.0.2.9"} })
 
-	check.It(spec.APIWarningForm, "is a header with code 299 and a quoted text",
+	check.It(spec.APIWarningForm, "sends warnings as Warning headers with code 299 and quoted text",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			// Two reasons for a warning: one of them may be what the server does not warn of.
 			unheardOf := objectPost(ctx, cp, []byte(validationBodies["spec.unheardOf"]), check.DryRun())
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(headers).To(HaveEach(MatchRegexp(`^299 \S+ ".*"$`)))
 		})
 
-	check.It(spec.APIWarningForm, "is not given for a plain Service",
+	check.It(spec.APIWarningForm, "sends no warning when a plain Service is created or patched",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("plain"))
 			Expect(a).To(check.BeAccepted())
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(a.Warnings).To(BeEmpty())
 		})
 
-	check.It(spec.APIWarningNotCanonical, "names addresses and CIDRs that are not canonical",
+	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, option := range map[string]check.ServiceOption{
 				"spec.externalIPs[0]": warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{sloppyIP} }),
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(warningsOf(ctx, cp, canonical).Warnings).To(BeEmpty(), "in canonical form")
 		})
 
-	check.It(spec.APIWarningClusterIPNotCanonical, "names virtual addresses that are not canonical", check.DualStack(),
+	check.It(spec.APIWarningClusterIPNotCanonical, "warns about an IPv6 cluster IP that is not in canonical form", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := cp.CIDROf(corev1.IPv6Protocol)
 			address := check.AddressPlus(cidr.Addr(), big.NewInt(0xabc))
@@ -85,24 +85,24 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(warningsOf(ctx, cp, in(address.String())).Warnings).To(BeEmpty(), "in canonical form")
 		})
 
-	check.It(spec.APIWarningExternalIPs, "tells that externalIPs is deprecated",
+	check.It(spec.APIWarningExternalIPs, "warns that externalIPs is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(warningsOf(ctx, cp, externalIPs)).To(And(check.Warn("externalIPs"), check.Warn("deprecated")))
 		})
 
-	check.It(spec.APIWarningExternalNameIgnored, "tells that externalName is ignored",
+	check.It(spec.APIWarningExternalNameIgnored, "warns that externalName is ignored unless the type is ExternalName",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := warningsOf(ctx, cp, warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
 			Expect(warningsOf(ctx, cp, check.ExternalName("example.com")).Warnings).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
 
-	check.It(spec.APIWarningExternalIPsIgnored, "tells that externalIPs is ignored",
+	check.It(spec.APIWarningExternalIPsIgnored, "warns that externalIPs is ignored on an ExternalName Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(warningsOf(ctx, cp, check.ExternalName("example.com"), externalIPs)).To(And(check.Warn("externalIPs"), check.Warn("ignored")))
 		})
 
-	check.It(spec.APIWarningHeadlessIgnored, "tells what a headless Service ignores",
+	check.It(spec.APIWarningHeadlessIgnored, "warns that a headless Service ignores sessionAffinity, externalIPs and loadBalancerIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, option := range map[string]check.ServiceOption{
 				"sessionaffinity": warningsSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(warningsOf(ctx, cp, check.Headless()).Warnings).To(BeEmpty(), "a plain headless Service")
 		})
 
-	check.It(spec.APIWarningPreferClose, "tells that PreferClose is deprecated",
+	check.It(spec.APIWarningPreferClose, "warns that trafficDistribution PreferClose is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			distribution := func(value string) check.ServiceOption {
 				return warningsSpec(func(s *corev1.ServiceSpec) { s.TrafficDistribution = &value })
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			Expect(warningsOf(ctx, cp, distribution("PreferClose"))).To(And(check.Warn("PreferClose"), check.Warn("deprecated")))
 		})
 
-	check.It(spec.APIWarningTopologyHints, "tells that the annotation for topology hints is deprecated",
+	check.It(spec.APIWarningTopologyHints, "warns that the topology-aware-hints annotation is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := warningsOf(ctx, cp, check.With(func(s *corev1.Service) {
 				metav1.SetMetaDataAnnotation(&s.ObjectMeta, "service.kubernetes.io/topology-aware-hints", "Auto")

@@ -52,7 +52,7 @@ func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
 }
 
 var _ = ginkgo.Describe("a watch", func() {
-	check.It(spec.APIWatchEvents, "delivers each create, change and deletion in order",
+	check.It(spec.APIWatchEvents, "sends a watch event for each create, update and delete, in order",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("before"))
 			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: before.ResourceVersion})
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			Expect(seen.Labels).To(HaveKey("a"), "the event must contain the last state of the deleted Service")
 		})
 
-	check.It(spec.APIWatchFromVersion, "delivers exactly the changes after a resourceVersion",
+	check.It(spec.APIWatchFromVersion, "sends exactly the changes after the resourceVersion that a watch starts from",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("first"))
 			second := cp.Arrange(ctx, check.Service("second"))
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			w.next(watch.Added, "fourth")
 		})
 
-	check.It(spec.APIWatchInitial, "begins with what there is",
+	check.It(spec.APIWatchInitial, "starts a watch without a resourceVersion with ADDED events for existing Services",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("there"))
 			w := watchFrom(ctx, cp, metav1.ListOptions{})
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			w.next(watch.Deleted, "there")
 		})
 
-	check.It(spec.APIWatchSelector, "delivers what comes to match its selector and what ceases to",
+	check.It(spec.APIWatchSelector, "sends ADDED and DELETED watch events as a Service starts and stops matching the labelSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("other", metadataLabelled("team", "red")))
 			svc := cp.Arrange(ctx, check.Service("watched", metadataLabelled("team", "red")))
