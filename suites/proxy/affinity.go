@@ -103,7 +103,7 @@ func stickyService(ctx context.Context, net *check.Network, name string, pods ..
 }
 
 var _ = ginkgo.Describe("session affinity", func() {
-	check.It(spec.ProxyAffinityClientIP, "keeps every kind of client at one pod, through the cluster IP and a node port", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps each client on one pod with sessionAffinity ClientIP, via the cluster IP and node ports", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			near, far := net.ClientPod(ctx, net.Node(0)), net.ClientPod(ctx, net.Node(2))
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "holds again where a Service had no endpoints meanwhile", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "applies session affinity again after a Service loses and regains its endpoints", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc, list := stickyService(ctx, net, "app", pods...)
@@ -137,7 +137,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			stay(ctx, net, "every client reconnects", cases, chosen)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "keeps a client at one pod of each Service that it uses", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps a client on one pod per Service when it uses two Services with session affinity", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1), net.Node(2))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1), net.Node(2))
@@ -151,7 +151,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			stay(ctx, net, "every client has used the first Service again", toSecond, atSecond)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "keeps a client at one pod for each port of the Service", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps a client on one pod for each port of a Service with session affinity", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			ports := check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("b", corev1.ProtocolTCP, 81, check.BackendPort))
@@ -176,7 +176,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			}
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "outlives changes to other Services and to other parts of the same one", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "preserves session affinity when the Service gains a label or port, or another Service is created", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), withoutSelector(), onNodePorts()))
@@ -196,7 +196,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			stay(ctx, net, "a port has been added to the Service", cases, chosen)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "holds under policy Local", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps a client on one node-local pod with session affinity and Local traffic policies", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(1), net.Node(2))
 			local := pods[:3]
@@ -210,7 +210,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			stay(ctx, net, "every client is pinned to a pod", cases, chosen)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "begins and ends with the field", check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone),
+	check.It(spec.ProxyAffinityClientIP, "turns session affinity on and off when sessionAffinity is updated", check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))
@@ -234,7 +234,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			}, spec.ProxyAffinityNone)
 		})
 
-	check.It(spec.ProxyAffinityNone, "is not there unless asked for", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityNone, "spreads one client's connections over all endpoints with sessionAffinity None", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))
@@ -249,7 +249,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, 1), Protocol: corev1.ProtocolUDP, Want: each})
 		})
 
-	check.It(spec.ProxyAffinityClientsIndependent, "leaves clients with different addresses to different pods", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientsIndependent, "does not pin all client IPs to the same pod with sessionAffinity ClientIP", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc, _ := stickyService(ctx, net, "app", pods...) // at no time has it fewer endpoints
@@ -268,21 +268,21 @@ var _ = ginkgo.Describe("session affinity", func() {
 			}
 		})
 
-	check.It(spec.ProxyAffinityBackendLost, "moves the clients of a pod that is gone, and no others", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
+	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod is deleted", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
 			loseBackend(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 
-	check.It(spec.ProxyAffinityBackendLost, "moves the clients of a pod that becomes unready, and no others", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
+	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod becomes unready", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
 			loseBackend(ctx, net, svc, pods, "a pod becomes unready", func(pod candidate.Pod, _ []candidate.Pod) { net.SetReady(ctx, pod, false) })
 		})
 
-	check.It(spec.ProxyAffinityBackendLost, "moves the clients of a pod that another Service keeps, and no others", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
+	check.It(spec.ProxyAffinityBackendLost, "moves only the clients pinned to a pod that leaves the Service but still backs another Service", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			keeper := net.Expose(ctx, exposed("keeper", withoutSelector()))
@@ -291,7 +291,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			loseBackend(ctx, net, svc, pods, "a pod leaves the Service", func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
 		})
 
-	check.It(spec.ProxyAffinityBackendAdded, "leaves clients where they are when endpoints are added", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityBackendAdded, "preserves session affinity when endpoints are added", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(0), net.Node(1), net.Node(2))
 			svc, endpoints := stickyService(ctx, net, "app", pods[:2]...)

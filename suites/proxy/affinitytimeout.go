@@ -177,7 +177,7 @@ func settableTimeout(net *check.Network) {
 func stickyName(sticky time.Duration) string { return fmt.Sprintf("app-%d", int(sticky/time.Second)) }
 
 var _ = ginkgo.Describe("the sticky time", func() {
-	check.It(spec.ProxyAffinityTimeout, "is kept from both sides", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "keeps an idle client's session affinity until timeoutSeconds and expires it afterwards", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			// To come back too late takes no haste: the shorter time shows on any machine who forgets later than he should.
@@ -193,7 +193,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			})
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "begins again with each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			onAnyMachine(func(sticky time.Duration) bool {
@@ -239,7 +239,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			})
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "of a second lets a client go, and one of a day keeps it", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "expires session affinity with a timeoutSeconds of 1 and keeps it with one of 86400", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			const day = 24 * time.Hour
@@ -253,7 +253,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			long.lose(ctx, day+time.Minute, day)
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "follows an update of spec.sessionAffinityConfig.clientIP.timeoutSeconds", check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "applies an update of sessionAffinityConfig.clientIP.timeoutSeconds", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
@@ -266,13 +266,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			shortened.lose(ctx, between, short)
 		})
 
-	check.It(spec.ProxyAffinityTimeoutDefault, "outlasts 200 idle seconds", check.Slow(), check.Long(), check.Timeout(6*time.Minute),
+	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Slow(), check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			newVisitors(ctx, net, "app").keep(ctx, 200*time.Second, 3*time.Hour)
 		})
 
-	check.It(spec.ProxyAffinityTimeoutDefault, "is three hours", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
+	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			v := newVisitors(ctx, net, "app")
@@ -280,7 +280,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			v.lose(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
 		})
 
-	check.It(spec.ProxyAffinityTimeoutDefault, "stands in a Service that names none, which is served",
+	check.It(spec.ProxyAffinityTimeoutDefault, "defaults the session affinity timeoutSeconds to 10800 and keeps a client on one pod",
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))

@@ -77,7 +77,7 @@ func expectEach(ctx context.Context, net *check.Network, what string, demands ma
 }
 
 var _ = ginkgo.Describe("a Service that uses all features", func() {
-	check.It(spec.ProxyEveryWay, "follows each field of a Service that uses all features",
+	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once",
 		func(ctx context.Context, net *check.Network) {
 			local, _, all := lopsided(ctx, net, "app")
 			pods := clientPods(ctx, net)
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			expectEach(ctx, net, "the Service is created", demands)
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "expires on each external address of a Service that uses all features", check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "expires session affinity on each external address of a Service that uses all features", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			pods := net.Backends(ctx, "app", slices.Repeat([]string{net.Node(0)}, stickyPods)...)
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			}
 		})
 
-	check.It(spec.ProxyServiceProxyName, "keeps the default proxy away from a Service that uses all features",
+	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
 			s := exposeFull(ctx, net, "app", netip.Addr{}, withoutSelector(), withLabel(check.LabelProxyName, "another-proxy"))

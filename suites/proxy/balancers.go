@@ -181,7 +181,7 @@ func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 }
 
 var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
-	check.It(spec.ProxyLoadBalancerCreated, "leads to its endpoints", check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCreated, "provisions a load balancer that reaches every endpoint of a LoadBalancer Service", check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -192,7 +192,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCreated)
 		})
 
-	check.It(spec.ProxyLoadBalancerLocal, "leads to nodes with endpoints under policy Local, also when these move, and shows no node address",
+	check.It(spec.ProxyLoadBalancerLocal, "load-balances to nodes with ready endpoints, without masquerading, with externalTrafficPolicy Local",
 		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
@@ -220,7 +220,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
-	check.It(spec.ProxyLoadBalancerLocal, "shows no node address once the policy becomes Local",
+	check.It(spec.ProxyLoadBalancerLocal, "stops masquerading load balancer traffic to a node IP when externalTrafficPolicy becomes Local",
 		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
@@ -239,14 +239,14 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
-	check.It(spec.ProxyLoadBalancerClassDefault, "is provisioned for a Service without a class", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needDefaultBalancers(net)
 			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
 			balancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
 		})
 
-	check.It(spec.ProxyLoadBalancerClassIgnored, "is not made by the default implementation where the Service names a class of another one", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needDefaultBalancers(net)
 			classed := net.Expose(ctx, ofBalancers("classed", balanced()))
@@ -260,7 +260,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerClassIgnored)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "comes with the finalizer that has it cleaned up", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.LoadBalancers, serviceController)
 			svc := net.Expose(ctx, ofBalancers("app"))
@@ -271,7 +271,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupFinalizer)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupDeletion, "is cleaned up before the Service is gone", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "deletes the load balancer of a deleted Service before it removes the cleanup finalizer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.LoadBalancers, serviceController)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -296,7 +296,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupDeletion, "is not made again for a Service that is still being deleted when nodes change", check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Claiming(spec.FeatureHealthCheckNodePort), check.Long(),
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "does not recreate the load balancer of a Service that is being deleted when nodes change", check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Claiming(spec.FeatureHealthCheckNodePort), check.Long(),
 		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.LoadBalancers, serviceController)
@@ -328,7 +328,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
-	check.It(spec.ProxyLoadBalancerNodeDeleted, "leaves a Node out that was deleted", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.LoadBalancers, serviceController)
 			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
@@ -353,7 +353,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerNodeDeleted)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupType, "goes, and leads nowhere any more, when the Service becomes another type", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupType, "deletes the load balancer when a Service's type changes from LoadBalancer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -390,7 +390,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupType)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupType, "comes again when the Service is of type LoadBalancer once more", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupType, "provisions a load balancer again when a Service's type changes back to LoadBalancer", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -408,7 +408,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			net.ExpectWithin(ctx, "its type becomes LoadBalancer again", balancersBound, throughBalancer(balancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerNodeExclusion, "leaves nodes out that are excluded from load balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
 			own, nodes := nodesOfBalancers(ctx, net)

@@ -46,7 +46,7 @@ func agree(ctx context.Context, net *check.Network, svc *corev1.Service, what st
 }
 
 var _ = ginkgo.Describe("the endpoints of a Service", func() {
-	check.It(spec.ProxyEndpointsSettle, "are those of its pods once readiness has gone to and fro quickly", check.Disruptive("it provokes races in the endpoint controllers"), check.Long(),
+	check.It(spec.ProxyEndpointsSettle, "converges on the ready pods as endpoints after rapid readiness changes", check.Disruptive("it provokes races in the endpoint controllers"), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods := ownBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2), net.Node(0))
 			client := net.ClientPod(ctx, net.Node(0))
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyEndpointsSettle, "are those of its pods when it was deleted and made again under its name, again and again", check.Disruptive("it provokes races in the endpoint controllers"), check.Long(),
+	check.It(spec.ProxyEndpointsSettle, "converges on the selected pods after a Service is repeatedly recreated with the same name", check.Disruptive("it provokes races in the endpoint controllers"), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			app, other := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.Backends(ctx, "other", net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			net.Expect(ctx, what, clusterIPCalls(svc, exactlyBy(len(app)+len(other), app...), client)...)
 		})
 
-	check.It(spec.ProxyEndpointsSettle, "are those of its pods when these and Services have changed while no controller ran", check.Needs(spec.RestartControllers), check.Alone(), // controllers that start look at everything, whatever another check waits for
+	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // controllers that start look at everything, whatever another check waits for
 		func(ctx context.Context, net *check.Network) {
 			own := func(node int) candidate.Pod {
 				return ownBackends(ctx, net, map[string]string{"app": "app"}, net.Node(node))[0]
@@ -128,7 +128,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			net.Expect(ctx, what, append(clusterIPCalls(svc, exactlyBy(4, stays, comes), client), clusterIPCalls(late, exactlyBy(4, stays, comes), client)...)...)
 		})
 
-	check.It(spec.ProxySlicesRestored, "come back in EndpointSlices that somebody has changed or deleted", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySlicesRestored, "restores a controller-managed EndpointSlice that is manually edited or deleted", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		client := net.ClientPod(ctx, net.Node(2))
 		svc := net.Expose(ctx, exposed("app"))

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the address that a backend sees", func() {
-	check.It(spec.ProxyClientAddressKept, "is that of the pod which connects to a cluster IP",
+	check.It(spec.ProxyClientAddressKept, "preserves the source IP of a pod that connects to a cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			near, far := net.Backends(ctx, "near", net.Node(0))[0], net.Backends(ctx, "far", net.Node(1))[0]
 			clients := []candidate.Pod{
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("the address that a backend sees", func() {
 			net.Expect(ctx, "Services are created", cases...)
 		})
 
-	check.It(spec.ProxyNodePortClientAddressAltered, "is not that of a client outside of the cluster which connects to a node port",
+	check.It(spec.ProxyNodePortClientAddressAltered, "masquerades an external client's source IP on a node port with externalTrafficPolicy Cluster",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts(), externalCluster))

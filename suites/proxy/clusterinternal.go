@@ -13,7 +13,7 @@ import (
 )
 
 var _ = ginkgo.Describe("type ClusterIP", func() {
-	check.It(spec.ProxyClusterIPClusterInternal, "is not served on the addresses of nodes",
+	check.It(spec.ProxyClusterIPClusterInternal, "does not expose a ClusterIP Service on node IPs",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app"))
@@ -27,7 +27,7 @@ var _ = ginkgo.Describe("type ClusterIP", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyClusterIPClusterInternal, "ends node ports when it is given to a Service that has them", check.Claiming(spec.FeatureNodePort),
+	check.It(spec.ProxyClusterIPClusterInternal, "stops serving node ports when a Service's type changes from NodePort to ClusterIP", check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", onNodePorts())

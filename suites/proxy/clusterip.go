@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a cluster IP", func() {
-	check.It(spec.ProxyClusterIPReachable, "leads pods and processes of nodes to a backend on their node or on another",
+	check.It(spec.ProxyClusterIPReachable, "routes cluster IP traffic from pods and nodes to an endpoint on the same or another node",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			svc := net.Expose(ctx, exposed("app"))
@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyClusterIPOnEveryNode, "works on every node", check.Also(spec.ProxyNotAnsweredBySingleHost),
+	check.It(spec.ProxyClusterIPOnEveryNode, "serves a cluster IP on every node", check.Also(spec.ProxyNotAnsweredBySingleHost),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(1))
 			svc := net.Expose(ctx, exposed("app"))
@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredBy(pods...), all...)...)
 		})
 
-	check.It(spec.ProxyClusterIPOnEveryNode, "works on a node that comes later, before and after Services change", check.Needs(spec.OwnNodes),
+	check.It(spec.ProxyClusterIPOnEveryNode, "serves existing and new cluster IPs on a node that joins the cluster later", check.Needs(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			old := exposeSelectorless(ctx, net, "old")
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "a Service is created", toClusterIP(late, check.AnsweredBy(pods[1]), clients...)...)
 		})
 
-	check.It(spec.ProxyNotAnsweredBySingleHost, "works while a node that served it serves no longer", check.Needs(spec.OwnNodes),
+	check.It(spec.ProxyNotAnsweredBySingleHost, "keeps serving a cluster IP on other nodes when one node's proxy stops and loses its rules", check.Needs(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.ExpectNow(ctx, "the proxy on another node is stopped and its rules are flushed", others...)
 		})
 
-	check.It(spec.ProxyClusterIPAcrossNamespaces, "works in every namespace, also where a Service has the same name",
+	check.It(spec.ProxyClusterIPAcrossNamespaces, "routes cluster IP traffic across namespaces and keeps Services of the same name separate",
 		func(ctx context.Context, net *check.Network) {
 			home, other := net.Namespace(), net.NewNamespace(ctx)
 			pods := make([]candidate.Pod, 2)
@@ -79,14 +79,14 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "a Service of the same name is created in two namespaces", cases...)
 		})
 
-	check.It(spec.ProxyClusterIPSpreads, "spreads connections over all backends, for every client",
+	check.It(spec.ProxyClusterIPSpreads, "spreads each client's connections to a cluster IP over all endpoints",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app"))
 			net.Expect(ctx, "the Service is created", clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)...)
 		})
 
-	check.It(spec.ProxyEqualPortsSeparate, "keeps Services apart that have the same port",
+	check.It(spec.ProxyEqualPortsSeparate, "routes two Services with the same port to their own endpoints",
 		func(ctx context.Context, net *check.Network) {
 			one, clients := backendsAndClients(ctx, net, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 				append(of(second, two), once(toClusterIP(first, check.NotBy(slices.Concat(one, two)...), clients[0]))...)...)
 		})
 
-	check.It(spec.ProxyVIPForEveryType, "works for every type of Service that has one",
+	check.It(spec.ProxyVIPForEveryType, "serves the cluster IP of ClusterIP, NodePort and LoadBalancer Services",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			var cases []check.Case
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "Services of three types are created", cases...)
 		})
 
-	check.It(spec.ProxyVIPForEveryType, "stays when the type of its Service changes",
+	check.It(spec.ProxyVIPForEveryType, "keeps serving the cluster IP when the type changes between ClusterIP, NodePort and LoadBalancer",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -127,7 +127,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "its type becomes ClusterIP", append(cases, caughtUp(ctx, net, pods[0], clients[0], clients[2], check.Host(net.Node(2)))...)...)
 		})
 
-	check.It(spec.ProxyNoClientKnowledge, "needs nothing of a client but a socket",
+	check.It(spec.ProxyNoClientKnowledge, "serves a cluster IP to a node process and to an unlabeled pod in another namespace",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			// A pod that no Service knows, without labels and ports, in another namespace; and a process that is no pod.
@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyRedirectTransparent, "is what replies come from, also where a client uses two from one port",
+	check.It(spec.ProxyRedirectTransparent, "replies from the right cluster IP when a client uses one source port for two Services",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			one, two := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("two", selecting("app")))
@@ -166,7 +166,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
-	check.It(spec.ProxyRedirectTransparent, "is what replies come from",
+	check.It(spec.ProxyRedirectTransparent, "sends replies from the cluster IP or node port that the client connected to",
 		func(ctx context.Context, net *check.Network) {
 			// A socket that is connected to an address takes datagrams from nowhere else. Where the backend is near the client, a reply
 			// finds its way back without passing where the address was translated.

@@ -25,7 +25,7 @@ func place(net *check.Network, name string) int {
 }
 
 var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
-	check.It(spec.ProxyTrafficDistributionNodeFallsBack, "PreferSameNode falls back to the zone, then to every endpoint",
+	check.It(spec.ProxyTrafficDistributionNodeFallsBack, "falls back to the zone, then to all endpoints, with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
 			in := newNeighbourhood(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far, in.far)
@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 			net.Expect(ctx, "the client's zone has no ready endpoint either", clusterIPCalls(svc, exactlyBy(4, pods[2:]...), client, client)...)
 		})
 
-	check.It(spec.ProxyTrafficDistributionLocalFirst, "internalTrafficPolicy Local keeps traffic on the node",
+	check.It(spec.ProxyTrafficDistributionLocalFirst, "gives internalTrafficPolicy Local precedence over trafficDistribution",
 		func(ctx context.Context, net *check.Network) {
 			in := newNeighbourhood(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 				clusterIPCalls(svc, onlyBy(3, pods[0]), near, near), clusterIPCalls(svc, onlyBy(3, pods[1]), neighbour, neighbour))...)
 		})
 
-	check.It(spec.ProxyTrafficDistributionLocalFirst, "externalTrafficPolicy Local keeps external traffic on the node",
+	check.It(spec.ProxyTrafficDistributionLocalFirst, "gives externalTrafficPolicy Local precedence over trafficDistribution",
 		func(ctx context.Context, net *check.Network) {
 			in := newNeighbourhood(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 				arrivals(net, place(net, in.near), svc, addresses, onlyBy(3, pods[0])), arrivals(net, place(net, in.neighbour), svc, addresses, onlyBy(3, pods[1])))...)
 		})
 
-	check.It(spec.ProxyTrafficDistributionExternal, "the zone of the node that external traffic arrives at is preferred",
+	check.It(spec.ProxyTrafficDistributionExternal, "keeps external traffic in the receiving node's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
 			in := newNeighbourhood(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 				arrivals(net, place(net, in.near), svc, addresses, onlyBy(3, pods[:2]...)), arrivals(net, place(net, in.far), svc, addresses, onlyBy(3, pods[2])))...)
 		})
 
-	check.It(spec.ProxyTopologyModeFirst, "the annotation topology-mode decides which hints are given",
+	check.It(spec.ProxyTopologyModeFirst, "gives the topology-mode annotation precedence over trafficDistribution when it sets hints",
 		func(ctx context.Context, net *check.Network) {
 			podObjects(ctx, net, "app", 1, newNeighbourhood(net).near)
 			zoned := distributing(corev1.ServiceTrafficDistributionPreferClose)

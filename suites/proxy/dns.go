@@ -53,7 +53,7 @@ func named(net *check.Network, svc *corev1.Service) check.Lookup {
 const missBound = check.ConvergenceBound + 15*time.Second
 
 var _ = ginkgo.Describe("the DNS name of a Service", func() {
-	check.It(spec.ProxyDNSClusterIP, "resolves to its virtual address for as long as it has that",
+	check.It(spec.ProxyDNSClusterIP, "resolves a Service's name to its current cluster IP as the Service is deleted and recreated",
 		func(ctx context.Context, net *check.Network) {
 			net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			app, ports, empty := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("ports", onNodePorts())), exposeSelectorless(ctx, net, "empty")
@@ -66,14 +66,14 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "a Service of the same name is created", named(net, net.Expose(ctx, exposed("app"))), named(net, ports))
 		})
 
-	check.It(spec.ProxyDNSClusterIP, "resolves though it was asked for before there was the Service",
+	check.It(spec.ProxyDNSClusterIP, "resolves a Service's name that was queried before the Service existed",
 		func(ctx context.Context, net *check.Network) {
 			early := check.Service("early", check.With(func(s *corev1.Service) { s.Namespace = net.Namespace() }))
 			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryType(net), nameOf(early), check.NoRecords()))
 			net.ExpectRecordsWithin(ctx, "the Service is created", missBound, named(net, net.Expose(ctx, exposed(early.Name))))
 		})
 
-	check.It(spec.ProxyDNSSrvPort, "leads to its ports by SRV records of their names and protocols",
+	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a Service's named ports by port name and protocol",
 		func(ctx context.Context, net *check.Network) {
 			web := check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort)
 			svc := net.Expose(ctx, check.Service("app", check.WithPorts(web, check.Port("log", corev1.ProtocolUDP, 514, check.BackendPort))))
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "its ports are changed", leads("web", "tcp", 81), leads("other", "tcp", 80), none("web", "udp"))
 		})
 
-	check.It(spec.ProxyDNSUnnamedPort, "does not lead to a port without a name",
+	check.It(spec.ProxyDNSUnnamedPort, "publishes no SRV record for an unnamed Service port",
 		func(ctx context.Context, net *check.Network) {
 			unnamed := check.WithPorts(check.Port("", corev1.ProtocolTCP, exposedPort, check.BackendPort))
 			pods := net.Backends(ctx, "app", net.Node(0))
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "Services are created", lookups...)
 		})
 
-	check.It(spec.ProxyDNSCaseInsensitive, "is found in upper and lower case, as are those of ports and endpoints",
+	check.It(spec.ProxyDNSCaseInsensitive, "resolves Service, port and endpoint names case-insensitively",
 		func(ctx context.Context, net *check.Network) {
 			pod := hosted(ctx, net, 0, "pets", "web-0")
 			app, pets := net.Expose(ctx, exposed("app")), net.Expose(ctx, headless("pets"))
@@ -122,12 +122,12 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 				check.Ask(candidate.SRV, strings.ToUpper(portOf(app, "tcp", "tcp")), leads))
 		})
 
-	check.It(spec.ProxyDNSSchemaVersion, "is of a schema whose version the DNS tells",
+	check.It(spec.ProxyDNSSchemaVersion, "answers a TXT query for dns-version with a semantic version",
 		func(ctx context.Context, net *check.Network) {
 			net.ExpectRecords(ctx, "the DNS schema version is queried", check.Ask(candidate.TXT, "dns-version", check.SemanticVersion()))
 		})
 
-	check.It(spec.ProxyDNSDualStack, "resolves to the virtual address of each family that it has", check.DualStack(),
+	check.It(spec.ProxyDNSDualStack, "answers A and AAAA queries with a Service's cluster IP of each IP family that it has", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			primary, other := net.PrimaryFamily(), net.OtherFamily()
 			dual, single := net.Expose(ctx, exposed("dual", inBothFamilies())), net.Expose(ctx, exposed("single"))
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "the Service becomes single-stack again", in(single, primary), without(single, other), in(dual, other))
 		})
 
-	check.It(spec.ProxyDNSNameLeadingDigit, "may begin with a digit",
+	check.It(spec.ProxyDNSNameLeadingDigit, "resolves the name of a Service that begins with a digit",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			var lookups []check.Lookup

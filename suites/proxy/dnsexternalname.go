@@ -38,7 +38,7 @@ func leadingTo(alias check.RecordsWant, address netip.Addr) check.RecordsWant {
 }
 
 var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func() {
-	check.It(spec.ProxyDNSExternalName, "is an alias for its externalName for as long as it is of that type",
+	check.It(spec.ProxyDNSExternalName, "answers queries for a Service with a CNAME to its externalName while its type is ExternalName",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, check.Service("alias", check.ExternalName(externalHost)))
 			net.ExpectRecords(ctx, "the Service is created", aliases(svc, externalHost+".")...)
@@ -52,7 +52,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			net.ExpectRecords(ctx, "the Service is deleted", check.Ask(candidate.CNAME, nameOf(svc), check.NoRecords()))
 		})
 
-	check.It(spec.ProxyDNSExternalName, "is an alias for a name of the cluster too, whether or not that exists, and whatever selector its Service has",
+	check.It(spec.ProxyDNSExternalName, "returns the CNAME of an ExternalName Service with a selector or an in-cluster or missing target",
 		func(ctx context.Context, net *check.Network) {
 			target := net.Expose(ctx, exposed("target", withoutSelector()))
 			to := func(name string, options ...check.ServiceOption) (*corev1.Service, string) {
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 				check.Ask(candidate.CNAME, nameOf(selector), check.AliasFor(externalHost+".")))
 		})
 
-	check.It(spec.ProxyDNSExternalNameFollowed, "leads on to the address of a Service whose name it is an alias for",
+	check.It(spec.ProxyDNSExternalNameFollowed, "answers an address query for an ExternalName Service with its CNAME and the target's cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			target := net.Expose(ctx, exposed("target", withoutSelector()))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(nameOf(target)+".cluster.local")))
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), leadingTo(aliasWithin(nameOf(target)), address)))
 		})
 
-	check.It(spec.ProxyDNSExternalNameDangling, "is an alias also to who asks for an address that there is not",
+	check.It(spec.ProxyDNSExternalNameDangling, "answers an address query for an ExternalName Service with its CNAME when the target is missing",
 		func(ctx context.Context, net *check.Network) {
 			missing := "missing." + net.Namespace() + ".svc"
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(missing+".cluster.local")))
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), aliasWithin(missing)))
 		})
 
-	check.It(spec.ProxyDNSExternalName, "has no names below it, also where another Service has the name of its namespace",
+	check.It(spec.ProxyDNSExternalName, "returns no records for subdomains of an ExternalName Service's name",
 		func(ctx context.Context, net *check.Network) {
 			net.Expose(ctx, exposed(net.Namespace(), withoutSelector()))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(externalHost)))
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			net.ExpectRecords(ctx, "the Service exists", below...)
 		})
 
-	check.It(spec.ProxyDNSExternalNameTrailingDot, "is an alias for the same name whether its externalName ends in a dot or not",
+	check.It(spec.ProxyDNSExternalNameTrailingDot, "returns the same CNAME for an externalName with or without a trailing dot",
 		func(ctx context.Context, net *check.Network) {
 			with := net.Expose(ctx, check.Service("with", check.ExternalName(externalHost+".")))
 			without := net.Expose(ctx, check.Service("without", check.ExternalName(externalHost)))

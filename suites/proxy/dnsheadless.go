@@ -32,7 +32,7 @@ func hosted(ctx context.Context, net *check.Network, node int, app, hostname str
 }
 
 var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
-	check.It(spec.ProxyDNSHeadless, "resolves to the addresses of the pods that are ready, and to nothing when none is",
+	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the IPs of its ready pods only",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(1))
 			unready := net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "app"}, Unready: true})
@@ -50,14 +50,14 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.ExpectRecords(ctx, "the last pod becomes unready", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
 		})
 
-	check.It(spec.ProxyDNSHeadless, "resolves though it was asked for before there was a pod",
+	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name that was queried before the Service had pods",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
 			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
 			net.ExpectRecordsWithin(ctx, "a pod is added", missBound, resolving(net, svc, net.Backends(ctx, "app", net.Node(0))...))
 		})
 
-	check.It(spec.ProxyDNSHeadlessHostnames, "resolves though it was asked for before there was the pod",
+	check.It(spec.ProxyDNSHeadlessHostnames, "resolves a pod's hostname under a headless Service even if queried before the pod existed",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
 			own := "first." + nameOf(svc)
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.ExpectRecordsWithin(ctx, "a pod is added", missBound, check.Ask(primaryType(net), own, ofPods(net, hosted(ctx, net, 0, "app", "first"))))
 		})
 
-	check.It(spec.ProxyDNSHeadless, "resolves to the endpoints of all its EndpointSlices, be they made by hand",
+	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the ready endpoints of its manually created EndpointSlices",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, headless("app", withoutSelector()))
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.ExpectRecords(ctx, "an EndpointSlice is deleted", resolving(net, svc, pods[0]))
 		})
 
-	check.It(spec.ProxyDNSSrvPort, "leads to the port of a headless Service by SRV records where its EndpointSlice is made by hand",
+	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a headless Service with a manually created EndpointSlice",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, headless("app", withoutSelector()))
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 				resolving(net, svc, pods...), check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))
 		})
 
-	check.It(spec.ProxyDNSSrvPort, "leads to every named port of every endpoint of a headless Service",
+	check.It(spec.ProxyDNSSrvPort, "publishes an SRV record for each named port of each endpoint of a headless Service",
 		func(ctx context.Context, net *check.Network) {
 			hostnames := []string{"web-0", "web-1"}
 			check.Concurrently(len(hostnames), func(i int) { hosted(ctx, net, i, "app", hostnames[i]) })
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 				leads("web-udp", "udp", check.BackendPort), check.Ask(candidate.SRV, portOf(svc, "admin", "udp"), check.NoRecords()))
 		})
 
-	check.It(spec.ProxyDNSHeadlessHostnames, "has the hostnames of pods below it, and leads to them by SRV records",
+	check.It(spec.ProxyDNSHeadlessHostnames, "publishes address and SRV records for the hostnames of a headless Service's ready pods",
 		func(ctx context.Context, net *check.Network) {
 			pods := make([]candidate.Pod, 4)
 			check.Concurrently(len(pods), func(i int) {
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.ExpectRecords(ctx, "a pod becomes unready", below("web-0", pods[0]), gone("web-1"), leads("web-0", "web-2"))
 		})
 
-	check.It(spec.ProxyDNSHeadlessHostnames, "leads to pods that have no hostname by names of their own",
+	check.It(spec.ProxyDNSHeadlessHostnames, "gives each pod of a headless Service its own SRV target, even a pod without a hostname",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			pods = append(pods, hosted(ctx, net, 2, "app", "web"))
@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyDNSPublishNotReady, "lists pods that are not ready where publishNotReadyAddresses says so",
+	check.It(spec.ProxyDNSPublishNotReady, "publishes DNS records for unready pods of a headless Service with publishNotReadyAddresses",
 		func(ctx context.Context, net *check.Network) {
 			ready := hosted(ctx, net, 0, "app", "web-0")
 			unready := net.Start(ctx, candidate.Pod{

@@ -19,7 +19,7 @@ func reverse(address netip.Addr, want check.RecordsWant) check.Lookup {
 }
 
 var _ = ginkgo.Describe("the DNS name of an address", func() {
-	check.It(spec.ProxyDNSReverse, "is that of the Service whose virtual address it is, and later that of the next one",
+	check.It(spec.ProxyDNSReverse, "answers a PTR query for a cluster IP with the name of the Service that currently has it",
 		func(ctx context.Context, net *check.Network) {
 			app, ports := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("ports", onNodePorts()))
 			at := func(svc *corev1.Service) netip.Addr { return check.ServiceAddress(svc, exposedPort).Addr() }
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			net.ExpectRecordsWithin(ctx, "its name resolves", missBound, reverse(at(app), check.Names(nameOf(next))), reverse(at(ports), check.Names(nameOf(ports))))
 		})
 
-	check.It(spec.ProxyDNSReverse, "is that of the Service for its address of each family", check.DualStack(),
+	check.It(spec.ProxyDNSReverse, "answers PTR queries for both cluster IPs of a dual-stack Service", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			dual := net.Expose(ctx, exposed("dual", inBothFamilies()))
 			var forward, back []check.Lookup
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			net.ExpectRecords(ctx, "its name resolves", back...)
 		})
 
-	check.It(spec.ProxyDNSHeadlessReverse, "is that of the endpoint of a headless Service, with a hostname and without",
+	check.It(spec.ProxyDNSHeadlessReverse, "answers PTR queries for the endpoints of a headless Service, with or without a hostname",
 		func(ctx context.Context, net *check.Network) {
 			pods := []candidate.Pod{hosted(ctx, net, 0, "app", "web-0"), hosted(ctx, net, 1, "app", "web-1")}
 			pods = append(pods, net.Backends(ctx, "app", net.Node(0))...)

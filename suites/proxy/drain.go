@@ -26,7 +26,7 @@ func deletesNode(net *check.Network) {
 }
 
 var _ = ginkgo.Describe("a node that is drained", func() {
-	check.It(spec.ProxyNodeDrainHealth, "fails its proxy health check and serves on", check.OwnNodes(1),
+	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node tainted ToBeDeletedByClusterAutoscaler", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.ProxyHealth, "port-10256")
 			pods := net.Backends(ctx, "app", net.Node(0))
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			net.ExpectNow(ctx, "the health check of the node fails", held)
 		})
 
-	check.It(spec.ProxyNodeDrainHealth, "fails its proxy health check while it is being deleted, and serves on", check.OwnNodes(1),
+	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node that is being deleted", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.ProxyHealth, "port-10256")
 			deletesNode(net)

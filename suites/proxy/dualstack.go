@@ -50,7 +50,7 @@ func onNodePortOf(net *check.Network, i int, svc *corev1.Service, k int, family 
 }
 
 var _ = ginkgo.Describe("a dual-stack Service", func() {
-	check.It(spec.ProxyDualStackAddresses, "is served on the addresses of both families by endpoints of that family", check.DualStack(),
+	check.It(spec.ProxyDualStackAddresses, "routes each cluster IP of a dual-stack Service to endpoints of the same IP family", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			selecting, byHand := net.Expose(ctx, exposed("app", inBothFamilies())), exposeSelectorless(ctx, net, "by-hand", inBothFamilies())
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "dual-stack Services are created", cases...)
 		})
 
-	check.It(spec.ProxyDualStackAddresses, "is served in the family whose endpoints come later, whichever that is", check.DualStack(),
+	check.It(spec.ProxyDualStackAddresses, "serves each IP family of a dual-stack Service once it has endpoints, in either order", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			callers := append(clients, check.Host(net.Node(2)))
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyDualStackAddresses, "with a family first that the cluster has second is served on both", check.DualStack(),
+	check.It(spec.ProxyDualStackAddresses, "serves Services whose ipFamilies begin with the cluster's secondary IP family", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			reversed := net.Expose(ctx, exposed("app", inBothFamilies(), check.WithFamilies(net.OtherFamily(), net.PrimaryFamily())))
@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "Services are created with ipFamilies in reverse order", cases...)
 		})
 
-	check.It(spec.ProxyDualStackNodePorts, "has its node ports on node addresses of both families", check.DualStack(),
+	check.It(spec.ProxyDualStackNodePorts, "serves the node ports of a dual-stack Service on node IPs of both families", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", inBothFamilies(), onNodePorts()))
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyDualStackPolicies, "follows its traffic policies in each family by itself", check.DualStack(),
+	check.It(spec.ProxyDualStackPolicies, "applies Local traffic policies to each IP family of a dual-stack Service separately", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), onNodePorts(), internalLocal, externalLocal)
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyDualStackPolicies, "has session affinity in each family", check.KeepsTimeline(), check.DualStack(),
+	check.It(spec.ProxyDualStackPolicies, "applies session affinity in each IP family of a dual-stack Service", check.KeepsTimeline(), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), sticky())
@@ -149,7 +149,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyDualStackTransition, "comes from and becomes one of a single family without a connection lost", check.KeepsTimeline(), check.DualStack(),
+	check.It(spec.ProxyDualStackTransition, "converts a Service to dual-stack and back without losing a connection to its primary cluster IP", check.KeepsTimeline(), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", check.WithPolicy(corev1.IPFamilyPolicySingleStack), onNodePorts())

@@ -65,7 +65,7 @@ func early(ctx context.Context, net *check.Network, without string, lack, give f
 }
 
 var _ = ginkgo.Describe("a proxy that starts early", func() {
-	check.It(spec.ProxyStartBeforeNode, "serves before its Node has an address", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyStartBeforeNode, "serves cluster IPs when the proxy starts before its Node has an address, and node ports afterwards", check.Long(), func(ctx context.Context, net *check.Network) {
 		nodes := net.Client().CoreV1().Nodes()
 		setAddresses := func(name string, addresses []corev1.NodeAddress) {
 			ginkgo.GinkgoHelper()
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 			func(object *corev1.Node) { setAddresses(object.Name, object.Status.Addresses) })
 	})
 
-	check.It(spec.ProxyStartBeforeNode, "serves before its Node exists", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyStartBeforeNode, "serves cluster IPs when the proxy starts before its Node exists, and node ports afterwards", check.Long(), func(ctx context.Context, net *check.Network) {
 		deletesNode(net)
 		nodes := net.Client().CoreV1().Nodes()
 		early(ctx, net, "a Node object",

@@ -39,7 +39,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 }
 
 var _ = ginkgo.Describe("endpoints", func() {
-	check.It(spec.ProxySelectorlessSlicesUsed, "of hand-made EndpointSlices are used for a Service without a selector",
+	check.It(spec.ProxySelectorlessSlicesUsed, "routes a Service without a selector to the endpoints of a manually created EndpointSlice",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 				toNodePorts(net, svc, want, check.Outside(net.Node(1)))...)...)
 		})
 
-	check.It(spec.ProxyEveryEndpointSelected, "are each chosen, also when they have one address and different ports",
+	check.It(spec.ProxyEveryEndpointSelected, "sends traffic to every endpoint, including those that share an IP and differ in port",
 		func(ctx context.Context, net *check.Network) {
 			numbers := []int{check.BackendPort, 9090}
 			pods := listening(ctx, net, "app", numbers, net.Node(0), net.Node(1), net.Node(2))
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 				toClusterIP(svc, byEachOf(pods, numbers), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
 		})
 
-	check.It(spec.ProxyEndpointAdded, "that are added receive connections, and those that are removed receive none", check.Also(spec.ProxyEndpointRemoved),
+	check.It(spec.ProxyEndpointAdded, "sends cluster IP and node port traffic to added endpoints and none to removed ones", check.Also(spec.ProxyEndpointRemoved),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			list("two endpoints are added and one removed", pods[2], pods[0])
 		})
 
-	check.It(spec.ProxyEndpointAdded, "that are added receive connections through external addresses, and those that are removed receive none",
+	check.It(spec.ProxyEndpointAdded, "sends external IP and load balancer IP traffic to added endpoints and none to removed ones",
 		check.Also(spec.ProxyEndpointRemoved, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			list("the first of two endpoints is removed", spec.ProxyEndpointRemoved, pods[1])
 		})
 
-	check.It(spec.ProxyEndpointRemoved, "that are removed receive none from the ports either that clients had connections from before",
+	check.It(spec.ProxyEndpointRemoved, "sends no new connection to a removed endpoint when a client reuses its source port",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "one of two endpoints is removed", again(check.AnsweredBy(pods[1]))...)
 		})
 
-	check.It(spec.ProxyEndpointRemoved, "of pods that are deleted receive no connections",
+	check.It(spec.ProxyEndpointRemoved, "stops sending traffic to a deleted pod",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app"))
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "a pod is deleted", clusterIPCalls(svc, exactlyBy(3, pods[1:]...), clients...)...)
 		})
 
-	check.It(spec.ProxyUnreadyEndpointAvoided, "of pods that are not ready are avoided until they are",
+	check.It(spec.ProxyUnreadyEndpointAvoided, "sends traffic to a pod only while it is ready",
 		func(ctx context.Context, net *check.Network) {
 			pods := make([]candidate.Pod, 3)
 			clients := make([]candidate.Client, 3)
@@ -159,7 +159,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "a pod becomes unready", among(pods[1:]...)...)
 		})
 
-	check.It(spec.ProxyReadyUnsetUsed, "are used where their EndpointSlice does not say whether they are ready",
+	check.It(spec.ProxyReadyUnsetUsed, "treats an endpoint whose ready condition is unset as ready",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -170,7 +170,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "an EndpointSlice is created", clusterIPCalls(svc, exactlyBy(3, pods...), append(clients, check.Host(net.Node(0)))...)...)
 		})
 
-	check.It(spec.ProxyUnreadyEndpointAvoided, "of an EndpointSlice by hand are avoided if it says that they are not ready",
+	check.It(spec.ProxyUnreadyEndpointAvoided, "sends no traffic to an endpoint that a manually created EndpointSlice marks not ready",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app")

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("several EndpointSlices", func() {
-	check.It(spec.ProxyEndpointSlicesJoined, "of a Service count together, as slices come, change and go",
+	check.It(spec.ProxyEndpointSlicesJoined, "uses the endpoints of all of a Service's EndpointSlices as they are created, updated and deleted",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.Expect(ctx, "endpoints are added to an EndpointSlice", among(pods...)...)
 		})
 
-	check.It(spec.ProxyEndpointSlicesJoined, "keep an endpoint in use that moves between them", check.KeepsTimeline(),
+	check.It(spec.ProxyEndpointSlicesJoined, "loses no connection while endpoints move from one EndpointSlice to another", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
-	check.It(spec.ProxyEndpointDuplicate, "that list the same endpoint do not make it count more",
+	check.It(spec.ProxyEndpointDuplicate, "gives no extra traffic to an endpoint that several EndpointSlices list",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				append(evenly, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
 		})
 
-	check.It(spec.ProxyEndpointAddressReused, "that list a running and a terminating endpoint of one address lead to the running one", check.Disruptive("it publishes contradictory endpoints"),
+	check.It(spec.ProxyEndpointAddressReused, "sends traffic to an IP that is ready in one EndpointSlice and terminating in another", check.Disruptive("it publishes contradictory endpoints"),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			terminating := func(pod candidate.Pod) discoveryv1.Endpoint {
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				append(cases, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
 		})
 
-	check.It(spec.ProxyEndpointWithoutNodeRemote, "may hold an endpoint without a node name, which is local as declared",
+	check.It(spec.ProxyEndpointWithoutNodeRemote, "treats an endpoint without a nodeName as local or remote, as declared",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(0))
 			everywhere, local := exposeSelectorless(ctx, net, "everywhere"), exposeSelectorless(ctx, net, "local", internalLocal)
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.Expect(ctx, "nodeName is set on the endpoint", clusterIPCalls(local, check.AnsweredByEach(pods...), atFirst...)...)
 		})
 
-	check.It(spec.ProxyEndpointUnusableIgnored, "may hold what a proxy cannot use, beside what it can",
+	check.It(spec.ProxyEndpointUnusableIgnored, "ignores EndpointSlices with addressType FQDN, the other IP family or no port numbers",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -167,7 +167,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.Expect(ctx, "the usable EndpointSlice gets another endpoint", clusterIPCalls(svc, exactlyBy(4, pods...), at...)...)
 		})
 
-	check.It(spec.ProxyEndpointSlicesJoined, "that list the same pods, each for another port of the Service, serve every port", check.Also(spec.ProxyEndpointPortNameMatched),
+	check.It(spec.ProxyEndpointSlicesJoined, "serves every port of a Service whose pods are listed in one EndpointSlice per port", check.Also(spec.ProxyEndpointPortNameMatched),
 		func(ctx context.Context, net *check.Network) {
 			numbers := []int{check.BackendPort, 9090}
 			pods := listening(ctx, net, "app", numbers, net.Node(0), net.Node(1))
@@ -187,7 +187,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.Expect(ctx, "one EndpointSlice per port is created", cases...)
 		})
 
-	check.It(spec.ProxyEndpointPortNameMatched, "lead to a port of the Service by the ports that have its name",
+	check.It(spec.ProxyEndpointPortNameMatched, "matches EndpointSlice ports to Service ports by name",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			names := func(a, b string) check.ServiceOption {

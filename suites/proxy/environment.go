@@ -73,7 +73,7 @@ func linking(g Gomega, variables map[string]string, prefix string, svc *corev1.S
 }
 
 var _ = ginkgo.Describe("the environment variables of a container", func() {
-	check.It(spec.ProxyEnvironmentClusterIP, "hold the virtual address of a Service and its ports", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentClusterIP, "sets environment variables for a Service's cluster IP and ports in a container", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		several := net.Expose(ctx, check.Service("several", onNodePorts(), check.WithPorts(
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("log", corev1.ProtocolUDP, 514, check.BackendPort))))
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentClusterIP, "hold the first virtual address of a Service, whatever family that is of", check.DualStack(),
+	check.It(spec.ProxyEnvironmentClusterIP, "sets environment variables to a Service's primary cluster IP, whichever IP family it has", check.DualStack(),
 		check.Also(spec.ProxyEnvironmentContainerLinks),
 		func(ctx context.Context, net *check.Network) {
 			first, second := net.PrimaryFamily(), net.OtherFamily()
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 			}, spec.ProxyEnvironmentContainerLinks)
 		})
 
-	check.It(spec.ProxyEnvironmentContainerLinks, "give each port of a Service in the form of container links", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		both := net.Expose(ctx, exposed("both")) // TCP and UDP on one number
 		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentNames, "have names in upper case, with underscores for dashes", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentNames, "names Service environment variables in upper case, with underscores for dashes", func(ctx context.Context, net *check.Network) {
 		svc := net.Expose(ctx, check.Service("my-own-app", check.WithPorts(
 			check.Port("web-ui", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("x-2", corev1.ProtocolTCP, 81, check.BackendPort))))
 		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
@@ -127,7 +127,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentNameLeadingDigit, "begin with a digit where the name of the Service does", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentNameLeadingDigit, "sets environment variables for a Service whose name begins with a digit", func(ctx context.Context, net *check.Network) {
 		digit, word := net.Expose(ctx, exposed("1")), net.Expose(ctx, exposed("9app"))
 		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "1", digit)
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentNamespace, "tell of the Services of the pod's namespace and of the API server", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentNamespace, "sets environment variables only for Services in the pod's namespace and the kubernetes Service", func(ctx context.Context, net *check.Network) {
 		elsewhere := net.NewNamespace(ctx)
 		foreign := net.Expose(ctx, exposed("foreign", check.InNamespace(elsewhere)))
 		own := net.Expose(ctx, exposed("own"))
@@ -153,7 +153,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentHeadless, "tell nothing of Services without a virtual address", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentHeadless, "sets no environment variables for headless and ExternalName Services", func(ctx context.Context, net *check.Network) {
 		net.Expose(ctx, exposed("headless", check.Headless()))
 		net.Expose(ctx, exposed("alias", check.ExternalName(externalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, 0))))
 		// A pod that knows the last one knows those before it.
@@ -165,7 +165,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentDisabled, "tell of the API server only where enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		app, server := net.Expose(ctx, exposed("app")), serviceOfAPIServer(ctx, net)
 		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
 		// The node knows the Service now.
@@ -182,7 +182,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentCurrent, "tell of the Services that there are when the container starts", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentCurrent, "sets environment variables from the Services as they are when the container starts", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, exposed("app"))
 		tells := func(what string) {
 			ginkgo.GinkgoHelper()
@@ -202,7 +202,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		tells("its ports are changed")
 	})
 
-	check.It(spec.ProxyEnvironmentOwnFirst, "do not replace those that the container sets itself", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentOwnFirst, "lets a container's own env entries override Service environment variables", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, exposed("app"))
 		own := candidate.Pod{Variables: map[string]string{"APP_SERVICE_HOST": "own.example.com", "APP_PORT": "", "OWN": "mine"}}
 		begins(ctx, net, "a Service is created", own, func(g Gomega, variables map[string]string) {
@@ -214,7 +214,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		})
 	})
 
-	check.It(spec.ProxyEnvironmentReferences, "can be referred to in those that the container sets itself", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEnvironmentReferences, "expands references to Service environment variables in a container's env entries", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, exposed("app"))
 		referring := candidate.Pod{Variables: map[string]string{
 			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT_TCP)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",

@@ -16,7 +16,7 @@ import (
 const equalPort = 5060
 
 var _ = ginkgo.Describe("a client whose own port is that of the Service", func() {
-	check.It(spec.ProxyRedirectTransparent, "is answered through every address",
+	check.It(spec.ProxyRedirectTransparent, "answers a client whose source port equals the destination port, on every Service address",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, equalPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, equalPort, check.BackendPort))

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = ginkgo.Describe("an external IP", func() {
-	check.It(spec.ProxyExternalIPReachable, "leads to the backends at every node where its traffic arrives",
+	check.It(spec.ProxyExternalIPReachable, "routes traffic for an external IP to the Service's endpoints from every node",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			one, two := net.ExternalAddress(), net.ExternalAddress()
@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 				toClusterIP(svc, want, clients[0]))...)
 		})
 
-	check.It(spec.ProxyExternalIPReachable, "is one that the Service lists now, and leads to ports of the Service only", check.Long(),
+	check.It(spec.ProxyExternalIPReachable, "serves only the IPs currently in externalIPs, and only on the Service's ports", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			one, two := net.ExternalAddress(), net.ExternalAddress()
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 				append(silent(two, exposedPort), toClusterIP(svc, check.AnsweredBy(pods...), clients...)...)...)
 		})
 
-	check.It(spec.ProxyExternalIPReachable, "does not lead to programs of the nodes at the number where these listen",
+	check.It(spec.ProxyExternalIPReachable, "does not expose the ports of host processes on an external IP or load balancer IP",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			programs, number := hostBackends(ctx, net, "program")
@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyExternalIPReachable, "may belong to several Services on different ports",
+	check.It(spec.ProxyExternalIPReachable, "routes each port of a shared external IP to the Service that defines it",
 		func(ctx context.Context, net *check.Network) {
 			one, clients := backendsAndClients(ctx, net, "one", net.Node(0))
 			two := net.Backends(ctx, "two", net.Node(1))

@@ -16,7 +16,7 @@ import (
 const externalHost = "host.example.com"
 
 var _ = ginkgo.Describe("type ExternalName", func() {
-	check.It(spec.ProxyExternalNameNotProxied, "exposes no pods, whatever else the Service says",
+	check.It(spec.ProxyExternalNameNotProxied, "does not proxy an ExternalName Service that has a selector, externalIPs and an EndpointSlice",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			net.Expect(ctx, "a Service of type ExternalName is created, and then others", cases...)
 		})
 
-	check.It(spec.ProxyExternalNameStopsProxying, "ends what served the cluster IP, the node port and the external IP; leaving it brings that back",
+	check.It(spec.ProxyExternalNameStopsProxying, "stops proxying a Service when its type becomes ExternalName and resumes when it changes back",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()

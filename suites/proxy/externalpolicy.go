@@ -13,7 +13,7 @@ import (
 )
 
 var _ = ginkgo.Describe("externalTrafficPolicy Cluster", func() {
-	check.It(spec.ProxyExternalClusterAllEndpoints, "spreads traffic evenly over the endpoints of all nodes, whichever receives it",
+	check.It(spec.ProxyExternalClusterAllEndpoints, "spreads external traffic evenly over all endpoints with externalTrafficPolicy Cluster",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app")
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Cluster", func() {
 })
 
 var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
-	check.It(spec.ProxyExternalLocalNodeEndpoints, "keeps traffic on the node that receives it",
+	check.It(spec.ProxyExternalLocalNodeEndpoints, "sends external traffic only to node-local endpoints with externalTrafficPolicy Local",
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				arrivals(net, 1, svc, addresses, onlyBy(len(all), second...))...)...)
 		})
 
-	check.It(spec.ProxyExternalLocalNodeEndpoints, "takes effect, and ends, when the field is changed", check.KeepsTimeline(),
+	check.It(spec.ProxyExternalLocalNodeEndpoints, "applies an update of externalTrafficPolicy from Cluster to Local and back", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app")
@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			net.Expect(ctx, "externalTrafficPolicy becomes Cluster", everywhere...)
 		})
 
-	check.It(spec.ProxyExternalLocalClientAddress, "lets the endpoint see the client's own address",
+	check.It(spec.ProxyExternalLocalClientAddress, "preserves the client source IP with externalTrafficPolicy Local",
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyExternalLocalClientAddress, "lets the endpoint see the client's own address at the second address of a node, too", check.Needs(spec.ProxyConfiguration), check.Claiming(spec.FeatureNodePort), check.Long(),
+	check.It(spec.ProxyExternalLocalClientAddress, "preserves the client source IP on a node's secondary IP with externalTrafficPolicy Local", check.Needs(spec.ProxyConfiguration), check.Claiming(spec.FeatureNodePort), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 			secondary := check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			net.Expect(ctx, "the Service is created", append(nodePortsAt(primaryOf(net, node), node.Name, svc, want), nodePortsAt(secondary, node.Name, svc, want)...)...)
 		})
 
-	check.It(spec.ProxyExternalLocalDrops, "makes a node without endpoints serve no client outside, until it has one", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyExternalLocalDrops, "serves no external traffic on a node without local endpoints with externalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				arrivals(net, 2, svc, addresses, none)...)...)
 		})
 
-	check.It(spec.ProxyExternalLocalSilent, "leaves what arrives at a node without endpoints unanswered", check.Long(),
+	check.It(spec.ProxyExternalLocalSilent, "silently drops external traffic on a node without endpoints with externalTrafficPolicy Local", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			first, _, _ := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				arrivals(net, 2, svc, addresses, check.Dropped())...)...)
 		})
 
-	check.It(spec.ProxyExternalPolicyScope, "does not govern the cluster IP",
+	check.It(spec.ProxyExternalPolicyScope, "does not apply externalTrafficPolicy Local to cluster IP traffic",
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				clusterIPCalls(svc, each, clients[0], clients[2], check.Host(net.Node(2)), check.Host(net.Node(1))))...)
 		})
 
-	check.It(spec.ProxyExternalLocalFromCluster, "does not govern what pods and nodes send to external addresses",
+	check.It(spec.ProxyExternalLocalFromCluster, "does not apply externalTrafficPolicy Local to in-cluster traffic to external and load balancer IPs",
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 })
 
 var _ = ginkgo.Describe("the traffic policies", func() {
-	check.It(spec.ProxyPoliciesIndependent, "hold each for its own traffic", check.KeepsTimeline(),
+	check.It(spec.ProxyPoliciesIndependent, "applies internalTrafficPolicy and externalTrafficPolicy independently", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -160,7 +160,7 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 			net.Expect(ctx, "both Services change their policies", paths(outward, inward)...)
 		})
 
-	check.It(spec.ProxyPolicyReadyBackends, "lead to ready backends only", check.KeepsTimeline(),
+	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), net.Node(2))
 			ready, unready, alone, far := pods[0], pods[1], pods[2], pods[3]

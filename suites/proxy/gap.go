@@ -62,7 +62,7 @@ func gap(ctx context.Context, net *check.Network, node candidate.Node, what stri
 }
 
 var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
-	check.It(spec.ProxyGapFollowed, "follows what came, changed and went meanwhile", check.KeepsTimeline(), check.Long(), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "catches up on Service and EndpointSlice changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			gap(ctx, net, stoppable(ctx, net), "the proxy is started",
 				func(node string) { check.Must(net.OwnNodes().StopProxy(ctx, node)) },
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
 })
 
 var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", func() {
-	check.It(spec.ProxyGapFollowed, "receives connections if it is ready when the proxy starts, and one that is ready no longer receives none", check.KeepsTimeline(), check.Long(), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "catches up on pod readiness changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			node := stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 })
 
 var _ = ginkgo.Describe("a proxy that was cut off from the API server", func() {
-	check.It(spec.ProxyGapFollowed, "follows what came, changed and went meanwhile, and what comes then", check.Needs(spec.OwnNodes), check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyGapFollowed, "catches up on changes made while the proxy was disconnected from the API server", check.Needs(spec.OwnNodes), check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the API server is restored",
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Disconnect)) },
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("a proxy that was cut off from the API server", func() {
 
 var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 	// The API server knows no change that is older than itself, so it cannot tell the proxy what it missed.
-	check.It(spec.ProxyGapFollowed, "follows what came, changed and went, from an API server that was started again", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
+	check.It(spec.ProxyGapFollowed, "catches up on changes after the API server restarts while the proxy is disconnected", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			var before string
 			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the restarted API server is restored",
@@ -145,7 +145,7 @@ func continued(ctx context.Context, net *check.Network, version string) string {
 }
 
 var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
-	check.It(spec.ProxyGapFollowed, "serves on meanwhile, and follows what comes, changes and goes then", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
+	check.It(spec.ProxyGapFollowed, "keeps serving during an API server restart and applies later changes", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)

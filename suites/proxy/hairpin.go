@@ -10,7 +10,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a backend", func() {
-	check.It(spec.ProxyHairpin, "reaches itself through its Service, by every address",
+	check.It(spec.ProxyHairpin, "lets a pod reach itself through every address of its Service",
 		func(ctx context.Context, net *check.Network) {
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc, addresses := exposeOutside(ctx, net, "app")
@@ -22,7 +22,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyHairpin, "reaches itself where its endpoint names no node",
+	check.It(spec.ProxyHairpin, "lets a pod reach itself through its Service when its endpoint has no nodeName",
 		func(ctx context.Context, net *check.Network) {
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc := net.Expose(ctx, exposed("app", withoutSelector()))
@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			net.Expect(ctx, "the Service is created", append(toClusterIP(svc, want, net.ClientPod(ctx, net.Node(1))), toClusterIP(svc, want, check.FromPod(pod))...)...)
 		})
 
-	check.It(spec.ProxyHairpin, "reaches itself as one of several",
+	check.It(spec.ProxyHairpin, "lets a pod reach itself and the other endpoints through its Service's cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app"))

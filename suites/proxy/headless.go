@@ -13,7 +13,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a headless Service", func() {
-	check.It(spec.ProxyHeadlessNotProxied, "is not proxied, on no address; its endpoints are reached directly",
+	check.It(spec.ProxyHeadlessNotProxied, "does not proxy a headless Service and leaves its pods directly reachable",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()

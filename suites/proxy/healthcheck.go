@@ -63,7 +63,7 @@ func tellsHealth(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
 }
 
 var _ = ginkgo.Describe("the health check node port", func() {
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "tells which nodes hold ready endpoints, as these come and go",
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort only while the node has ready endpoints, and 503 otherwise",
 		func(ctx context.Context, net *check.Network) {
 			_, second, _ := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			ask("a node's only endpoint is removed", 2, 1, 0)
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "fails on every node while the Service has no endpoint",
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 503 on healthCheckNodePort on every node while the Service has no ready endpoints",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
 			cases := func(local int) []check.Case {
@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			net.Expect(ctx, "the only endpoint becomes unready", cases(0)...)
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "tells two Services apart",
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "reports each Service's own local endpoints on its healthCheckNodePort",
 		func(ctx context.Context, net *check.Network) {
 			net.Backends(ctx, "one", net.Node(0))
 			net.Backends(ctx, "two", net.Node(1))
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 				healthAt(net, 0, one, health(1)), healthAt(net, 1, one, health(0)), healthAt(net, 0, two, health(0)), healthAt(net, 1, two, health(1)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "counts the pods of every port",
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", withoutSelector(), balanced(), externalLocal,
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 				healthAt(net, 0, svc, health(1)), healthAt(net, 1, svc, health(1)), healthAt(net, 2, svc, health(0)))
 		})
 
-	check.It(spec.ProxyHealthCheckResponse, "says so in JSON, with the number of local endpoints as a weight",
+	check.It(spec.ProxyHealthCheckResponse, "reports the local endpoint count in the JSON body and weight header on healthCheckNodePort",
 		func(ctx context.Context, net *check.Network) {
 			first, _, _ := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))

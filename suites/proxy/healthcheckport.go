@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Cluster","healthCheckNodePort":null}}`)
 		}},
 	} {
-		check.It(spec.ProxyHealthCheckPortCloses, "closes on every node when "+c.when,
+		check.It(spec.ProxyHealthCheckPortCloses, "closes healthCheckNodePort on every node when "+c.when,
 			func(ctx context.Context, net *check.Network) {
 				lopsided(ctx, net, "app")
 				svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			})
 	}
 
-	check.It(spec.ProxyHealthCheckPortCloses, "tells nobody who is connected that all is well when the Service is deleted",
+	check.It(spec.ProxyHealthCheckPortCloses, "stops returning 200 on open healthCheckNodePort connections when the Service is deleted",
 		func(ctx context.Context, net *check.Network) {
 			lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notWell(svc)), asked(1, notWell(svc)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "is opened once a program of the node that had it has gone", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Also(spec.ProxyHealthCheckPortCloses),
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Also(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := lopsided(ctx, net, "app")
 			first := net.Expose(ctx, exposed("first", selecting("app"), balanced(), externalLocal))
@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.Expect(ctx, "an endpoint is no longer ready", healthOfAll(net, svc, true, 1, 1, 0)...)
 		})
 
-	check.It(spec.ProxyHealthCheckPortFollows, "is another one on every node when the Service is given another one",
+	check.It(spec.ProxyHealthCheckPortFollows, "moves the health check to the new port on every node when healthCheckNodePort changes",
 		func(ctx context.Context, net *check.Network) {
 			lopsided(ctx, net, "app")
 			first := net.Expose(ctx, exposed("app", balanced(), externalLocal))
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 				append(healthOfAll(net, again, true, 2, 1, 0), healthOfAll(net, first, false, 2, 1, 0)...)...)
 		})
 
-	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers by the endpoints of a node that is drained",
+	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion",
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.ProxyHealth, "port-10256") // it tells that the node has heard of its drain
 			net.Backends(ctx, "app", net.Node(0))           // on another node, which controls need

@@ -27,7 +27,7 @@ func clientPods(ctx context.Context, net *check.Network) []candidate.Client {
 }
 
 var _ = ginkgo.Describe("internalTrafficPolicy Cluster", func() {
-	check.It(spec.ProxyInternalClusterAllEndpoints, "spreads traffic evenly over the endpoints of all nodes",
+	check.It(spec.ProxyInternalClusterAllEndpoints, "spreads cluster IP traffic evenly over all endpoints with internalTrafficPolicy Cluster",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Cluster", func() {
 })
 
 var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
-	check.It(spec.ProxyInternalLocalNodeEndpoints, "keeps traffic on the client's node",
+	check.It(spec.ProxyInternalLocalNodeEndpoints, "sends cluster IP traffic only to node-local endpoints with internalTrafficPolicy Local",
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 				clusterIPCalls(svc, onlyBy(len(all), second...), clients[1], clients[1], check.Host(net.Node(1)), check.Host(net.Node(1))))...)
 		})
 
-	check.It(spec.ProxyInternalLocalNodeEndpoints, "takes effect, and ends, when the field is changed", check.KeepsTimeline(),
+	check.It(spec.ProxyInternalLocalNodeEndpoints, "applies an update of internalTrafficPolicy from Cluster to Local and back", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			net.Expect(ctx, "internalTrafficPolicy becomes Cluster", everywhere...)
 		})
 
-	check.It(spec.ProxyInternalLocalDrops, "serves no client on a node without endpoints, until it has one", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyInternalLocalDrops, "serves no cluster IP traffic on a node without local endpoints with internalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0])...)...)
 		})
 
-	check.It(spec.ProxyInternalPolicyScope, "does not govern node ports, external IPs and load-balancer addresses",
+	check.It(spec.ProxyInternalPolicyScope, "does not apply internalTrafficPolicy Local to node ports, external IPs and load balancer IPs",
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)

@@ -66,7 +66,7 @@ func someFail(ctx context.Context, net *check.Network, probe candidate.Probe, al
 }
 
 var _ = ginkgo.Describe("the iptables mode", func() {
-	check.It(spec.ProxyIptablesRandom, "chooses among the endpoints at random, each with the same probability",
+	check.It(spec.ProxyIptablesRandom, "chooses endpoints at random with equal probability in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 				check.Case{From: check.Outside(net.Node(1)), To: onNode(net, 1, svc), Want: want})...)
 		})
 
-	check.It(spec.ProxyIptablesAffinityOrRandom, "keeps a client at one endpoint where session affinity is set, and uses all otherwise",
+	check.It(spec.ProxyIptablesAffinityOrRandom, "keeps a client on one endpoint with session affinity and uses all without it in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			free, bound := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("bound", selecting("app"), sticky()))
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			net.Expect(ctx, "session affinity is enabled on the first Service and disabled on the second", paths(same, random)...)
 		})
 
-	check.It(spec.ProxyIptablesNoRetry, "does not try another endpoint when the chosen one is silent",
+	check.It(spec.ProxyIptablesNoRetry, "does not retry with another endpoint when the chosen one does not respond in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, exposedPort)}, pods[0])
 		})
 
-	check.It(spec.ProxyIptablesNoRetry, "does not try another endpoint when the chosen one refuses",
+	check.It(spec.ProxyIptablesNoRetry, "does not retry with another endpoint when the chosen one refuses the connection in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")

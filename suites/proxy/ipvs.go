@@ -22,7 +22,7 @@ func ipvsNode(ctx context.Context, net *check.Network, p candidate.ProxyConfigur
 }
 
 var _ = ginkgo.Describe("the ipvs mode", func() {
-	check.It(spec.ProxyIPVSWatches, "follows Services and endpoints that come and go",
+	check.It(spec.ProxyIPVSWatches, "applies the creation and deletion of a Service and changes to its endpoints in ipvs mode",
 		func(ctx context.Context, net *check.Network) {
 			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 			net.Expect(ctx, "the Service is deleted", append(once(paths(notBy(pods...))), caughtUp(ctx, net, pods[0], client)...)...)
 		})
 
-	check.It(spec.ProxyIPVSBalances, "directs traffic to one of the backends of the Service, and uses each",
+	check.It(spec.ProxyIPVSBalances, "spreads traffic over all of a Service's endpoints, and no others, in ipvs mode",
 		func(ctx context.Context, net *check.Network) {
 			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{})
 			pods, others := net.Backends(ctx, "app", net.Node(0), net.Node(1), node.Name), net.Backends(ctx, "other", net.Node(0))
@@ -68,13 +68,13 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 		}
 	}
 
-	check.It(spec.ProxyIPVSPeriodicSync, "puts back real servers that somebody has removed",
+	check.It(spec.ProxyIPVSPeriodicSync, "restores manually removed IPVS real servers in the periodic sync",
 		func(ctx context.Context, net *check.Network) { meddled(ctx, net, candidate.DropRealServers) })
 
-	check.It(spec.ProxyIPVSDesiredState, "sends nothing to a real server that somebody has added, once it has synced",
+	check.It(spec.ProxyIPVSDesiredState, "stops sending traffic to a manually added IPVS real server after a sync",
 		func(ctx context.Context, net *check.Network) { meddled(ctx, net, candidate.AddRealServer) })
 
-	check.It(spec.ProxyIPVSDesiredState, "removes a virtual server that somebody has added, once it has synced",
+	check.It(spec.ProxyIPVSDesiredState, "removes a manually added IPVS virtual server after a sync",
 		func(ctx context.Context, net *check.Network) {
 			if net.PrimaryFamily() != corev1.IPv4Protocol {
 				check.LeaveUnjudged(check.ByAnotherRange+" (IPv4)", "the check adds IPVS virtual servers for IPv4 only")

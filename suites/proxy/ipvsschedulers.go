@@ -64,17 +64,17 @@ func prefersIdle(scheduler string) check.TrafficBody {
 }
 
 var _ = ginkgo.Describe("the IPVS scheduler", func() {
-	check.It(spec.ProxyIPVSSchedulerRr, "rr takes the backends in turn",
+	check.It(spec.ProxyIPVSSchedulerRr, "chooses endpoints in round-robin order with the IPVS scheduler rr",
 		func(ctx context.Context, net *check.Network) {
 			_, client, pods, svc := scheduled(ctx, net, "rr")
 			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: inRotation(pods...)})
 		})
 
-	check.It(spec.ProxyIPVSSchedulerLc, "lc takes the backend with the fewest open connections", prefersIdle("lc"))
-	check.It(spec.ProxyIPVSSchedulerSed, "sed takes the backend with the shortest expected delay", prefersIdle("sed"))
-	check.It(spec.ProxyIPVSSchedulerNq, "nq takes a backend that is idle", prefersIdle("nq"))
+	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", prefersIdle("lc"))
+	check.It(spec.ProxyIPVSSchedulerSed, "chooses the endpoint with the shortest expected delay with the IPVS scheduler sed", prefersIdle("sed"))
+	check.It(spec.ProxyIPVSSchedulerNq, "chooses an idle endpoint, or else the least loaded one, with the IPVS scheduler nq", prefersIdle("nq"))
 
-	check.It(spec.ProxyIPVSSchedulerDh, "dh takes one backend for all connections to an address",
+	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh",
 		func(ctx context.Context, net *check.Network) {
 			node, client, pods, svc := scheduled(ctx, net, "dh")
 			clients := append(crowd(node.Name)[:4], client, net.ClientPod(ctx, node.Name))
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 			net.Expect(ctx, "one client has consistently reached "+chosen.Name, cases(check.AnsweredBy(chosen))...)
 		})
 
-	check.It(spec.ProxyIPVSSchedulerSh, "sh takes one backend for all connections of a client, and not the same for all clients",
+	check.It(spec.ProxyIPVSSchedulerSh, "chooses the endpoint by client IP with the IPVS scheduler sh",
 		func(ctx context.Context, net *check.Network) {
 			node, _, pods, svc := scheduled(ctx, net, "sh")
 			at := nodePortsAt(primaryOf(net, node), node.Name, svc, check.Want{})[0].To

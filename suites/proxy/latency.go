@@ -44,7 +44,7 @@ func lag(ctx context.Context, net *check.Network, probe candidate.Probe, change 
 }
 
 var _ = ginkgo.Describe("the removal of an endpoint", func() {
-	check.It(spec.ProxyChangeLatency, "has effect for the new connections of a pod soon", check.Alone(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyChangeLatency, "stops sending new connections to a removed endpoint within 10 seconds", check.Alone(), func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		client := net.ClientPod(ctx, net.Node(0))
 		svc := exposeSelectorless(ctx, net, "app")

@@ -30,7 +30,7 @@ func throughEach(net *check.Network, addresses []netip.Addr, want check.Want) []
 }
 
 var _ = ginkgo.Describe("a load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerReachable, "leads to the endpoints through every node, as does each one of several",
+	check.It(spec.ProxyLoadBalancerReachable, "routes traffic for each load balancer IP to the Service's endpoints from every node",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced()))
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Expect(ctx, "load balancer ingress addresses are set", throughEach(net, addresses, check.AnsweredByEach(all...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerReachable, "leads to the Service whose status names it now", check.Long(),
+	check.It(spec.ProxyLoadBalancerReachable, "routes a load balancer IP to the Service whose status currently lists it", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one, two := net.Backends(ctx, "one", net.Node(0), net.Node(1)), net.Backends(ctx, "two", net.Node(0), net.Node(1))
 			first, second := net.Expose(ctx, exposed("one", balanced())), net.Expose(ctx, exposed("two", balanced()))
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				throughEach(net, b, check.AnsweredByEach(one...)), throughEach(net, a, check.AnsweredByEach(two...))...)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerClientAddressAltered, "lets endpoints see another address than the client's",
+	check.It(spec.ProxyLoadBalancerClientAddressAltered, "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced()))
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Expect(ctx, "a load balancer IP is set", cases...)
 		})
 
-	check.It(spec.ProxyLoadBalancerWithoutNodePorts, "works without node ports",
+	check.It(spec.ProxyLoadBalancerWithoutNodePorts, "serves a load balancer IP when allocateLoadBalancerNodePorts is false",
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			cluster := net.Expose(ctx, exposed("cluster", selecting("app"), balanced(), withoutNodePorts()))
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				calls(check.Outside(net.Node(1)), b, onlyBy(len(all), second...)))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on one port number",
+	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "apart"}, Ports: []candidate.PodPort{
@@ -119,7 +119,7 @@ func notBy(pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("ipMode", func() {
-	check.It(spec.ProxyLoadBalancerIPModeVIP, "VIP lets every node serve the address",
+	check.It(spec.ProxyLoadBalancerIPModeVIP, "serves a load balancer IP with ipMode VIP on every node",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced()))
@@ -128,7 +128,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			net.Expect(ctx, "a load balancer IP with ipMode VIP is set", throughEach(net, a, check.AnsweredByEach(all...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerFromCluster, "VIP lets every node serve the address for its pods and itself",
+	check.It(spec.ProxyLoadBalancerFromCluster, "routes traffic from pods and nodes for a load balancer IP to the Service's endpoints",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -143,7 +143,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			net.Expect(ctx, "a load balancer IP is set", cases...)
 		})
 
-	check.It(spec.ProxyLoadBalancerIPModeProxy, "Proxy leaves the address to the load balancer",
+	check.It(spec.ProxyLoadBalancerIPModeProxy, "does not intercept traffic to a load balancer IP with ipMode Proxy",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)
@@ -161,7 +161,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 				arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerIPModeProxy, "Proxy ends what VIP has begun, and the other way round", check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP),
+	check.It(spec.ProxyLoadBalancerIPModeProxy, "applies an update of a load balancer IP's ipMode from VIP to Proxy and back", check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			client := net.ClientPod(ctx, net.Node(2))

@@ -26,7 +26,7 @@ func withManyPorts(n int, numbers []int) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("a Service of many ports", func() {
-	check.It(spec.ProxyManyPorts, "is served on each of them, or refused", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyManyPorts, "serves every port of a Service with 120 ports, unless the API server rejects it", check.Long(), func(ctx context.Context, net *check.Network) {
 		var numbers []int
 		for i := range 7 {
 			numbers = append(numbers, check.BackendPort+i)
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("a Service of many ports", func() {
 const objectCapacity = 1000
 
 var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 pods", func() {
-	check.It(spec.ProxyEndpointsObjectTruncated, "holds 1000 of them and says that it is truncated, and all of them when there are fewer", check.Needs(spec.PodObjects), check.Slow(),
+	check.It(spec.ProxyEndpointsObjectTruncated, "truncates and annotates an Endpoints object above 1,000 addresses and restores it below that", check.Needs(spec.PodObjects), check.Slow(),
 		func(ctx context.Context, net *check.Network) {
 			pods := podObjects(ctx, net, "app", objectCapacity+2, net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", selecting("app"), check.Headless()))

@@ -37,7 +37,7 @@ func syncedWithin(before, after *metrics, period time.Duration) {
 }
 
 var _ = ginkgo.Describe("minSyncPeriod", func() {
-	check.It(spec.ProxySyncMinPeriod, "passes between two syncs, and a change does not wait for syncPeriod", check.Also(spec.ProxySyncMinPeriodDelay), check.Long(),
+	check.It(spec.ProxySyncMinPeriod, "waits minSyncPeriod between syncs and applies a change without waiting for syncPeriod", check.Also(spec.ProxySyncMinPeriodDelay), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			// A proxy that leaves changes to syncPeriod is late by far.
 			const period, farAway = 2 * time.Second, "10m"
@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			}, spec.ProxySyncMinPeriod)
 		})
 
-	check.It(spec.ProxySyncMergesChanges, "merges a hundred changes into few syncs, and loses none", check.Also(spec.ProxySyncMinPeriod), check.Long(),
+	check.It(spec.ProxySyncMergesChanges, "batches 100 EndpointSlice updates into at most one sync per minSyncPeriod and loses none", check.Also(spec.ProxySyncMinPeriod), check.Long(),
 		check.Needs(spec.ProxyMetrics),
 		func(ctx context.Context, net *check.Network) {
 			const services, rounds, period = 25, 4, 3 * time.Second
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			check.Deciding(func() { syncedWithin(before, after, period) }, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriod)
 		})
 
-	check.It(spec.ProxySyncMinPeriodDefault, "is one second where the configuration does not name it, and one of zero lets one sync follow another at once", check.OwnNodes(2),
+	check.It(spec.ProxySyncMinPeriodDefault, "defaults minSyncPeriod to 1s and syncs without delay when it is 0s", check.OwnNodes(2),
 		check.Also(spec.ProxySyncMinPeriodZero), check.Needs(spec.ProxyMetrics), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			const second = time.Second
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			}, spec.ProxySyncMinPeriodZero)
 		})
 
-	check.It(spec.ProxySyncConfigurable, "is that of the file on each node", check.OwnNodes(2), check.Needs(spec.ProxyMetrics), check.Long(),
+	check.It(spec.ProxySyncConfigurable, "uses the minSyncPeriod from each node's own configuration file", check.OwnNodes(2), check.Needs(spec.ProxyMetrics), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const slow, changes = 5 * time.Second, 10
 			slowly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: slow.String(), SyncPeriod: "20s"})

@@ -67,7 +67,7 @@ func mirrored(ctx context.Context, net *check.Network, svc *corev1.Service, what
 }
 
 var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
-	check.It(spec.ProxySelectorlessEndpointsMirrored, "is mirrored into EndpointSlices", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually created Endpoints object to EndpointSlices as it is updated and deleted", func(ctx context.Context, net *check.Network) {
 		svc, object := endpointsByHand(ctx, net, "byhand", 3, nil)
 		mirrors(ctx, net, svc, "the Endpoints object is created", object)
 		subset := &object.Subsets[0]
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		mirrored(ctx, net, svc, "the Endpoints object is deleted", 0)
 	})
 
-	check.It(spec.ProxySelectorlessEndpointsMirrored, "is mirrored where its Service had a selector before", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually edited Endpoints object after its Service's selector is removed", check.Long(), func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0))
 		svc := net.Expose(ctx, exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
@@ -103,14 +103,14 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		})
 	})
 
-	check.It(spec.ProxySelectorlessEndpointsMirrored, "is mirrored up to 1000 addresses", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors at most 1,000 addresses of an Endpoints object to EndpointSlices", func(ctx context.Context, net *check.Network) {
 		all, object := endpointsByHand(ctx, net, "all", 1000, nil)
 		mirrors(ctx, net, all, "an Endpoints object with 1000 addresses is created", object)
 		more, _ := endpointsByHand(ctx, net, "more", 1001, nil)
 		mirrored(ctx, net, more, "an Endpoints object with 1001 addresses is created", 1000)
 	})
 
-	check.It(spec.ProxySelectorlessEndpointsMirrored, "is not mirrored if it carries the label skip-mirror", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessEndpointsMirrored, "does not mirror an Endpoints object that has the skip-mirror label", func(ctx context.Context, net *check.Network) {
 		skip := map[string]string{discoveryv1.LabelSkipMirror: "true"}
 		skipped, _ := endpointsByHand(ctx, net, "skipped", 2, skip)
 		svc, object := endpointsByHand(ctx, net, "later", 2, nil)
@@ -121,7 +121,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		mirrored(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
 	})
 
-	check.It(spec.ProxySelectorlessEndpointsMirrored, "is mirrored where it is there before its Service, and serves it", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors an Endpoints object created before its Service and routes traffic to it", func(ctx context.Context, net *check.Network) {
 		pod, client := net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(1))
 		early := exposed("early", withoutSelector())
 		early.Namespace = net.Namespace()
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		net.Expect(ctx, "a Service is created after its Endpoints object", clusterIPCalls(svc, check.AnsweredBy(pod), client)...)
 	})
 
-	check.It(spec.ProxySelectorlessEndpointsMirrored, "is mirrored whole where two subsets list an address with ports of their own", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors both subsets of an Endpoints object that list the same address with different ports", func(ctx context.Context, net *check.Network) {
 		numbers := []int{check.BackendPort, 9090}
 		pod, client := listening(ctx, net, "app", numbers, net.Node(0))[0], net.ClientPod(ctx, net.Node(1))
 		svc := exposeSelectorless(ctx, net, "app", check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, numbers[0]), check.Port("b", corev1.ProtocolTCP, 81, numbers[1])))

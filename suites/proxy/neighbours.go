@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("rules of other programs on a node", func() {
-	check.It(spec.ProxyNeighboursUntouched, "stay in force, and the proxy follows changes beside them", check.Long(),
+	check.It(spec.ProxyNeighboursUntouched, "leaves third-party firewall rules on a node in effect while it applies Service changes", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)

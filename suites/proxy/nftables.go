@@ -15,7 +15,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the nftables mode", func() {
-	check.It(spec.ProxyNftablesUnusedPortRejected, "rejects traffic to a port of a cluster IP that the Service does not have",
+	check.It(spec.ProxyNftablesUnusedPortRejected, "rejects traffic to a cluster IP port that the Service does not define in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app"))
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			net.Expect(ctx, "its ports change", slices.Concat(served(81), unused(exposedPort))...)
 		})
 
-	check.It(spec.ProxyNftablesFailedUpdateFull, "serves everything again after the next change when somebody has deleted its table",
+	check.It(spec.ProxyNftablesFailedUpdateFull, "restores all Services after the next change when its nftables table is deleted",
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: interferencePeriod.String()})
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			net.ExpectWithin(ctx, "the nftables table is deleted externally, and another Service is created", repairBound, append(served(before), served(after)...)...)
 		})
 
-	check.It(spec.ProxyNftablesUnallocatedAddressDropped, "drops traffic to an address of the Service range that no Service has",
+	check.It(spec.ProxyNftablesUnallocatedAddressDropped, "drops traffic to an unallocated IP in the Service CIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			a := unallocated(ctx, net, net.CIDR())
@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			net.Expect(ctx, "the Service is deleted", free...)
 		})
 
-	check.It(spec.ProxyNftablesUnallocatedRangeAdded, "drops traffic to an address of a range that a ServiceCIDR has added",
+	check.It(spec.ProxyNftablesUnallocatedRangeAdded, "drops traffic to an unallocated IP in a newly added ServiceCIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			settled(ctx, net, pods[0], hosts(net)...) // a proxy that has just started writes everything once more, the new range with it
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 				clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))...)
 		})
 
-	check.It(spec.ProxyNftablesNodePortsPrimary, "serves node ports on the primary address of a node alone, and not on loopback where no gate asks for it", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),
+	check.It(spec.ProxyNftablesNodePortsPrimary, "serves node ports only on the primary node IP by default, and not on loopback, in nftables mode", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))

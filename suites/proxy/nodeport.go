@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a node port", func() {
-	check.It(spec.ProxyNodePortReachable, "leads to the backends from every kind of client",
+	check.It(spec.ProxyNodePortReachable, "routes node port traffic from external clients, pods and nodes to the Service's endpoints",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
@@ -23,7 +23,7 @@ var _ = ginkgo.Describe("a node port", func() {
 				toNodePorts(net, svc, check.AnsweredBy(pods...), slices.Concat(clients, hosts(net))...))...)
 		})
 
-	check.It(spec.ProxyNodePortReachable, "leads to the target of its own port",
+	check.It(spec.ProxyNodePortReachable, "routes each node port to the targetPort of its own Service port",
 		func(ctx context.Context, net *check.Network) {
 			targets := []int{check.BackendPort, 9090, 9091, 9092}
 			pods := listening(ctx, net, "app", targets, net.Node(0), net.Node(1))
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyNodePortEveryNode, "is served on every node, wherever the backend is",
+	check.It(spec.ProxyNodePortEveryNode, "serves a node port on every node, including nodes without endpoints",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyNodePortSameEndpoints, "and the cluster IP lead to the same endpoints, as these change",
+	check.It(spec.ProxyNodePortSameEndpoints, "routes a node port and the cluster IP to the same endpoints as these change",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			net.Expect(ctx, "an endpoint is replaced", same(pods[1:]...)...)
 		})
 
-	check.It(spec.ProxyNodePortLoopbackDeclared, "is served on the loopback address of a node, or is not, as declared",
+	check.It(spec.ProxyNodePortLoopbackDeclared, "serves node ports on the loopback address, or does not, as declared",
 		func(ctx context.Context, net *check.Network) {
 			declared := net.Declared(spec.NodePortLoopback)
 			switch {
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyNodePortClusterIP, "leaves the cluster IP of its Service in service",
+	check.It(spec.ProxyNodePortClusterIP, "serves the cluster IP of a NodePort Service",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))

@@ -41,7 +41,7 @@ func nodePortsOn(ctx context.Context, net *check.Network, onPrimary, onSecondary
 }
 
 var _ = ginkgo.Describe("nodePortAddresses", func() {
-	check.It(spec.ProxyHealthCheckNodePortAddresses, "serve health check node ports in the ranges that they name and nowhere else",
+	check.It(spec.ProxyHealthCheckNodePortAddresses, "serves healthCheckNodePort only on node IPs within nodePortAddresses",
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 			primary, secondary := primaryOf(net, node), check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("nodePortAddresses", func() {
 			net.Expect(ctx, "the Service is created", at(secondary, health(1)), at(primary, noHealth(svc)))
 		})
 
-	check.It(spec.ProxyNodePortAddresses, "serve node ports in the ranges that they name and nowhere else", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),
+	check.It(spec.ProxyNodePortAddresses, "serves node ports only on node IPs within nodePortAddresses", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
 			nodePortsOn(ctx, net, false, true, func(_, secondary netip.Addr) []string { return []string{alone(secondary).String()} })
 			nodePortsOn(ctx, net, true, true, func(primary, secondary netip.Addr) []string {
@@ -65,12 +65,12 @@ var _ = ginkgo.Describe("nodePortAddresses", func() {
 			})
 		})
 
-	check.It(spec.ProxyNodePortAddresses, "serve node ports on every address where they name all", check.Claiming(spec.FeatureNodePort),
+	check.It(spec.ProxyNodePortAddresses, "serves node ports on every node IP when nodePortAddresses covers all addresses", check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
 			nodePortsOn(ctx, net, true, true, func(_, _ netip.Addr) []string { return everywhere })
 		})
 
-	check.It(spec.ProxyNodePortAddresses, "serve node ports on the primary address alone where they say so", check.Claiming(spec.FeatureNodePort), check.Versions(">=1.31"),
+	check.It(spec.ProxyNodePortAddresses, "serves node ports only on the primary node IP when nodePortAddresses is primary", check.Claiming(spec.FeatureNodePort), check.Versions(">=1.31"),
 		func(ctx context.Context, net *check.Network) {
 			nodePortsOn(ctx, net, true, false, func(_, _ netip.Addr) []string { return []string{"primary"} })
 		})

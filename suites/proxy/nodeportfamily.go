@@ -16,7 +16,7 @@ import (
 const unusedPort = 1
 
 var _ = ginkgo.Describe("a node port", func() {
-	check.It(spec.ProxyNodePortOtherFamily, "is closed at node addresses of the family that its Service has not", check.DualStack(), check.Claiming(spec.FeatureNodePort),
+	check.It(spec.ProxyNodePortOtherFamily, "refuses connections to a single-stack Service's node port on node IPs of the other IP family", check.DualStack(), check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			callers := func(i int) []candidate.Client {

@@ -27,7 +27,7 @@ func toTheZone(ctx context.Context, net *check.Network, node, zone string) {
 }
 
 var _ = ginkgo.Describe("the zone of a node", func() {
-	check.It(spec.ProxyNodeZoneFollowed, "counts for hints as it is at the moment", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyNodeZoneFollowed, "applies zone hints by the node's current zone label as it is added, changed and removed", check.Long(), func(ctx context.Context, net *check.Network) {
 		z := newZones(ctx, net)
 		a, b := z.backends[0], z.backends[1]
 		node := net.AddNode(ctx, candidate.ProxyConfiguration{})
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		reach("a node's zone label is removed", check.AnsweredByEach(a, b))
 	})
 
-	check.It(spec.ProxySliceZoneFollowed, "is that of its endpoints as it is at the moment", check.Long(), check.Claiming(spec.FeatureEndpointControllers), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySliceZoneFollowed, "updates an endpoint's zone and hints in EndpointSlices when its node's zone label changes", check.Long(), check.Claiming(spec.FeatureEndpointControllers), func(ctx context.Context, net *check.Network) {
 		z := newZones(ctx, net)
 		node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 		toTheZone(ctx, net, node.Name, "")

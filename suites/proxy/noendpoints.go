@@ -24,7 +24,7 @@ func everyPath(net *check.Network, svc *corev1.Service, addresses []netip.Addr, 
 }
 
 var _ = ginkgo.Describe("a Service without endpoints", func() {
-	check.It(spec.ProxyNoEndpointsRefused, "refuses connections by every address until it has an endpoint, and again when that goes",
+	check.It(spec.ProxyNoEndpointsRefused, "refuses connections on every address of a Service while it has no endpoints",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("a Service without endpoints", func() {
 			net.Expect(ctx, "its only EndpointSlice is deleted", refused...)
 		})
 
-	check.It(spec.ProxyNoEndpointsRefused, "is one whose only endpoint is not ready, too",
+	check.It(spec.ProxyNoEndpointsRefused, "refuses connections on every address of a Service while its only endpoint is unready",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app")

@@ -55,14 +55,14 @@ func toBothNodes(ctx context.Context, net *check.Network) []check.Case {
 }
 
 var _ = ginkgo.Describe("a datagram of several packets", func() {
-	check.It(spec.ProxyLargeDatagrams, "arrives whole and is answered by one of its size, through every address", check.Long(),
+	check.It(spec.ProxyLargeDatagrams, "forwards fragmented UDP datagrams intact in both directions on every Service address", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			net.Expect(ctx, "Services are created", carrying(toBothNodes(ctx, net), corev1.ProtocolUDP, manyFragments, someFragments)...)
 		})
 })
 
 var _ = ginkgo.Describe("a datagram whose packets come in another order", func() {
-	check.It(spec.ProxyLargeDatagrams, "arrives whole from outside, through every address", check.Long(),
+	check.It(spec.ProxyLargeDatagrams, "forwards an external client's UDP datagram intact when its fragments arrive out of order", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pod := net.Backends(ctx, "app", net.Node(0))[0]
 			svc, addresses := exposeOutside(ctx, net, "app")
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("a datagram whose packets come in another order", func()
 })
 
 var _ = ginkgo.Describe("a stream of a megabyte", func() {
-	check.It(spec.ProxyLargeStreams, "arrives whole and is answered by one of its size, through every address", check.Long(),
+	check.It(spec.ProxyLargeStreams, "forwards a 1 MiB TCP stream intact in both directions on every Service address", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			net.Expect(ctx, "Services are created", carrying(toBothNodes(ctx, net), corev1.ProtocolTCP, largeStream)...)
 		})
@@ -88,7 +88,7 @@ func loaded(cases []check.Case) []check.Case {
 }
 
 var _ = ginkgo.Describe("a link that takes smaller packets", func() {
-	check.It(spec.ProxyNarrowLinks, "before a backend keeps no content from it", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyNarrowLinks, "forwards large TCP and UDP payloads when the endpoint's link has a smaller MTU", check.Long(), func(ctx context.Context, net *check.Network) {
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Labels: map[string]string{"app": "app"}, Narrow: true})
 		clients := clientPods(ctx, net)
 		svc, addresses := exposeOutside(ctx, net, "app")
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 			toClusterIP(svc, want, append(clients, hosts(net)...)...), arrivals(net, 0, svc, addresses, want), arrivals(net, 1, svc, addresses, want)))...)
 	})
 
-	check.It(spec.ProxyNarrowLinks, "before a client keeps no content from it", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyNarrowLinks, "forwards large TCP and UDP payloads when the client's link has a smaller MTU", check.Long(), func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
 		var cases []check.Case
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 })
 
 var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
-	check.It(spec.ProxyOutsideBackends, "are reached through every address of a Service without a selector", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyOutsideBackends, "routes every address of a Service without a selector to endpoints outside the cluster", check.Long(), func(ctx context.Context, net *check.Network) {
 		anyPorts := []candidate.PodPort{{Name: "tcp", Protocol: corev1.ProtocolTCP}, {Name: "udp", Protocol: corev1.ProtocolUDP}}
 		var hostsOutside []candidate.Pod
 		for i := range 2 {

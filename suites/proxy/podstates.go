@@ -97,10 +97,10 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 }
 
 var _ = ginkgo.Describe("a pod that has ended", func() {
-	check.It(spec.ProxyEndedPodNoEndpoint, "is no endpoint, be it published although it is not ready", check.Needs(spec.PodObjects), check.Long(),
+	check.It(spec.ProxyEndedPodNoEndpoint, "removes Failed and Succeeded pods from endpoints, even with publishNotReadyAddresses", check.Needs(spec.PodObjects), check.Long(),
 		func(ctx context.Context, net *check.Network) { ending(ctx, net, false) })
 
-	check.It(spec.ProxyEndedPodNoEndpoint, "is no endpoint though its Ready condition stays true", check.Needs(spec.PodObjects), check.Long(),
+	check.It(spec.ProxyEndedPodNoEndpoint, "removes Failed and Succeeded pods from endpoints even if their Ready condition stays true", check.Needs(spec.PodObjects), check.Long(),
 		func(ctx context.Context, net *check.Network) { ending(ctx, net, true) })
 })
 
@@ -126,7 +126,7 @@ var oddPods = []struct {
 }
 
 var _ = ginkgo.Describe("a pod that cannot serve", func() {
-	check.It(spec.ProxyOddPodHarmless, "keeps no other pod of its Service from being an endpoint", check.Needs(spec.PodObjects), check.Long(),
+	check.It(spec.ProxyOddPodHarmless, "keeps ready pods as endpoints when the Service also selects pods that cannot serve", check.Needs(spec.PodObjects), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			labels := map[string]string{}
 			for _, o := range oddPods {

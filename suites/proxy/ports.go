@@ -43,7 +43,7 @@ func onPort(port int, pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("the ports of a Service", func() {
-	check.It(spec.ProxyCapturesPort, "are the only ones of its cluster IP that lead to its backends",
+	check.It(spec.ProxyCapturesPort, "forwards only the Service's own ports on its cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyCapturesPort, "do not lead to programs of the nodes at the number where these listen",
+	check.It(spec.ProxyCapturesPort, "does not expose the ports of host processes on a cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			programs, number := hostBackends(ctx, net, "program")
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "the Service is created", once(eachWay(check.ServiceAddress(svc, int32(number)), check.NotBy(append(programs, pods...)...), inside...))...)
 		})
 
-	check.It(spec.ProxyCapturesPort, "are served for one protocol only if they name one", check.Claiming(spec.FeatureUDP),
+	check.It(spec.ProxyCapturesPort, "forwards only the protocol that a Service port specifies", check.Claiming(spec.FeatureUDP),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			callers := []candidate.Client{clients[0], clients[2], check.Host(net.Node(1))}
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "Services with one port are created", cases...)
 		})
 
-	check.It(spec.ProxyCapturesProtocol, "may have one number and different protocols, each with a target of its own",
+	check.It(spec.ProxyCapturesProtocol, "routes TCP and UDP ports with the same number to their own targetPort",
 		func(ctx context.Context, net *check.Network) {
 			pods := listening(ctx, net, "app", []int{check.BackendPort, 9090}, net.Node(0), net.Node(1))
 			clients := clientPods(ctx, net)
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyCapturesPort, "follow an update of spec.ports.protocol", check.Claiming(spec.FeatureUDP),
+	check.It(spec.ProxyCapturesPort, "applies an update of a Service port's protocol from TCP to UDP and back", check.Claiming(spec.FeatureUDP),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, check.Service("app", withoutSelector(), check.WithPorts(check.Port("app", corev1.ProtocolTCP, exposedPort, check.BackendPort))))
@@ -130,7 +130,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyPortsIndependent, "lead each to a target of its own",
+	check.It(spec.ProxyPortsIndependent, "routes each port of a multi-port Service to its own targetPort",
 		func(ctx context.Context, net *check.Network) {
 			targets := []int{check.BackendPort, 9090, 9091, 9092}
 			pods := listening(ctx, net, "app", targets, net.Node(0), net.Node(1))
@@ -149,7 +149,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyTargetPortNumber, "lead to another number, and end, when the ports change", check.Also(spec.ProxyCapturesPort),
+	check.It(spec.ProxyTargetPortNumber, "routes to the new targetPort and stops serving removed ports when a Service's ports change", check.Also(spec.ProxyCapturesPort),
 		func(ctx context.Context, net *check.Network) {
 			targets := []int{check.BackendPort, 9090, 9091, 9092}
 			pods := listening(ctx, net, "app", targets, net.Node(0), net.Node(1))
@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			}, spec.ProxyCapturesPort)
 		})
 
-	check.It(spec.ProxyTargetPortNumber, "lead to the number of targetPort, or to their own where there is none",
+	check.It(spec.ProxyTargetPortNumber, "routes to a numeric targetPort, or to the Service's port number when targetPort is unset",
 		func(ctx context.Context, net *check.Network) {
 			pods := listening(ctx, net, "app", []int{80, check.BackendPort, 9090}, net.Node(0), net.Node(1))
 			clients := append(clientPods(ctx, net), check.Host(net.Node(0)))
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "targetPort is changed", changed...)
 		})
 
-	check.It(spec.ProxyAppProtocolForwarded, "are forwarded whatever their appProtocol says",
+	check.It(spec.ProxyAppProtocolForwarded, "forwards a Service port regardless of its appProtocol",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			var ports []corev1.ServicePort

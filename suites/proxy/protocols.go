@@ -49,7 +49,7 @@ func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol)
 }
 
 var _ = ginkgo.Describe("a port of a Service", func() {
-	check.It(spec.ProxyTCPForwarded, "forwards TCP, also on connections that stay open", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyTCPForwarded, "forwards TCP to a Service's endpoints and keeps connections open when another Service is created", func(ctx context.Context, net *check.Network) {
 		forwards(ctx, net, corev1.ProtocolTCP)
 		pod := net.Backends(ctx, "kept", net.Node(1))[0]
 		svc := net.Expose(ctx, exposed("kept", onNodePorts()))
@@ -60,6 +60,6 @@ var _ = ginkgo.Describe("a port of a Service", func() {
 		net.Expect(ctx, "a second Service is created", kept...)
 		net.Expect(ctx, "a third Service is created", append(kept, caughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
 	})
-	check.It(spec.ProxyUDPForwarded, "forwards UDP", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolUDP) })
-	check.It(spec.ProxySCTPForwarded, "forwards SCTP", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolSCTP) })
+	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolUDP) })
+	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolSCTP) })
 })

@@ -13,7 +13,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the health of the proxy", func() {
-	check.It(spec.ProxyHealthz, "is good while it follows changes, and on a node that is about to be removed that of the node is bad and its own good",
+	check.It(spec.ProxyHealthz, "fails /healthz only while the node is marked for deletion, and keeps /livez healthy",
 		check.Versions(">=1.30"), // the KubeProxyDrainingTerminatingNodes feature gate is off by default in earlier releases
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 			net.Expect(ctx, "the node is no longer marked for removal", append(healthy, s.call(node.Name))...)
 		})
 
-	check.It(spec.ProxyHealthz, "is bad once a change is overdue, and good again when it is made", check.Needs(spec.NFTablesMode),
+	check.It(spec.ProxyHealthz, "returns 503 from /healthz while the proxy cannot apply a change, and 200 once it can", check.Needs(spec.NFTablesMode),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: interferencePeriod.String()})
 			s := newSwitching(ctx, net, "app", node.Name)

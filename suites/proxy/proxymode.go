@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 		case candidate.NFTables:
 			versions = sinceNFTables
 		}
-		check.It(spec.ProxyModeConfigured, "names the mode that it runs in: "+mode, check.Needs(needs...), check.Versions(versions),
+		check.It(spec.ProxyModeConfigured, "serves traffic in "+mode+" mode when the configuration selects that mode", check.Needs(needs...), check.Versions(versions),
 			func(ctx context.Context, net *check.Network) {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
 				pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			})
 	}
 
-	check.It(spec.ProxyModeConfigured, "is another one after a restart, and nothing is left of the former one", check.Long(), check.Versions(sinceNFTables),
+	check.It(spec.ProxyModeConfigured, "leaves no stale rules in effect when the proxy restarts in a different mode", check.Long(), check.Versions(sinceNFTables),
 		func(ctx context.Context, net *check.Network) {
 			mode, other := modes(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			net.Expect(ctx, "the other Service is deleted", once(toClusterIP(full, check.NotBy(pods...), inside...))...)
 		})
 
-	check.It(spec.ProxyConfigFileWins, "is that of the file where flags say otherwise",
+	check.It(spec.ProxyConfigFileWins, "gives the configuration file precedence over command-line flags",
 		func(ctx context.Context, net *check.Network) {
 			mode, other := modes(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 				nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredBy(pods...)))...)
 		})
 
-	check.It(spec.ProxyConfigNotReloaded, "takes effect when it is started again, not before", check.Long(), check.Aside(spec.ProxyRestartKeepsTraffic),
+	check.It(spec.ProxyConfigNotReloaded, "applies a changed configuration file only after the proxy restarts", check.Long(), check.Aside(spec.ProxyRestartKeepsTraffic),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", net.Node(0))

@@ -17,7 +17,7 @@ func withLabel(label, value string) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("the label service-proxy-name", func() {
-	check.It(spec.ProxyServiceProxyName, "keeps the default proxy away from a Service while it is there", check.Long(),
+	check.It(spec.ProxyServiceProxyName, "does not proxy a Service while it has the service-proxy-name label", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			inside := append(clients, check.Host(net.Node(0)))
@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("the label service-proxy-name", func() {
 })
 
 var _ = ginkgo.Describe("the label headless", func() {
-	check.It(spec.ProxyHeadlessLabel, "on a Service with a virtual address keeps nobody from it",
+	check.It(spec.ProxyHeadlessLabel, "proxies a Service that has a cluster IP even if it has the service.kubernetes.io/headless label",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			callers := append(clients, hosts(net)...)

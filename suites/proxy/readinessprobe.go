@@ -11,7 +11,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a pod whose readiness probe fails", func() {
-	check.It(spec.ProxyUnreadyEndpointAvoided, "is avoided until the probe succeeds", check.Needs(spec.Kubelet, spec.EndpointControllers),
+	check.It(spec.ProxyUnreadyEndpointAvoided, "stops sending traffic to a pod while its readiness probe fails", check.Needs(spec.Kubelet, spec.EndpointControllers),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app"))

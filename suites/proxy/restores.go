@@ -63,7 +63,7 @@ func churn(ctx context.Context, net *check.Network, s *switching, rounds int) {
 }
 
 var _ = ginkgo.Describe("an update that writes only what changed", func() {
-	check.It(spec.ProxyPartialSyncComplete, "leaves other Services alone", check.Long(),
+	check.It(spec.ProxyPartialSyncComplete, "keeps serving unchanged Services while partial syncs apply changes to others", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			s := newSwitching(ctx, net, "app", net.Node(0))
 			others, steady := quiet(ctx, net)
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			net.Expect(ctx, "other Services are created, updated and deleted", others...)
 		})
 
-	check.It(spec.ProxyPartialSyncComplete, "leaves the same behaviour as a proxy that starts afresh", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
+	check.It(spec.ProxyPartialSyncComplete, "routes traffic the same after partial syncs as a newly started proxy does", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables})
 			s := newSwitching(ctx, net, "app", node.Name)
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 })
 
 var _ = ginkgo.Describe("the metrics of failed restores", func() {
-	check.It(spec.ProxyRestoreFailuresMetric, "count a restore that fails, and none that succeeds", check.Also(spec.ProxyPartialRestoreFailuresMetric), check.Long(),
+	check.It(spec.ProxyRestoreFailuresMetric, "increments the iptables restore failure metrics only when a restore fails", check.Also(spec.ProxyPartialRestoreFailuresMetric), check.Long(),
 		check.Needs(spec.ProxyConfiguration),
 		func(ctx context.Context, net *check.Network) {
 			// When somebody has flushed the rules, and nothing looks after them for long, an update of one Service
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			compare(metricsOf(ctx, net, node.Name), "==", settled, "after successful updates")
 		})
 
-	check.It(spec.ProxyRestoreFailuresNone, "stay at zero while Services come, change and go", check.Timeout(5*time.Minute), check.Long(),
+	check.It(spec.ProxyRestoreFailuresNone, "reports no iptables restore failures while Services are created, updated and deleted", check.Timeout(5*time.Minute), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			s := newSwitching(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			others, _ := quiet(ctx, net)

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = ginkgo.Describe("an endpoint that was terminating", func() {
-	check.It(spec.ProxyEndpointComesBack, "receives connections when it is ready again, at every address", check.Long(),
+	check.It(spec.ProxyEndpointComesBack, "resumes sending traffic to a terminating endpoint that becomes ready again", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 const twins = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {
-	check.It(spec.ProxyEndpointReadyInOneSlice, "receives connections if it is ready in either", check.Disruptive("it publishes contradictory endpoints"),
+	check.It(spec.ProxyEndpointReadyInOneSlice, "sends traffic to an endpoint that is ready in one EndpointSlice and not ready in another", check.Disruptive("it publishes contradictory endpoints"),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			var cases []check.Case

@@ -24,7 +24,7 @@ func byWriters(n int, f func(i int)) {
 }
 
 var _ = ginkgo.Describe("many Services", func() {
-	check.It(spec.ProxyScale, "that all change at a time are followed on every node", check.Disruptive("it updates 60 Services at once"), check.Long(),
+	check.It(spec.ProxyScale, "applies simultaneous endpoint changes to 60 Services on every node", check.Disruptive("it updates 60 Services at once"), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const many = 60
 			old, clients := backendsAndClients(ctx, net, "old", net.Node(0), net.Node(1))

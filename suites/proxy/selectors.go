@@ -46,7 +46,7 @@ func slicesByOthers(ctx context.Context, net *check.Network, svc *corev1.Service
 }
 
 var _ = ginkgo.Describe("the selector of a Service", func() {
-	check.It(spec.ProxySelectorAllLabels, "selects the pods of its namespace that have every label", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorAllLabels, "selects only the pods in the Service's namespace that match every label of its selector", func(ctx context.Context, net *check.Network) {
 		labels := []map[string]string{
 			{"app": "shop", "tier": "front"}, {"app": "shop", "tier": "front", "more": "yes"},
 			{"app": "shop"}, {"tier": "front"}, {"app": "shop", "tier": "back"}, nil,
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(both...)})
 	})
 
-	check.It(spec.ProxySelectorAllLabels, "follows labels that change", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorAllLabels, "updates a Service's endpoints when pod labels change", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		svc := net.Expose(ctx, exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		lists(ctx, net, svc, "a pod is relabeled to match the selector", pods[0])
 	})
 
-	check.It(spec.ProxySelectorAllLabels, "may change", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorAllLabels, "updates a Service's endpoints when its selector changes", func(ctx context.Context, net *check.Network) {
 		a, b := net.Backends(ctx, "a", net.Node(0))[0], net.Backends(ctx, "b", net.Node(1))[0]
 		svc := net.Expose(ctx, exposed("a"))
 		lists(ctx, net, svc, "the Service is created", a)
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		lists(ctx, net, svc, "the selector changes", b)
 	})
 
-	check.It(spec.ProxySelectorAdded, "brings exactly the pods that it selects, after an Endpoints object by hand, after another selector, and after none", check.Long(),
+	check.It(spec.ProxySelectorAdded, "uses only the selected pods as endpoints after a selector is added, changed or set again", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			byHand, first, second := net.Backends(ctx, "by-hand", net.Node(0))[0], net.Backends(ctx, "first", net.Node(1))[0], net.Backends(ctx, "second", net.Node(2))[0]
 			all := []candidate.Pod{byHand, first, second}
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			selects("its pod is replaced", "", first)
 		})
 
-	check.It(spec.ProxySelectorAdded, "brings exactly the pods that it selects to a Service that was an alias for a time", check.Long(),
+	check.It(spec.ProxySelectorAdded, "uses only the selected pods as endpoints after a Service changes to ExternalName and back", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			old := net.Backends(ctx, "app", net.Node(0))[0]
 			client := net.ClientPod(ctx, net.Node(1))
@@ -139,7 +139,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			net.Expect(ctx, "a former ExternalName Service has a selector again", clusterIPCalls(now.Service, onlyBy(2, young), client)...)
 		})
 
-	check.It(spec.ProxyExternalNameNoEndpoints, "is ignored for an alias", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyExternalNameNoEndpoints, "creates no EndpointSlices or Endpoints for an ExternalName Service with a selector", func(ctx context.Context, net *check.Network) {
 		pod := net.Backends(ctx, "app", net.Node(0))[0]
 		alias := net.Expose(ctx, check.Service("alias", check.ExternalName("example.com"), selecting("app")))
 		ported := net.Expose(ctx, exposed("ported", check.ExternalName("example.com"), selecting("app"),
@@ -154,7 +154,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 })
 
 var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() {
-	check.It(spec.ProxySelectorlessUntouched, "are left to others", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessUntouched, "does not create or modify EndpointSlices for a Service without a selector", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		svc := net.Expose(ctx, exposed("byhand", withoutSelector()))
 		none := net.Expose(ctx, exposed("none", withoutSelector()))
@@ -177,7 +177,7 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		hasNoEndpointsObject(ctx, net, svc)
 	})
 
-	check.It(spec.ProxySelectorlessUntouched, "stay what others make of them when the selector is gone", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorlessUntouched, "stops managing a Service's EndpointSlices when its selector is removed", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0))
 		svc := net.Expose(ctx, exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)

@@ -15,7 +15,7 @@ import (
 const keeping = "conformance.example.com/keep"
 
 var _ = ginkgo.Describe("a Service", func() {
-	check.It(spec.ProxyServiceAdded, "is served once it is created, be its endpoints there before it or come later",
+	check.It(spec.ProxyServiceAdded, "serves a new Service whether its EndpointSlice is created before or after it",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			all := append(clients, hosts(net)...)
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("a Service", func() {
 				toClusterIP(third, check.AnsweredBy(pods...), all...))...)
 		})
 
-	check.It(spec.ProxyServiceRemoved, "is no longer served by any address once it is deleted",
+	check.It(spec.ProxyServiceRemoved, "stops serving every address of a deleted Service",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("a Service", func() {
 			net.Expect(ctx, "the Service is deleted", once(paths(check.NotBy(pods...)))...)
 		})
 
-	check.It(spec.ProxyServiceRemoved, "leaves its addresses to the backends of the Service that gets them next",
+	check.It(spec.ProxyServiceRemoved, "routes a deleted Service's addresses to the endpoints of the Service that reuses them",
 		func(ctx context.Context, net *check.Network) {
 			old, clients := backendsAndClients(ctx, net, "old", net.Node(0), net.Node(1))
 			next := net.Backends(ctx, "next", net.Node(0), net.Node(1))
@@ -66,7 +66,7 @@ var _ = ginkgo.Describe("a Service", func() {
 			net.Expect(ctx, "another Service reuses its cluster IP", paths(exactlyBy(4, next...))...)
 		})
 
-	check.It(spec.ProxyFinalizerKeepsTraffic, "is served while it is being deleted, until its last finalizer is gone", check.Long(),
+	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			held := check.With(func(s *corev1.Service) { s.Finalizers = []string{keeping, keeping + "-longer"} })

@@ -24,7 +24,7 @@ func beside(name string, options ...check.ServiceOption) *corev1.Service {
 }
 
 var _ = ginkgo.Describe("two Services on different ports of one external IP", func() {
-	check.It(spec.ProxyExternalIPShared, "have policies and backends of their own, and the second outlives the first", check.Long(),
+	check.It(spec.ProxyExternalIPShared, "keeps the policies, endpoints and deletion of two Services on one external IP independent", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("two Services on different ports of one external IP", fu
 })
 
 var _ = ginkgo.Describe("two Services on different ports of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "have source ranges and policies of their own, and the second outlives the first", check.Long(),
+	check.It(spec.ProxyLoadBalancerAddressShared, "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("two Services on different ports of one load-balancer ad
 })
 
 var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "are each served at its port when they have swapped them", check.Long(),
+	check.It(spec.ProxyLoadBalancerAddressShared, "routes to the right Service after two Services on one load balancer IP swap ports", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 			net.Expect(ctx, "the Services swap their ports", append(at(secondPort, one), at(exposedPort, two)...)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerAddressShared, "are both served by a proxy that is started anew", check.Needs(spec.OwnNodes), check.Long(),
+	check.It(spec.ProxyLoadBalancerAddressShared, "serves both Services that share a load balancer IP after the proxy restarts", check.Needs(spec.OwnNodes), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			one, client := net.Backends(ctx, "one", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
@@ -123,7 +123,7 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 			net.Expect(ctx, "the proxy is restarted", append(toClusterIP(later, check.AnsweredByEach(one...), client), all()...)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerAddressShared, "do not go with a third one that is deleted while they come", check.Long(),
+	check.It(spec.ProxyLoadBalancerAddressShared, "serves two new Services that share a load balancer IP while a third Service is deleted", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			old := net.Expose(ctx, exposed("old", balanced(), selecting("app")))
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
 })
 
 var _ = ginkgo.Describe("two Services on one port number of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "are served if their protocols differ, and the second outlives the first", check.Claiming(spec.FeatureUDP),
+	check.It(spec.ProxyLoadBalancerAddressShared, "serves a TCP and a UDP Service independently on the same load balancer IP and port", check.Claiming(spec.FeatureUDP),
 		func(ctx context.Context, net *check.Network) {
 			one, clients := backendsAndClients(ctx, net, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -177,7 +177,7 @@ func otherFamilyThan(a netip.Addr) netip.Addr {
 }
 
 var _ = ginkgo.Describe("an ingress address of another family", func() {
-	check.It(spec.ProxyLoadBalancerOtherFamily, "leaves the Service and others to their own addresses, and nodes to follow changes",
+	check.It(spec.ProxyLoadBalancerOtherFamily, "keeps serving Services when one has a load balancer IP of the other IP family",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			ingress := net.ExternalAddress()
@@ -195,7 +195,7 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 })
 
 var _ = ginkgo.Describe("an external IP of another family", func() {
-	check.It(spec.ProxyExternalIPOtherFamily, "leaves the Service and others to their own addresses",
+	check.It(spec.ProxyExternalIPOtherFamily, "keeps serving Services when one has an external IP of the other IP family",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
@@ -217,7 +217,7 @@ var _ = ginkgo.Describe("an external IP of another family", func() {
 })
 
 var _ = ginkgo.Describe("an external IP that is an address of a node", func() {
-	check.It(spec.ProxyExternalIPOfNode, "takes the ports of its Service and leaves the others", check.Claiming(spec.FeatureNodePort), check.Long(),
+	check.It(spec.ProxyExternalIPOfNode, "captures only the Service's ports on a node IP that is used as an external IP", check.Claiming(spec.FeatureNodePort), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)

@@ -13,7 +13,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the label for headless Services", func() {
-	check.It(spec.ProxySliceHeadlessLabel, "is on the EndpointSlices of headless Services, and on no others", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySliceHeadlessLabel, "sets the service.kubernetes.io/headless label only on the EndpointSlices of headless Services", func(ctx context.Context, net *check.Network) {
 		podObjects(ctx, net, "app", 1, net.Node(0))
 		headless := net.Expose(ctx, check.Service("headless", selecting("app"), check.Headless()))
 		plain := net.Expose(ctx, check.Service("plain", selecting("app"), check.With(func(s *corev1.Service) {

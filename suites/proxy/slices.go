@@ -143,7 +143,7 @@ func portsOf(found []discoveryv1.EndpointSlice) []string {
 }
 
 var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
-	check.It(spec.ProxySlicePortNames, "carry the names of the Service ports", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySlicePortNames, "names EndpointSlice ports after the Service's ports", func(ctx context.Context, net *check.Network) {
 		net.Backends(ctx, "app", net.Node(0))
 		several := net.Expose(ctx, check.Service("several", selecting("app"), check.WithPorts(
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("metrics", corev1.ProtocolTCP, 90, 9090),
@@ -168,7 +168,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		})
 	})
 
-	check.It(spec.ProxySliceAppProtocol, "carry the appProtocol of the Service ports", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySliceAppProtocol, "copies the appProtocol of Service ports to EndpointSlice ports", func(ctx context.Context, net *check.Network) {
 		net.Backends(ctx, "app", net.Node(0))
 		custom, plain := check.Port("custom", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("plain", corev1.ProtocolTCP, 81, check.BackendPort)
 		custom.AppProtocol = new("example.com/custom")
@@ -192,7 +192,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		})
 	})
 
-	check.It(spec.ProxyTargetPortName, "have the number that each pod gives the name", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyTargetPortName, "resolves a named targetPort to each pod's own port number", func(ctx context.Context, net *check.Network) {
 		pods := make([]candidate.Pod, 2)
 		for i, number := range []int{check.BackendPort, 9090} {
 			pods[i] = net.Start(ctx, candidate.Pod{
@@ -213,7 +213,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 })
 
 var _ = ginkgo.Describe("a targetPort that is a name", func() {
-	check.It(spec.ProxyTargetPortName, "is that of the container which has it for the protocol, be it the second one or a sidecar", check.Needs(spec.PodObjects),
+	check.It(spec.ProxyTargetPortName, "resolves a named targetPort by protocol across a pod's containers, including sidecars", check.Needs(spec.PodObjects),
 		func(ctx context.Context, net *check.Network) {
 			pod := readyPodObject(net.Name("pod"), map[string]string{"app": "two"}, net.Node(0), firstAddress(net.PrimaryFamily()).String())
 			having := func(number int32, protocol corev1.Protocol) []corev1.ContainerPort {
@@ -244,7 +244,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			})
 		})
 
-	check.It(spec.ProxyTargetPortNameLacking, "leads to exactly the pods that have the name, as pods come and go", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyTargetPortNameLacking, "routes a named targetPort only to the pods that define that port name", check.Long(), func(ctx context.Context, net *check.Network) {
 		having := func(i int, ports map[string]int) candidate.Pod {
 			ginkgo.GinkgoHelper()
 			pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name("pod")}, Node: net.Node(i), Labels: map[string]string{"app": "app"}}
@@ -280,7 +280,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 })
 
 var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
-	check.It(spec.ProxySliceConditions, "tell in what state the pods are", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySliceConditions, "sets the ready, serving and terminating conditions of an endpoint from its pod's state", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), net.Node(1))
 		svc := net.Expose(ctx, exposed("app"))
 		conditions := func(what string, want ...string) {
@@ -309,7 +309,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 		conditions("a pod is ready again", running, running, draining, finished)
 	})
 
-	check.It(spec.ProxyPublishNotReadySlices, "are ready although the pods are not", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyPublishNotReadySlices, "marks the endpoints of unready pods as ready with publishNotReadyAddresses", func(ctx context.Context, net *check.Network) {
 		pod := net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: map[string]string{"app": "app"}, Unready: true})
 		published := net.Expose(ctx, exposed("published", selecting("app"), publishingNotReady()))
 		plain := net.Expose(ctx, exposed("plain", selecting("app")))
@@ -335,7 +335,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 		demand(published, "publishNotReadyAddresses is unset", "false", nil, address)
 	})
 
-	check.It(spec.ProxyPublishNotReadyTraffic, "receive traffic although the pods are not ready", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyPublishNotReadyTraffic, "sends traffic to unready pods with publishNotReadyAddresses", func(ctx context.Context, net *check.Network) {
 		ready := net.Backends(ctx, "app", net.Node(0))[0]
 		unready := net.Start(ctx, candidate.Pod{Node: net.Node(1), Labels: map[string]string{"app": "app"}, Unready: true})
 		published := net.Expose(ctx, exposed("published", selecting("app"), publishingNotReady()))
@@ -356,7 +356,7 @@ func publishingNotReady() check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("generated EndpointSlices", func() {
-	check.It(spec.ProxySliceFamilies, "hold addresses of one family each, and of both for a dual-stack Service", check.DualStack(),
+	check.It(spec.ProxySliceFamilies, "creates separate EndpointSlices for each IP family of a Service", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			first, second := net.PrimaryFamily(), net.OtherFamily()
@@ -381,7 +381,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 			}
 		})
 
-	check.It(spec.ProxySliceSize, "hold at most 100 endpoints", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySliceSize, "puts at most 100 endpoints in an EndpointSlice", func(ctx context.Context, net *check.Network) {
 		pods := podObjects(ctx, net, "app", 101, net.Node(0), net.Node(1), net.Node(2))
 		// A headless Service has as many endpoints, and no proxy has to do with them.
 		svc := net.Expose(ctx, exposed("app", selecting("app"), check.Headless()))
@@ -393,7 +393,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 		})
 	})
 
-	check.It(spec.ProxySliceLabels, "name their Service and their controller", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySliceLabels, "sets the service-name and managed-by labels and the owner reference on an EndpointSlice", func(ctx context.Context, net *check.Network) {
 		pod := net.Backends(ctx, "app", net.Node(0))[0]
 		svc := net.Expose(ctx, exposed("app"))
 		converge(ctx, net, "the Service is created", func(g Gomega) {

@@ -40,7 +40,7 @@ func localPorts(ctx context.Context, net *check.Network) map[string]float64 {
 const precision = time.Second
 
 var _ = ginkgo.Describe("the metrics of syncs", func() {
-	check.It(spec.ProxySyncDurationMetric, "count every sync, and tell how long they took in seconds", check.Long(),
+	check.It(spec.ProxySyncDurationMetric, "records each sync and its duration in seconds in the sync duration metric", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const changes = 5
 			node, family := net.Node(0), net.PrimaryFamily()
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			Expect(sum).To(BeNumerically("<=", took.Seconds()), "total duration of %v consecutive syncs of one IP family, in seconds", syncs)
 		})
 
-	check.It(spec.ProxyNoLocalEndpointsMetric, "count Services with a Local policy and no local endpoint, by policy",
+	check.It(spec.ProxyNoLocalEndpointsMetric, "reports the number of Services with a Local traffic policy and no local endpoints in a metric",
 		func(ctx context.Context, net *check.Network) {
 			node, family := net.Node(2), net.PrimaryFamily()
 			far, near := net.Backends(ctx, "far", net.Node(0))[0], net.Backends(ctx, "near", node)[0]
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			})
 		})
 
-	check.It(spec.ProxyProgrammingDurationMetric, "count changes of endpoints, and tell how long they took to arrive in seconds",
+	check.It(spec.ProxyProgrammingDurationMetric, "records endpoint changes and their latency in seconds in the network programming metric",
 		check.Needs(spec.ProxyConfiguration, spec.EndpointControllers),
 		func(ctx context.Context, net *check.Network) {
 			family := net.PrimaryFamily()

@@ -69,7 +69,7 @@ func (i *interfered) by(ctx context.Context, what candidate.Interference) {
 }
 
 var _ = ginkgo.Describe("syncPeriod", func() {
-	check.It(spec.ProxySyncPeriodInterference, "of two seconds brings flushed rules back within fifteen", check.Long(),
+	check.It(spec.ProxySyncPeriodInterference, "restores flushed iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
 		check.Also(spec.ProxySyncConfigurable),
 		func(ctx context.Context, net *check.Network) {
 			i := newInterfered(ctx, net)
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("syncPeriod", func() {
 			net.ExpectWithin(ctx, "the rules are flushed again", repairBound, i.paths...)
 		})
 
-	check.It(spec.ProxySyncPeriodInterference, "of two seconds brings rules back within fifteen that somebody flushes again and again", check.Long(),
+	check.It(spec.ProxySyncPeriodInterference, "restores repeatedly flushed iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const look = 20 * time.Millisecond
 			i := newInterfered(ctx, net)
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("syncPeriod", func() {
 			net.ExpectWithin(ctx, "the rules are flushed each time they are restored", repairBound, i.paths...)
 		})
 
-	check.It(spec.ProxySyncPeriodInterference, "of two seconds brings back within fifteen single rules that somebody deleted", check.Long(),
+	check.It(spec.ProxySyncPeriodInterference, "restores individually deleted iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			i := newInterfered(ctx, net)
 			i.by(ctx, candidate.DropRules)

@@ -124,38 +124,38 @@ func (m *mixed) expect(ctx context.Context, net *check.Network, i int, internal,
 }
 
 var _ = ginkgo.Describe("a terminating endpoint", func() {
-	check.It(spec.ProxyTerminatingLocalUsed, "is used under policy Local while it serves and the node has no ready one",
+	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, true, internalLocal, externalLocal)
 			m.expect(ctx, net, 0, onlyBy(4, m.draining), onlyBy(4, m.draining))
 		})
 
-	check.It(spec.ProxyTerminatingLocalUsed, "is not used under policy Local when it no longer serves",
+	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, true, internalLocal, externalLocal)
 			m.expect(ctx, net, 0,
 				check.Unanswered(), check.Unanswered())
 		})
 
-	check.It(spec.ProxyTerminatingAvoided, "gets no new connections under policy Local while the node has a ready one",
+	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isReady}, true, internalLocal, externalLocal)
 			m.expect(ctx, net, 0, onlyBy(5, m.ready), onlyBy(5, m.ready))
 		})
 
-	check.It(spec.ProxyTerminatingAvoided, "gets no new connections under policy Cluster while there is a ready one",
+	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isReady}, false)
 			m.expect(ctx, net, 2, onlyBy(4, m.ready), onlyBy(4, m.ready))
 		})
 
-	check.It(spec.ProxyTerminatingClusterUsed, "is used under policy Cluster while it serves and there is no ready one",
+	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, false)
 			m.expect(ctx, net, 2, onlyBy(3, m.draining), onlyBy(3, m.draining))
 		})
 
-	check.It(spec.ProxyTerminatingClusterUsed, "is not used under policy Cluster when it no longer serves",
+	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, false)
 			none := check.Unanswered()
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 })
 
 var _ = ginkgo.Describe("a pod that terminates", func() {
-	check.It(spec.ProxyTerminatingDrains, "goes on serving its node under externalTrafficPolicy Local until it ends, without a connection lost", check.KeepsTimeline(),
+	check.It(spec.ProxyTerminatingDrains, "sends traffic to a node's last, terminating pod until it exits with externalTrafficPolicy Local", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
@@ -186,7 +186,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "the last pod on a node has exited", arrivals(net, 0, svc, addresses, none)...)
 		})
 
-	check.It(spec.ProxyTerminatingHealthCheckFails, "no longer counts for the health check of its node, which it still serves",
+	check.It(spec.ProxyTerminatingHealthCheckFails, "returns 503 on healthCheckNodePort but keeps serving when all of a node's pods are terminating",
 		check.Also(spec.ProxyTerminatingDrains), check.Claiming(spec.FeatureHealthCheckNodePort),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1))
@@ -207,7 +207,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			}, spec.ProxyTerminatingDrains)
 		})
 
-	check.It(spec.ProxyTerminatingAvoided, "gets no new connections while others are ready", check.KeepsTimeline(),
+	check.It(spec.ProxyTerminatingAvoided, "stops sending new connections to a terminating pod while other pods are ready", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1))
 			client := net.ClientPod(ctx, net.Node(0))
@@ -224,7 +224,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				clusterIPCalls(local, stays, client), arrivals(net, 0, local, nil, stays))...)
 		})
 
-	check.It(spec.ProxyTerminatingClusterUsed, "serves under policy Cluster when every pod terminates", check.KeepsTimeline(),
+	check.It(spec.ProxyTerminatingClusterUsed, "sends traffic to terminating pods with a Cluster traffic policy when all pods are terminating", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			client := net.ClientPod(ctx, net.Node(2))
@@ -239,7 +239,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "all pods are terminating", cases...)
 		})
 
-	check.It(spec.ProxyConditionUnset, "is used where serving is not set, and does not terminate where that is not set",
+	check.It(spec.ProxyConditionUnset, "treats an endpoint's unset serving condition as true and unset terminating condition as false",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			var cases []check.Case
@@ -261,7 +261,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "Services are created whose endpoints set only some of their conditions", cases...)
 		})
 
-	check.It(spec.ProxyTerminatingConnectionsKept, "keeps the connections that it has", check.KeepsTimeline(),
+	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to a terminating pod, even after it stops being ready", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			// Its readiness changes while it terminates, so it has a name.
 			first := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(0), Labels: map[string]string{"app": "app"}})

@@ -105,7 +105,7 @@ func eachOnce(all []*oneOfMany, clients []candidate.Client) []check.Case {
 }
 
 var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
-	check.It(spec.ProxyManyServices, "are served, and each single change among them is followed on every node", check.Disruptive("it creates a thousand Services"), check.Also(spec.ProxyScale),
+	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Disruptive("it creates a thousand Services"), check.Also(spec.ProxyScale),
 		check.Slow(), check.Alone(), check.Timeout(10*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, thousand)

@@ -88,7 +88,7 @@ func (z *zones) reach(net *check.Network, svc *corev1.Service, first, second che
 }
 
 var _ = ginkgo.Describe("topology hints", func() {
-	check.It(spec.ProxyTopologyHintsUsed, "keep traffic with endpoints for the zone of the node",
+	check.It(spec.ProxyTopologyHintsUsed, "sends traffic only to endpoints whose hints name the node's zone",
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			net.Expect(ctx, "endpoints have hints for each other's zone", z.reach(net, svc, onlyBy(2, b), onlyBy(2, a))...)
 		})
 
-	check.It(spec.ProxyTopologyHintsUsed, "keep traffic with endpoints for the zone that the node had before its proxy started", check.OwnNodes(1),
+	check.It(spec.ProxyTopologyHintsUsed, "applies zone hints when the node's zone label was set before the proxy started", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			}
 		})
 
-	check.It(spec.ProxyTopologyHintsUsed, "are used although an endpoint that is not ready has none",
+	check.It(spec.ProxyTopologyHintsUsed, "applies zone hints when only an unready endpoint has no hint",
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			net.Expect(ctx, "the Service is created", z.reach(net, svc, onlyBy(3, a), onlyBy(3, b))...)
 		})
 
-	check.It(spec.ProxyTopologyHintsUsed, "keep traffic with endpoints for the node", check.Versions(">=1.34"),
+	check.It(spec.ProxyTopologyHintsUsed, "sends traffic only to endpoints whose hints name the node", check.Versions(">=1.34"),
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]
@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			net.Expect(ctx, "endpoints have hints for each other's node", z.reach(net, svc, onlyBy(2, b), onlyBy(2, a))...)
 		})
 
-	check.It(spec.ProxyTopologyHintsIncomplete, "are ignored where a ready endpoint has none", check.Also(spec.ProxyTopologyHintsUsed),
+	check.It(spec.ProxyTopologyHintsIncomplete, "ignores zone hints while a ready endpoint has no hint", check.Also(spec.ProxyTopologyHintsUsed),
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]
@@ -165,7 +165,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			}, spec.ProxyTopologyHintsIncomplete)
 		})
 
-	check.It(spec.ProxyTopologyHintsIncomplete, "are ignored where no endpoint has one for the zone",
+	check.It(spec.ProxyTopologyHintsIncomplete, "ignores zone hints when no endpoint has a hint for the node's zone",
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]
@@ -177,7 +177,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 				clusterIPCalls(elsewhere, both, z.clients[0]), arrivals(net, z.indices[0], elsewhere, nil, both))...)
 		})
 
-	check.It(spec.ProxyTopologyHintsIncomplete, "are ignored where no endpoint has one for the node", check.Versions(">=1.34"),
+	check.It(spec.ProxyTopologyHintsIncomplete, "ignores node hints when none names the node or a ready endpoint has no hint", check.Versions(">=1.34"),
 		func(ctx context.Context, net *check.Network) {
 			z := newZones(ctx, net)
 			a, b := z.backends[0], z.backends[1]

@@ -65,17 +65,17 @@ func distributesByZone(ctx context.Context, net *check.Network, distribution str
 }
 
 var _ = ginkgo.Describe("trafficDistribution", func() {
-	check.It(spec.ProxyTrafficDistributionSameZone, "PreferClose keeps traffic in the zone of the client while it has ready endpoints",
+	check.It(spec.ProxyTrafficDistributionSameZone, "prefers ready endpoints in the client's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
 			distributesByZone(ctx, net, corev1.ServiceTrafficDistributionPreferClose)
 		})
 
-	check.It(spec.ProxyTrafficDistributionSameZone, "PreferSameZone keeps traffic in the zone of the client while it has ready endpoints",
+	check.It(spec.ProxyTrafficDistributionSameZone, "prefers ready endpoints in the client's zone with trafficDistribution PreferSameZone",
 		check.Versions(">=1.34"), func(ctx context.Context, net *check.Network) {
 			distributesByZone(ctx, net, corev1.ServiceTrafficDistributionPreferSameZone)
 		})
 
-	check.It(spec.ProxyTrafficDistributionSameNode, "PreferSameNode keeps traffic on the node of the client while it has ready endpoints",
+	check.It(spec.ProxyTrafficDistributionSameNode, "prefers ready endpoints on the client's node with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
 			in := newNeighbourhood(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
@@ -147,7 +147,7 @@ func hintedForEach(ctx context.Context, net *check.Network, svc *corev1.Service,
 }
 
 var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
-	check.It(spec.ProxyTopologyModeAuto, "gives hints for all zones where there are enough endpoints, and none where there are not", check.Alone(), // a node of another check without a zone would take the hints
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // a node of another check without a zone would take the hints
 		func(ctx context.Context, net *check.Network) {
 			names, zones := severalZones(net)
 			podObjects(ctx, net, "many", enoughForZones, names...)
@@ -161,7 +161,7 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			})
 		})
 
-	check.It(spec.ProxyTopologyModeAuto, "gives the hints back when a node that had no zone gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // hints of all Services go meanwhile
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // hints of all Services go meanwhile
 		func(ctx context.Context, net *check.Network) {
 			names, zones := severalZones(net)
 			podObjects(ctx, net, "many", enoughForZones, names...)

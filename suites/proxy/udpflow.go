@@ -56,7 +56,7 @@ func settledBeside(ctx context.Context, net *check.Network, pod candidate.Pod, c
 const flowBound = 10 * time.Second
 
 var _ = ginkgo.Describe("a steady flow of UDP", func() {
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves to a remaining backend when its own is removed, through every address", check.KeepsTimeline(),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow to a remaining endpoint when its endpoint is removed, on every Service address", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.Expect(ctx, "the endpoint that served the flows is removed", steady(check.AnsweredBy(pods[1]))...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "that began before there was an endpoint, or goes on without one, is served when one comes", check.KeepsTimeline(),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "forwards an existing UDP flow once a Service without endpoints gets one", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.Expect(ctx, "another endpoint is added", steady(check.AnsweredBy(pods[1]))...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "leaves its backend with the last endpoint, at a node port", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "stops forwarding an existing UDP flow on a node port when the last endpoint is removed", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
@@ -123,7 +123,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.ExpectWithin(ctx, "its only endpoint is removed", flowBound, once(steady(check.NotBy(pods...)))...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "that meets a node whose proxy is stopped is served once it runs, and has left what went meanwhile", check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "applies Service and endpoint changes made while the proxy was stopped to existing UDP flows", check.AloneUnless(spec.OwnNodes),
 		check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				flows(toClusterIP(late, check.AnsweredBy(pods[0]), callers...)), flows(toClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "that sends a thousand datagrams a second from one port is served when an endpoint comes, and moves to the next one", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow of 1,000 datagrams per second as endpoints are added, replaced and removed", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
@@ -171,7 +171,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.Expect(ctx, "an endpoint is added again", atNodePort(check.AnsweredBy(pods[0]))...)
 		})
 
-	check.It(spec.ProxyUDPFlowEndsWithService, "ends with its Service", check.KeepsTimeline(), check.Long(),
+	check.It(spec.ProxyUDPFlowEndsWithService, "stops forwarding an existing UDP flow when its Service is deleted", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))

@@ -58,13 +58,13 @@ func everyWay(net *check.Network, svc *corev1.Service, addresses []netip.Addr, w
 }
 
 var _ = ginkgo.Describe("every client", func() {
-	check.It(spec.ProxyEveryWay, "reaches a pod by every address", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEveryWay, "routes pods, nodes and external clients to a pod through every Service address", check.Long(), func(ctx context.Context, net *check.Network) {
 		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 		svc, addresses := exposeOutside(ctx, net, "app")
 		net.Expect(ctx, "a Service with one endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(pods...), clients)...)
 	})
 
-	check.It(spec.ProxyEveryWay, "reaches a program in the host network of a node by every address", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEveryWay, "routes pods, nodes and external clients to a hostNetwork pod through every Service address", check.Long(), func(ctx context.Context, net *check.Network) {
 		program, number := hostBackend(ctx, net, "program", net.Node(1))
 		clients := clientPods(ctx, net)
 		addressed := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number), check.Port("udp", corev1.ProtocolUDP, exposedPort, number))
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("every client", func() {
 		net.Expect(ctx, "a Service with a host-network endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
 	})
 
-	check.It(spec.ProxyEveryWayLocal, "inside reaches external addresses, and everybody the node that has the endpoint", check.Long(),
+	check.It(spec.ProxyEveryWayLocal, "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)

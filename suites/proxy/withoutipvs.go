@@ -35,7 +35,7 @@ func proxyState(ctx context.Context, net *check.Network, node candidate.Node) ca
 }
 
 var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
-	check.It(spec.ProxyIPVSModulesVerified, "is not taken for one that works: the proxy ends, or serves in another way",
+	check.It(spec.ProxyIPVSModulesVerified, "exits or falls back to a working mode when started in ipvs mode on a node without IPVS",
 		func(ctx context.Context, net *check.Network) {
 			node, call := startWithoutIPVS(ctx, net)
 			ended := false
@@ -66,7 +66,7 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 			})
 		})
 
-	check.It(spec.ProxyIPVSExits, "ends the proxy, which does not serve",
+	check.It(spec.ProxyIPVSExits, "exits without serving traffic when started in ipvs mode on a node without IPVS",
 		func(ctx context.Context, net *check.Network) {
 			node, call := startWithoutIPVS(ctx, net)
 			check.Converge(ctx, "the proxy exits", check.ConvergenceBound, func(g Gomega) {
