@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
@@ -32,6 +34,16 @@ func TestReleasedUserFilesOpen(t *testing.T) {
 			if err := open(path); err != nil {
 				t.Errorf("%s: %v", path, err)
 			}
+		}
+	}
+}
+
+func TestReleasedConfigFilesOpen(t *testing.T) {
+	for _, path := range releasedFiles(t, "config/*") {
+		f := newRunFlags(&cobra.Command{})
+		f.config = path
+		if err := f.readConfig(); err != nil || f.Tier == onReference {
+			t.Errorf("%s: tier %s, error %v", path, f.Tier, err)
 		}
 	}
 }
