@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference"
@@ -47,7 +46,7 @@ func byHand(ctx context.Context, out io.Writer, id spec.ID, language string) err
 
 func writeByHand(out io.Writer, r *check.Result, language string) {
 	say := func(key string, args ...any) string { return words.Say(key, args...).In(language) }
-	_, title, _ := strings.Cut(r.Check, ": ")
+	title := spec.CheckTitle(r.Check)
 	does := say("explain-by-hand", strconv.Quote(title))
 	if r.ServiceCIDR != "" {
 		does = say("explain-by-hand-on", strconv.Quote(title), r.ServiceCIDR)

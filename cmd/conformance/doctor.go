@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -64,11 +65,11 @@ func finding(name, fine string, err error) preflight.Finding {
 
 // checksFinding counts the checks of a plan. what describes the implementation, or is nil if it does not exist yet.
 func checksFinding(p *pipeline.Plan, what *candidate.Description) preflight.Finding {
-	runnable := 0
-	for _, d := range check.Declarations() {
-		if what != nil && d.Runnable(what) || what == nil && (p.Slow || !d.Slow) {
-			runnable += d.Runs
-		}
+	var runnable int
+	if what != nil {
+		runnable = p.Runnable(what).Runs()
+	} else {
+		runnable = slices.DeleteFunc(slices.Clone(p.Declarations), func(d check.Declaration) bool { return d.Slow && !p.Slow }).Runs()
 	}
 	return finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnable), nil)
 }

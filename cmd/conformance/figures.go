@@ -26,6 +26,6 @@ func withFigures(page string) (string, error) {
 	checked := len(checksByRequirement())
 	figures := fmt.Sprintf("The specification has **%d requirements**. **%d checks** test %d of them, and the others state why they have no check.\n"+
 		"The checks are themselves tested against **%d faults**, deliberate bugs in the reference.\n",
-		len(spec.Default().Requirements), len(check.Declarations()), checked, len(fault.All()))
+		len(spec.Default().Requirements), len(check.All()), checked, len(fault.All()))
 	return before + figuresStart + figures + figuresEnd + after, nil
 }

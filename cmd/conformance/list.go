@@ -35,7 +35,7 @@ func newList() *cobra.Command {
 				if err := w.Flush(); err != nil {
 					return err
 				}
-				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), decided, len(check.Declarations()))
+				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), decided, len(check.All()))
 			case "json":
 				type row struct {
 					spec.Requirement
@@ -60,11 +60,10 @@ func newList() *cobra.Command {
 	return cmd
 }
 
-// checksByRequirement declares all checks and sorts them by what they are bound to.
+// checksByRequirement groups all checks by the requirements that they test.
 func checksByRequirement() map[spec.ID][]check.Declaration {
 	byID := map[spec.ID][]check.Declaration{}
-	check.Configure(check.Setup{Slow: true})
-	for _, d := range check.Preview() {
+	for _, d := range check.All() {
 		for _, id := range d.Requirements {
 			byID[id] = append(byID[id], d)
 		}
@@ -78,7 +77,7 @@ func specification() string {
 	return spec.Default().Markdown(func(id spec.ID) []string {
 		var names []string
 		for _, d := range checks[id] {
-			names = append(names, d.Name)
+			names = append(names, spec.TitledCheck(d.Name))
 		}
 		return names
 	})

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/options"
@@ -25,7 +24,7 @@ func (f *runFlags) rangesForClusters() []string {
 // onClusters provisions a run in which a child process tests each cluster. how are additional flags for the children.
 func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
 	clusters, err := open(clusterrun.Options{
-		Keep: f.keep, Checks: check.Declarations(), Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
+		Keep: f.keep, Checks: p.Declarations, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
 		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(how, c) },
 		Planned:   func(c clusterrun.Judged) []check.Declaration { return plannedOn(p, c) },
@@ -48,14 +47,12 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 
 // plannedOn returns the declarations as the process that tests a cluster will see them.
 func plannedOn(p *pipeline.Plan, c clusterrun.Judged) []check.Declaration {
-	defer p.Count() // declare those of the whole run again
 	s := p.Selection
 	s.Sharing, s.Elsewhere = c.Sharing, c.Elsewhere
 	if c.ServiceCIDR != "" {
 		s.ServiceCIDRs = []string{c.ServiceCIDR}
 	}
-	runner.Plan(s)
-	return check.Declarations()
+	return s.Plan()
 }
 
 // toTerminal is the value of --parent-output that enables colors.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/runner"
@@ -147,11 +146,9 @@ func suiteOfProgram() (bundle.Suite, error) {
 		Program:   program,
 		ReadClaim: storedClaim,
 		Checks: func(s *report.Selection) (names []string) {
-			runner.Plan(runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites})
-			for _, d := range check.Declarations() {
-				if d.Runs > 0 {
-					names = append(names, d.Name)
-				}
+			claim := runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites}
+			for _, d := range claim.Plan().Selected() {
+				names = append(names, d.Name)
 			}
 			return names
 		},

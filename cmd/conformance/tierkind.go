@@ -12,7 +12,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/pipeline"
@@ -120,7 +119,7 @@ func withChecks(r *pipeline.Plan, all []kindcluster.Options) (some []kindcluster
 		if i == 0 {
 			s.Sharing = clusterrun.Alone(all)
 		}
-		if runner.Plan(s) > 0 {
+		if s.Plan().Runs() > 0 {
 			some = append(some, c)
 		} else {
 			without = append(without, ranges[i])
@@ -129,7 +128,6 @@ func withChecks(r *pipeline.Plan, all []kindcluster.Options) (some []kindcluster
 	if len(some) == 0 {
 		some, without = all[:1], without[1:]
 	}
-	r.Count() // is that of the whole run again
 	if len(without) > 0 {
 		fmt.Fprintf(r.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(without, " or "))
 	}

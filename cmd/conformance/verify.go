@@ -63,7 +63,7 @@ func newVerify() *cobra.Command {
 			if len(problems) > 0 {
 				return &exitError{1, errors.Join(problems...)}
 			}
-			checks := check.Declarations()
+			checks := check.All()
 			fmt.Fprintf(cmd.OutOrStdout(), "%d requirements, %d checks and %d faults agree\n", len(spec.Default().Requirements), len(checks), len(fault.All()))
 			missing := spec.Untranslated()
 			for _, language := range slices.Sorted(maps.Keys(missing)) {
@@ -104,7 +104,7 @@ func generated(page string) (string, error) {
 
 // updateIndex writes the index of the current catalogue, or checks that it is up to date.
 func updateIndex(write bool) error {
-	name, want, err := catalogues.Generate(fixtures.Catalogues, check.Declarations())
+	name, want, err := catalogues.Generate(fixtures.Catalogues, check.All())
 	if err != nil {
 		return err
 	}
@@ -128,8 +128,7 @@ func writeCheckNames(names spec.CheckNames) error {
 }
 
 func checkNames() (names []string) {
-	checksByRequirement() // which declares the checks
-	for _, d := range check.Declarations() {
+	for _, d := range check.All() {
 		names = append(names, d.Name)
 	}
 	return names
@@ -138,8 +137,11 @@ func checkNames() (names []string) {
 func disagreements(stable spec.CheckNames) (problems []error) {
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
 	checks := checksByRequirement()
+	if err := spec.UnusedCheckAliases(checkNames()); err != nil {
+		problems = append(problems, err)
+	}
 	names := map[string]string{}
-	for _, d := range check.Declarations() {
+	for _, d := range check.All() {
 		if first, ok := names[d.Name]; ok {
 			bad("%s: a check with this name already exists at %s: %s", d.Location, first, d.Name)
 		}

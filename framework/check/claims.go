@@ -24,11 +24,13 @@ func Claiming(features ...string) Option {
 }
 
 // claimed reports whether the candidate claims a feature.
-func claimed(feature string) bool {
-	if refusedFeature(feature) != "" || setup.Features != nil && !slices.Contains(setup.Features, feature) {
+func claimed(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
+
+func (s *Setup) claims(feature string) bool {
+	if s.Features != nil && !slices.Contains(s.Features, feature) {
 		return false
 	}
-	return setup.Profiles == nil || !spec.IsOptional(feature) || slices.Contains(setup.Profiles, spec.Profile(feature))
+	return s.Profiles == nil || !spec.IsOptional(feature) || slices.Contains(s.Profiles, spec.Profile(feature))
 }
 
 // Claims reports whether the check may use a feature that its requirements are not about. Where it may, the report says that it did.

@@ -28,7 +28,8 @@ const DefaultTrafficTimeout = 3 * time.Minute
 // Declaration is what is known of a check before it runs.
 type Declaration struct {
 	Suite        string        `json:"suite"`
-	Name         string        `json:"name"`
+	Name         string        `json:"name"`  // identifies the check, see spec.CheckName
+	Title        string        `json:"title"` // says what it tests
 	Requirements []spec.ID     `json:"requirements"`
 	ServiceCIDRs []string      `json:"serviceCIDRs,omitempty"`
 	Slow         bool          `json:"slow,omitempty"`
@@ -158,24 +159,11 @@ func Timeout(t time.Duration) Option { return func(d *Declaration) { d.Timeout =
 
 var (
 	// inTurn are the runs of this process, one after another. setup is that of the one whose checks run, or are being declared.
-	inTurn       = make([]Setup, 1)
-	setup        = Setup{}
-	declarations []Declaration
+	inTurn = make([]Setup, 1)
+	setup  = Setup{}
 )
 
-// Declarations returns every check that has been declared, selected or not, in order of declaration. Checks are declared
-// while Ginkgo builds its tree: call it after Preview or Run.
-func Declarations() []Declaration { return slices.Clone(declarations) }
-
-// Preview declares all checks without running any.
-func Preview() []Declaration {
-	declarations = nil
-	ginkgo.PreviewSpecs("preview")
-	reporting = false
-	return Declarations()
-}
-
-// It declares a check of a requirement. text completes the sentence of its container, and is unique there. args are
+// It declares a check of a requirement. text is its title, a complete statement that is unique for the requirement. args are
 // Options and, last, a Body or a TrafficBody. Call it inside a Ginkgo container of a package below suites/, or of
 // another package. The directory of that package is then the name of the suite.
 func It(id spec.ID, text string, args ...any) {
@@ -205,7 +193,7 @@ func It(id spec.ID, text string, args ...any) {
 	runtime.Callers(2, caller)
 	frame, _ := runtime.CallersFrames(caller).Next()
 	d.Suite, d.Location = placed(&frame)
-	d.Name = string(id) + ": " + text
+	d.Name, d.Title = spec.CheckName(id, text), text
 	for _, id := range d.Requirements {
 		r := spec.Default().Get(id)
 		if r == nil {
@@ -214,45 +202,33 @@ func It(id spec.ID, text string, args ...any) {
 		d.needs = append(d.needs, r.Needs...)
 		d.versions = append(d.versions, r.Versions)
 	}
-	if setup.Candidate != nil {
-		what := setup.Candidate.Describe()
-		d.Timeout *= time.Duration(max(1, what.Patience))
-	}
-	declarations = append(declarations, d)
-	declared := &declarations[len(declarations)-1]
+	declared.building = append(declared.building, d)
 	for i := range inTurn {
 		setup = inTurn[i]
-		d.declare(i, body, declared)
+		d.declare(i, body)
 	}
 	setup = inTurn[0]
 }
 
-// declare makes the specs of the check that the run of this turn selects. It notes in declared what becomes of it there.
-func (d Declaration) declare(turn int, body any, declared *Declaration) {
-	if setup.Select != nil && !setup.Select(d) {
+// timeoutOf is the time limit of a check on the candidate of the run.
+func (s *Setup) timeoutOf(d *Declaration) time.Duration {
+	if s.Candidate == nil {
+		return d.Timeout
+	}
+	return d.Timeout * time.Duration(max(1, s.Candidate.Describe().Patience))
+}
+
+// declare adds a Ginkgo spec for each Service CIDR on which the run of this turn selects the check.
+func (d Declaration) declare(turn int, body any) {
+	cidrs, _ := setup.cidrsOf(&d)
+	if len(cidrs) == 0 {
 		return
 	}
-	cidrs := d.ServiceCIDRs
-	if len(setup.ServiceCIDRs) > 0 && !d.fixedRange && (len(cidrs) > 0 || d.exclusive) && !d.dualStack {
-		cidrs = setup.ServiceCIDRs
-	}
-	if setup.OnlyServiceCIDRs && len(cidrs) > 0 {
-		if cidrs = slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return !slices.Contains(setup.ServiceCIDRs, c) }); len(cidrs) == 0 {
-			declared.OtherRanges = true
-			return
-		}
-	}
-	if len(cidrs) == 0 {
-		cidrs = []string{""}
-	}
-	if setup.SelectRange != nil {
-		cidrs = slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return !setup.SelectRange(d, c) })
-	}
+	d.Timeout = setup.timeoutOf(&d)
 	labels := ginkgo.Label(d.Suite)
 	for _, id := range d.Requirements {
 		labels = append(labels, string(id))
 	}
-	declared.Runs += len(cidrs)
 	for _, cidr := range cidrs {
 		full := DisplayName(d.Name, cidr)
 		decorators := []any{labels, ginkgo.NodeTimeout(leaseTimeout + d.Timeout)}

@@ -35,7 +35,7 @@ func runnable(d Declaration) bool {
 	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // it may be older than the API server
 		what.Version = what.DataPlane.Version
 	}
-	return inapplicable(&what, &d) == ""
+	return setup.inapplicable(&what, &d) == ""
 }
 
 // NeedClaimed ends the check as not applicable unless the implementation claims the features of the requirements.

@@ -81,8 +81,11 @@ func cannot(err error) {
 
 // Runnable reports whether a candidate has what the check declares that it needs, in the configured run. The check
 // can still find out while it runs that it cannot be completed.
-func (d *Declaration) Runnable(what *candidate.Description) bool {
-	return inapplicable(what, d) == "" && (!d.Slow || setup.Slow) && (d.disruptive == "" || !inUse(what)) &&
+func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.CanRun(d, what) }
+
+// CanRun is Declaration.Runnable for a run with this setup.
+func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
+	return s.inapplicable(what, d) == "" && (!d.Slow || s.Slow) && (d.disruptive == "" || !inUse(what)) &&
 		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
 }
 

@@ -72,7 +72,7 @@ func configure(runs []Setup) {
 			s.admission = s.Candidate.Describe().Admission
 		}
 	}
-	setup, declarations = inTurn[0], nil
+	setup, declared.building = inTurn[0], nil
 	if !reporting {
 		reporting = true
 		ginkgo.ReportAfterEach(judge)
@@ -121,12 +121,12 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	ctx, end := endingWithRun(node)
 	defer end()
 	current = &running{declared: d, ctx: ctx, stop: end, result: Result{
-		Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr, Requirements: d.Requirements, Location: d.Location,
+		Suite: d.Suite, Check: d.Name, Title: d.Title, ServiceCIDR: cidr, Requirements: d.Requirements, Location: d.Location,
 		TimeoutSeconds: d.Timeout.Seconds(),
 	}}
 	emit(Event{Check: d.Name, ServiceCIDR: cidr, Time: time.Now()})
 	what := setup.Candidate.Describe()
-	if reason := inapplicable(&what, d); reason != "" {
+	if reason := setup.inapplicable(&what, d); reason != "" {
 		DoesNotBind("%s", reason)
 	}
 	needClaimed(d.claiming)
@@ -247,7 +247,7 @@ func acquire(ctx context.Context, d *Declaration, request candidate.Request) (ca
 const cleanTimeout = 15 * time.Minute
 
 // inapplicable says why the check does not bind the candidate; empty if it does.
-func inapplicable(what *candidate.Description, d *Declaration) string {
+func (s *Setup) inapplicable(what *candidate.Description, d *Declaration) string {
 	for _, v := range d.versions {
 		admits, err := spec.ParseVersions(v)
 		if err == nil && !admits(what.Version) {
@@ -259,10 +259,10 @@ func inapplicable(what *candidate.Description, d *Declaration) string {
 		switch {
 		case refusedFeature(r.Feature) != "":
 			return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
-		case !claimed(r.Feature):
+		case !s.claims(r.Feature):
 			return fmt.Sprintf("feature %s is not claimed", r.Feature)
 		case d.assumesCore && r.Profile == spec.ProfileCore:
-		case setup.Profiles != nil && !slices.Contains(setup.Profiles, r.Profile):
+		case s.Profiles != nil && !slices.Contains(s.Profiles, r.Profile):
 			return fmt.Sprintf("profile %s is not claimed", r.Profile)
 		}
 	}

@@ -37,6 +37,7 @@ func Worse(a, b Verdict) Verdict {
 type Result struct {
 	Suite        string    `json:"suite"`
 	Check        string    `json:"check"`
+	Title        string    `json:"title,omitempty"`
 	ServiceCIDR  string    `json:"serviceCIDR,omitempty"` // the range that the check was run on, when the check names one
 	Requirements []spec.ID `json:"requirements"`
 	Verdict      Verdict   `json:"verdict"`
@@ -134,6 +135,12 @@ type Event struct {
 
 // DisplayName is the name of the check and, if it has one, its range.
 func (e Event) DisplayName() string { return DisplayName(e.Check, e.ServiceCIDR) }
+
+// Titled is DisplayName with the title of the check, for people to read.
+func (e Event) Titled() string { return DisplayName(spec.TitledCheck(e.Check), e.ServiceCIDR) }
+
+// Titled is the requirement ID, the current title and the Service CIDR of the check, for people to read.
+func (r *Result) Titled() string { return DisplayName(spec.TitledCheck(r.Check), r.ServiceCIDR) }
 
 // DisplayName is the name of a check and, if it has one, its range.
 func DisplayName(check, serviceCIDR string) string {

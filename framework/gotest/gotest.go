@@ -66,19 +66,14 @@ func (o *Options) Checks() (selected []check.Declaration, err error) {
 	if check.HasRun() {
 		return nil, check.ErrRunTwice
 	}
-	planned := runner.Plan(o.Selection)
-	if err := o.Validate(check.Declarations()); err != nil {
+	plan := o.Plan()
+	if err := o.Validate(plan); err != nil {
 		return nil, err
 	}
-	if planned == 0 {
+	if plan.Runs() == 0 {
 		return nil, errors.New("no check matches the selection; import the suites to run, such as suites/allocation")
 	}
-	for _, d := range check.Declarations() {
-		if d.Runs > 0 {
-			selected = append(selected, d)
-		}
-	}
-	return selected, nil
+	return plan.Selected(), nil
 }
 
 // Judge is Run for callers that tell the report in their own way. It ends with ctx. tell gets each verdict as far as it is known when its check ends, from one goroutine

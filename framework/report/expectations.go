@@ -203,7 +203,7 @@ func (c *CheckVerdict) CoveredBy(x *Expectation, candidate *candidate.Descriptio
 
 // names reports whether the expectation speaks of a check of these requirements on this candidate.
 func (x *Expectation) names(requirements []spec.ID, name string, c *candidate.Description) bool {
-	return slices.Contains(requirements, x.Requirement) && x.excludes(c) == "" && (x.Check == "" || spec.Glob(x.Check)(name))
+	return slices.Contains(requirements, x.Requirement) && x.excludes(c) == "" && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name))
 }
 
 // excludes returns the reason why the expectation does not apply to the candidate, or "" if it applies.

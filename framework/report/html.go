@@ -169,7 +169,7 @@ func severity(class string) int {
 }
 
 func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
-	_, title, _ := strings.Cut(c.Check, ": ")
+	title := spec.CheckTitle(c.Check)
 	x := checkView{CheckVerdict: c, Title: title, Under: c.home()}
 	x.Whole = x.Under == id
 	on := c.VerdictOn(id)

@@ -109,7 +109,7 @@ func Undecided(declarations []check.Declaration, reason string) *Report {
 			continue
 		}
 		results = append(results, check.Result{
-			Suite: d.Suite, Check: d.Name, Requirements: d.Requirements, Verdict: check.Unknown, Reason: reason,
+			Suite: d.Suite, Check: d.Name, Title: d.Title, Requirements: d.Requirements, Verdict: check.Unknown, Reason: reason,
 			TimeoutSeconds: d.Timeout.Seconds(), Location: d.Location,
 		})
 	}

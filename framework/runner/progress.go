@@ -61,7 +61,7 @@ func NewProgress(out io.Writer, terminal bool, total int) *Progress {
 func (p *Progress) Event(e check.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	key := e.DisplayName()
+	key := e.Titled()
 	if e.Postponed != "" {
 		delete(p.running, key)
 		return

@@ -162,7 +162,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 	for _, f := range slices.Concat(s.Focus, s.Skip) {
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
-			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return matches(d.Name) })
+			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return spec.MatchesCheck(matches, d.Name) })
 		if !known {
 			problems = append(problems, fmt.Errorf("no requirement and no check matches %q%s; `conformance list` shows them", f, meant(f)))
 		}
@@ -205,7 +205,7 @@ func (s *Selection) selects(d check.Declaration) bool {
 func matchAny(patterns []string, d check.Declaration) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		matches := spec.Glob(p)
-		return matches(d.Name) || slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return matches(string(id)) })
+		return matches(d.Name) || matches(string(d.Requirements[0])+": "+d.Title) || slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return matches(string(id)) })
 	})
 }
 
@@ -232,14 +232,23 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 	return setup
 }
 
-// Plan returns how many results a run with this selection will give.
+// Plan returns every check with how often this selection runs it.
+func (s *Selection) Plan() check.Plan {
+	setup := s.setup(nil, nil, "", "")
+	return setup.Plan()
+}
+
+// Runnable returns the selected checks whose declared needs a candidate meets.
+func (s *Selection) Runnable(what *candidate.Description) check.Plan {
+	setup := s.setup(nil, nil, "", "")
+	return slices.DeleteFunc(setup.Plan().Selected(), func(d check.Declaration) bool { return !setup.CanRun(&d, what) })
+}
+
+// Plan returns how many results a run with this selection will give, and configures package check for it, so that
+// check.Declarations lists its checks. Selection.Plan returns the same without that side effect.
 func Plan(s Selection) int {
 	check.Configure(s.setup(nil, nil, "", ""))
-	n := 0
-	for _, d := range check.Preview() {
-		n += d.Runs
-	}
-	return n
+	return check.Plan(check.Preview()).Runs()
 }
 
 // Run runs the selected checks and returns when all have run, or at most EndsWithin after the context ends.

@@ -70,8 +70,7 @@ func (s *Selection) selected(declarations []check.Declaration) []check.Declarati
 // elsewhere are the names of the checks that other shards run. Those that are left out of the whole run, for they are about other ranges, are not among them: every shard
 // says so.
 func (s *Selection) elsewhere(whole check.Setup) map[string]bool {
-	check.Configure(whole)
-	all := s.selected(check.Preview())
+	all := s.selected(whole.Plan())
 	shards, names := Divide(all, s.Shard.Of), map[string]bool{}
 	for _, d := range all {
 		if shards[d.Name] != s.Shard.Index && !d.OtherRanges {

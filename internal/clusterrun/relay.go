@@ -34,9 +34,9 @@ func (r Relay) Planned(checks int) { r.send(record{Planned: checks}) }
 // Event sends the start or the end of an attempt at a check.
 func (r Relay) Event(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
-		r.send(record{Started: e.DisplayName()})
+		r.send(record{Started: e.Titled()})
 	} else {
-		r.send(record{Stopped: e.DisplayName()})
+		r.send(record{Stopped: e.Titled()})
 	}
 }
 

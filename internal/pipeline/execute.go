@@ -61,7 +61,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		Replica: t.Replica, Leaked: e.addLeaked,
 		Sink: e.record, Supervisor: t.Supervisor, Unexplained: func(err error) { e.componentFailed("a shared component", err) },
 	}
-	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(check.Declarations(), &run.Candidate)
+	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
 	stopMonitors := e.monitor(running, t.Monitors)
 	err := runner.Run(running, o)
 	stopMonitors()
@@ -133,7 +133,7 @@ func (e *execution) record(event check.Event) {
 	}
 	var text strings.Builder
 	if event.Postponed != "" {
-		e.log.Postpone(&text, event.DisplayName(), event.Postponed)
+		e.log.Postpone(&text, event.Titled(), event.Postponed)
 	}
 	if r := event.Result; r != nil {
 		e.results = append(e.results, *r)

@@ -118,7 +118,7 @@ func (p *Plan) abandon(ctx context.Context, cause error) (*report.Report, error)
 		run.Interrupted = true
 		result = report.Build(run, nil)
 	case errors.As(cause, &environment):
-		result = report.Merge(run, []report.Part{{Report: report.Undecided(check.Declarations(), cause.Error())}})
+		result = report.Merge(run, []report.Part{{Report: report.Undecided(p.Declarations, cause.Error())}})
 	default:
 		return nil, cause
 	}

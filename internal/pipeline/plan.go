@@ -11,13 +11,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Plan is a run whose configuration is valid.
 type Plan struct {
 	Config
+	// Declarations are all checks, with how often the run selects each.
+	Declarations check.Plan
 	// Checks is the number of results that the run will have.
 	Checks int
 	// Traffic says that a check sends traffic, in this shard or another: all shards need the same environment.
@@ -38,7 +39,7 @@ func NewPlan(c Config) (*Plan, error) {
 		p.Seed = p.NewSeed()
 	}
 	p.Count()
-	if err := p.Validate(check.Declarations()); err != nil {
+	if err := p.Validate(p.Declarations); err != nil {
 		return nil, err
 	}
 	switch {
@@ -60,8 +61,7 @@ func NewPlan(c Config) (*Plan, error) {
 }
 
 func allChecksBut(names []string) (others []string) {
-	runner.Plan(runner.Selection{})
-	for _, d := range check.Declarations() {
+	for _, d := range check.All() {
 		if !slices.Contains(names, d.Name) {
 			others = append(others, d.Name)
 		}
@@ -69,17 +69,15 @@ func allChecksBut(names []string) (others []string) {
 	return others
 }
 
-// Count declares the selected checks. Call it again after changing the selection.
+// Count selects the checks. Call it again after changing the selection.
 func (p *Plan) Count() {
 	whole := p.Selection
 	whole.Shard = candidate.Shard{}
-	p.Checks = runner.Plan(whole)
-	p.Traffic = slices.ContainsFunc(check.Declarations(), func(d check.Declaration) bool { return d.Runs > 0 && d.Traffic })
-	if p.Shard.Of > 0 {
-		p.Checks = runner.Plan(p.Selection)
-	}
+	p.Traffic = slices.ContainsFunc(whole.Plan().Selected(), func(d check.Declaration) bool { return d.Traffic })
+	p.Declarations = p.Plan()
+	p.Checks = p.Declarations.Runs()
 	p.otherRanges = nil
-	for _, d := range check.Declarations() {
+	for _, d := range p.Declarations {
 		if id := d.Requirements[0]; d.OtherRanges && !slices.Contains(p.otherRanges, id) {
 			p.otherRanges = append(p.otherRanges, id)
 		}
@@ -88,7 +86,7 @@ func (p *Plan) Count() {
 
 // newRun returns what is known of the run before the implementation is.
 func (p *Plan) newRun() report.Run {
-	all := check.Declarations()
+	all := p.Declarations
 	s := &report.Selection{
 		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),

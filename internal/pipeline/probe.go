@@ -48,7 +48,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 }
 
 func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *candidate.Admission {
-	onlyTraffic := !slices.ContainsFunc(check.Declarations(), func(d check.Declaration) bool { return d.Runs > 0 && !d.Traffic })
+	onlyTraffic := !slices.ContainsFunc(p.Declarations, func(d check.Declaration) bool { return d.Runs > 0 && !d.Traffic })
 	found, accepted, err := check.FindAdmission(ctx, c, onlyTraffic)
 	if err != nil {
 		fmt.Fprintf(p.Out, "warning: cannot determine how admission control treats Services: %v\n", err)

@@ -27,10 +27,8 @@ func Measure(kind *report.Report, serviceCIDR string) (options []Option, typical
 			passed[id] = passed[id] || c.Verdict == check.Conformant
 		}
 	}
-	runner.Plan(runner.Selection{ServiceCIDRs: []string{serviceCIDR}, Sharing: []check.Sharing{check.OwnRange}})
-	onOwnRange := check.Declarations()
-	runner.Plan(runner.Selection{ServiceCIDRs: []string{serviceCIDR}})
-	all := check.Declarations()
+	onOwnRange := (&runner.Selection{ServiceCIDRs: []string{serviceCIDR}, Sharing: []check.Sharing{check.OwnRange}}).Plan()
+	all := (&runner.Selection{ServiceCIDRs: []string{serviceCIDR}}).Plan()
 
 	typical = typicalSeconds(all, results)
 	for i, d := range all {

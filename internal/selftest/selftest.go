@@ -54,7 +54,7 @@ func (e *UnsoundError) Error() string {
 //
 // The declarations of checks are those of the suites that this process imports.
 func Run(ctx context.Context, o Options) (*Card, error) {
-	s := &session{Options: o, workers: workers{o.Worker, o.Parallel}, checks: check.Preview()}
+	s := &session{Options: o, workers: workers{o.Worker, o.Parallel}, checks: check.All()}
 	if err := s.judgeSound(ctx); err != nil {
 		return nil, err
 	}

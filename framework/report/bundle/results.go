@@ -41,8 +41,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	}
 	var declared []check.Declaration
 	if r.Catalogue == spec.Digest() && suite.Checks != nil {
-		suite.Checks(a.claim) // declares the checks of this binary
-		declared = check.Declarations()
+		declared = check.All()
 	}
 	if a.index = catalogues.Lookup(r.Catalogue, declared); a.index == nil {
 		a.find("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)

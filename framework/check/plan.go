@@ -1,0 +1,90 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+)
+
+// declared holds the checks of the imported suites. Ginkgo calls It each time that it builds its tree, and the first
+// complete list is kept.
+var declared struct{ all, building []Declaration }
+
+// All returns every check of the imported suites, in order of declaration and without regard to any run.
+func All() []Declaration {
+	if declared.all == nil {
+		if declared.building == nil {
+			preview()
+		}
+		declared.all = declared.building
+	}
+	return slices.Clone(declared.all)
+}
+
+func preview() {
+	declared.building = nil
+	ginkgo.PreviewSpecs("preview")
+	reporting = false
+}
+
+// Plan is every check, with Runs and OtherRanges set for one run.
+type Plan []Declaration
+
+// Plan returns what a run with this setup selects. It changes no state.
+func (s *Setup) Plan() Plan { return s.plan(All()) }
+
+func (s *Setup) plan(checks []Declaration) Plan {
+	for i := range checks {
+		d := &checks[i]
+		cidrs, others := s.cidrsOf(d)
+		d.Runs, d.OtherRanges, d.Timeout = len(cidrs), others, s.timeoutOf(d)
+	}
+	return checks
+}
+
+// Runs is the number of results that the run gives.
+func (p Plan) Runs() (n int) {
+	for i := range p {
+		n += p[i].Runs
+	}
+	return n
+}
+
+// Selected returns the checks that run at least once.
+func (p Plan) Selected() []Declaration {
+	return slices.DeleteFunc(slices.Clone(p), func(d Declaration) bool { return d.Runs == 0 })
+}
+
+// cidrsOf returns the Service CIDRs on which the run selects a check, with "" for a check that names none. others says
+// that the check is left out because it is about other CIDRs than those of the run.
+func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
+	if s.Select != nil && !s.Select(*d) {
+		return nil, false
+	}
+	cidrs = d.ServiceCIDRs
+	if len(s.ServiceCIDRs) > 0 && !d.fixedRange && (len(cidrs) > 0 || d.exclusive) && !d.dualStack {
+		cidrs = s.ServiceCIDRs
+	}
+	if s.OnlyServiceCIDRs && len(cidrs) > 0 {
+		if cidrs = slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return !slices.Contains(s.ServiceCIDRs, c) }); len(cidrs) == 0 {
+			return nil, true
+		}
+	}
+	if len(cidrs) == 0 {
+		cidrs = []string{""}
+	}
+	if s.SelectRange != nil {
+		cidrs = slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return !s.SelectRange(*d, c) })
+	}
+	return cidrs, false
+}
+
+// Declarations returns the checks that Ginkgo's tree was last built with, as the last configured run selects them.
+// Call it after Preview or Run. Setup.Plan needs neither, and does not depend on earlier calls.
+func Declarations() []Declaration { return inTurn[0].plan(slices.Clone(declared.building)) }
+
+// Preview builds Ginkgo's tree without running any check, and returns Declarations.
+func Preview() []Declaration {
+	preview()
+	return Declarations()
+}
