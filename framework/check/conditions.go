@@ -14,6 +14,12 @@ func (d *Declaration) Conditions() (versions []string, needs []spec.Capability) 
 	return slices.Compact(versions), slices.Compact(slices.Sorted(slices.Values(d.needs)))
 }
 
+// Ranges reports whether the check keeps its own Service CIDRs whichever ones a run names, and returns the node port
+// range that it needs, if any.
+func (d *Declaration) Ranges() (fixedCIDRs bool, nodePorts string) {
+	return len(d.ServiceCIDRs) > 0 && (d.fixedRange || d.dualStack), d.nodePorts
+}
+
 // NotApplicableWithout reports whether a check that needs a capability the candidate lacks is not applicable, as opposed
 // to not tested.
 func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {

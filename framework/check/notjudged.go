@@ -28,6 +28,8 @@ const (
 var byCapability = map[spec.Capability]string{
 	spec.ChosenServiceCIDR:     "--tier lab, or a cluster with that Service CIDR",
 	spec.ExhaustibleRange:      "--tier lab or kind, or --disposable for a test cluster",
+	spec.SmallServiceCIDR:      "--tier lab or kind, or a cluster with a smaller Service CIDR",
+	spec.ThreeNodes:            "a cluster with three schedulable nodes",
 	spec.DualStack:             "a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112",
 	spec.SingleStack:           "a single-stack cluster, such as --service-cidr 10.96.0.0/16",
 	spec.ManageServiceCIDRs:    "--tier lab or kind, or --disposable for a test cluster",

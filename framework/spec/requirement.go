@@ -49,6 +49,7 @@ type Capability string
 const (
 	ChosenServiceCIDR     Capability = "chosen-service-cidr"     // control planes with a Service CIDR that the check names
 	ExhaustibleRange      Capability = "exhaustible-range"       // a range of its own that a check may fill
+	SmallServiceCIDR      Capability = "small-service-cidr"      // a Service CIDR that is small enough to fill
 	DualStack             Capability = "dual-stack"              // control planes with Service ranges of both IP families
 	SingleStack           Capability = "single-stack"            // control planes with a Service range of one IP family
 	ServiceCIDRAPI        Capability = "service-cidr-api"        // networking.k8s.io/v1 ServiceCIDR and IPAddress objects
@@ -59,6 +60,7 @@ const (
 	EndpointControllers   Capability = "endpoint-controllers" // something turns selectors into EndpointSlices
 	RestartControllers    Capability = "restart-controllers"  // the endpoint controllers can be ended and started again
 	DataPlane             Capability = "data-plane"           // nodes, backends and clients between which traffic can be sent
+	ThreeNodes            Capability = "three-nodes"          // at least three nodes can run test pods
 	OwnNodes              Capability = "own-nodes"            // a check can have a node for itself, and stop and start the service proxy there
 	ProxyConfiguration    Capability = "proxy-configuration"  // the service proxy of such a node can be configured
 	ProxyStops            Capability = "proxy-stops"          // the service proxy of a node that checks share can be stopped for a while
@@ -80,7 +82,7 @@ const (
 // Capabilities lists every known capability, for validation.
 var Capabilities = []Capability{
 	ChosenServiceCIDR, ExhaustibleRange, DualStack, SingleStack, ServiceCIDRAPI, ManageServiceCIDRs, ServiceCIDRController, RestartControlPlane,
-	SeveralAPIServers,
+	SeveralAPIServers, SmallServiceCIDR, ThreeNodes,
 	EndpointControllers, RestartControllers, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
 }

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -37,6 +38,18 @@ type Check struct {
 	ServiceCIDRs []string          `json:"serviceCIDRs,omitempty"`
 	Versions     []string          `json:"versions,omitempty"`
 	Needs        []spec.Capability `json:"needs,omitempty"`
+	// FixedCIDRs means that a cluster's own Service CIDR cannot stand in for ServiceCIDRs.
+	FixedCIDRs bool `json:"fixedCIDRs,omitempty"`
+	// NodePorts is the node port range that the check needs, if any.
+	NodePorts string `json:"nodePorts,omitempty"`
+}
+
+// CheckOf returns the index entry of a check of this binary.
+func CheckOf(d *check.Declaration) Check {
+	c := Check{Name: d.Name, Stable: spec.DefaultCheckNames().Stable(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs}
+	c.Versions, c.Needs = d.Conditions()
+	c.FixedCIDRs, c.NodePorts = d.Ranges()
+	return c
 }
 
 // Deviation says which failures a built-in known deviation covers.
@@ -46,6 +59,17 @@ type Deviation struct {
 	Check          string  `json:"check,omitempty"`
 	Versions       string  `json:"versions,omitempty"`
 	ProxyMode      string  `json:"proxyMode,omitempty"`
+}
+
+// The names of the lists of known deviations of Kubernetes itself.
+const (
+	Kubernetes = "kubernetes"
+	KubeProxy  = "kube-proxy"
+)
+
+// Default reports whether Kubernetes has the deviation in its default configuration.
+func (d Deviation) Default() bool {
+	return (d.Implementation == Kubernetes || d.Implementation == KubeProxy) && (d.ProxyMode == "" || d.ProxyMode == candidate.DefaultProxyMode)
 }
 
 type requirement struct {
@@ -145,9 +169,8 @@ func current(fsys fs.FS, declared []check.Declaration) (all records, err error) 
 	}
 	all.add(record{Digest: spec.Digest()})
 	all.addRequirements(spec.Default())
-	for _, d := range declared {
-		versions, needs := d.Conditions()
-		all.add(record{Check: &Check{d.Name, spec.DefaultCheckNames().Stable(d.Name), d.Suite, d.Requirements, d.ServiceCIDRs, versions, needs}})
+	for i := range declared {
+		all.add(record{Check: new(CheckOf(&declared[i]))})
 	}
 	return all, all.addDeviations(fixtures.Expectations)
 }
