@@ -20,6 +20,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown)
 		switch builtIn := list.builtIn(x); {
+		case x.Universal: // nobody has to fail as Kubernetes does
 		case passed && builtIn && !list.FailOnUnexpectedPass:
 			r.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
 		case passed:

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
 	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
@@ -38,6 +39,9 @@ type Expectation struct {
 	Link string `json:"link,omitempty"`
 	// Own is set on what stands in a list that the run was given, and in no published one.
 	Own bool `json:"own,omitempty"`
+	// Universal is set by the run. Kubernetes fails the check in its default configuration, so the entry excuses every
+	// implementation of those Kubernetes Versions, in any proxy mode, and passing the check is not unexpected.
+	Universal bool `json:"universal,omitempty"`
 	// WaitsFor says what is expected to end the deviation, such as a fix in the next release. It is empty for one that released versions keep for ever.
 	WaitsFor string `json:"waitsFor,omitempty"`
 	// Expires is the day (YYYY-MM-DD) from which the expectation no longer excuses; empty means never.
@@ -89,6 +93,37 @@ func PublishedExpectations(c *candidate.Description) (Expectations, error) {
 		}
 	}
 	return all, nil
+}
+
+// CertificateExpectations returns the only failures that a certificate excuses: those of Kubernetes in its default
+// configuration. They are the same for every implementation but the reference, which has none.
+func CertificateExpectations(c *candidate.Description) (Expectations, error) {
+	all := Expectations{BuiltIn: true}
+	if isReference(c) {
+		return all, nil
+	}
+	for _, name := range []string{catalogues.Kubernetes, catalogues.KubeProxy} {
+		list, err := publishedList(name)
+		if err != nil {
+			return Expectations{}, err
+		}
+		for _, x := range list.Deviations {
+			if (catalogues.Deviation{Implementation: name, ProxyMode: x.ProxyMode}).Default() {
+				x.Universal = true
+				all.Deviations = append(all.Deviations, x)
+			}
+		}
+	}
+	return all, nil
+}
+
+// RunExpectations returns what a run excuses by default: PublishedExpectations and CertificateExpectations. The latter
+// come last, so a failure that both cover is reported as Universal.
+func RunExpectations(c *candidate.Description) (Expectations, error) {
+	all, err := PublishedExpectations(c)
+	universal, universalErr := CertificateExpectations(c)
+	all.Deviations = append(all.Deviations, universal.Deviations...)
+	return all, errors.Join(err, universalErr)
 }
 
 // MarkOwn marks what stands in no published list for the candidate.
@@ -167,6 +202,9 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		if x.Own {
 			bad("own is set by the run and is not allowed in an expectations file")
 		}
+		if x.Universal {
+			bad("universal is set by the run and is not allowed in an expectations file")
+		}
 		if x.Reason == "" {
 			bad("a reason is required")
 		}
@@ -209,13 +247,13 @@ func (x *Expectation) names(requirements []spec.ID, name string, c *candidate.De
 // excludes returns the reason why the expectation does not apply to the candidate, or "" if it applies.
 func (x *Expectation) excludes(c *candidate.Description) string {
 	version := c.Version
-	if r := spec.Default().Get(x.Requirement); r != nil && r.Part() == spec.DataPlanePart && c.DataPlane.Version != "" {
+	if r := spec.Default().Get(x.Requirement); r != nil && r.Part() == spec.DataPlanePart && c.DataPlane.Version != "" && !x.Universal {
 		version = c.DataPlane.Version
 	}
 	if admits, err := spec.ParseVersions(x.Versions); err != nil || !admits(version) {
 		return fmt.Sprintf("versions %q does not include %q", x.Versions, version)
 	}
-	if x.ProxyMode != "" && x.ProxyMode != c.ProxyMode {
+	if x.ProxyMode != "" && x.ProxyMode != c.ProxyMode && !x.Universal {
 		return fmt.Sprintf("proxyMode is %q, but the run used %q", x.ProxyMode, c.ProxyMode)
 	}
 	return ""

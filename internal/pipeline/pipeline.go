@@ -30,6 +30,8 @@ type Config struct {
 	// Expectations is a file of expected failures, "none", or empty for the built-in known deviations.
 	Expectations                                    string
 	FailOnUnexpectedPass, FailFast, RequireComplete bool
+	// Certificate narrows the built-in known deviations to those of Kubernetes in its default configuration.
+	Certificate bool
 
 	// Submitter and Declare come from the implementation file. Both may be nil.
 	Submitter *report.Submitter

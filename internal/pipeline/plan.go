@@ -103,10 +103,13 @@ func (p *Plan) newRun() report.Run {
 
 // ExpectationsFor returns the failures that are expected of an implementation.
 func (p *Plan) ExpectationsFor(what *candidate.Description) (list report.Expectations, err error) {
-	if list = p.expectations; p.Expectations == "" && len(what.Faults) == 0 {
-		list, err = report.PublishedExpectations(what)
-	} else {
+	switch list = p.expectations; {
+	case p.Expectations != "" || len(what.Faults) > 0:
 		err = list.MarkOwn(what)
+	case p.Certificate:
+		list, err = report.CertificateExpectations(what)
+	default:
+		list, err = report.RunExpectations(what)
 	}
 	list.FailOnUnexpectedPass = p.FailOnUnexpectedPass
 	return list, err
