@@ -28,10 +28,12 @@ func newCertify() *cobra.Command {
 		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
 The bundle holds the reports, the implementation file, logs, versions and checksums. Use "conformance report verify" to verify it.
 
-All checks run, including the slow ones, and only the built-in known deviations count as expected failures. The
-implementation file must set organization, project, version, url and contact.
+All checks run, including the slow ones. A failure is excused only if Kubernetes of the same release fails that check in
+its default configuration. The implementation file must set organization, project, version, url and contact. A Kubernetes
+distribution claims "profiles: [distribution]", which one disposable cluster with two workers completes.
 
-The exit codes are those of run, except that an untested MUST requirement of a claimed profile always exits 2.`,
+The exit codes are those of run, except that an untested MUST requirement of a claimed profile exits 2, unless it is out of
+scope: it needs another Service CIDR, node port range or IP family, a third node, or control of the cluster's components.`,
 		Example: `  conformance certify --implementation implementation.yaml --tier kind --out example-proxy-1.2.0
   conformance certify --implementation implementation.yaml --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
 		Args: noArguments,
@@ -83,7 +85,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err != nil {
 		return usage("%w", err)
 	}
-	f.ReportDir = dir
+	f.ReportDir, f.Certificate = dir, true
 	f.pin("slow", true) // a MUST that only a slow check judges is a part of its profile
 	program, err := digestOfProgram()
 	if err != nil {

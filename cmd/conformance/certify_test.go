@@ -118,6 +118,24 @@ func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 	}
 }
 
+func TestADistributionIsCertifiedByItsParts(t *testing.T) {
+	one := certified(t, "one", "profiles: [distribution]")
+	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
+	if code != report.ExitConformant || !strings.Contains(stdout, "the scope is all suites: distribution; IPv4") {
+		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+	r, err := report.Open(one)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := spec.ExpandProfiles([]spec.Profile{spec.ProfileDistribution})
+	if len(r.Profiles) != len(want) || slices.ContainsFunc(r.Profiles, func(p report.ProfileVerdict) bool {
+		return !slices.Contains(want, p.Profile) || p.Verdict != check.Conformant
+	}) {
+		t.Errorf("profiles %+v, want %v conformant", r.Profiles, want)
+	}
+}
+
 // TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan demands a note on what is left to the program that made it.
 func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testing.T) {
 	files, err := bundle.Open(certified(t, "one"))

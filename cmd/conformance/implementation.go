@@ -146,7 +146,7 @@ func texts(n *yaml.Node, what string, known []string) (all []string, err error) 
 }
 
 func (i *implementation) read(root *yaml.Node) error {
-	var both, balancer *yaml.Node
+	var both, balancer, profiles *yaml.Node
 	var declared []*yaml.Node // the names of declarations
 	var submitter report.Submitter
 	parts := map[string]*string{"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL, "variant": &submitter.Variant}
@@ -186,8 +186,9 @@ func (i *implementation) read(root *yaml.Node) error {
 		case "features":
 			i.Features, err = texts(value, "feature", spec.Default().FeaturesWithout())
 		case "profiles":
+			profiles = key
 			var known, names []string
-			for _, p := range spec.Default().Profiles() {
+			for _, p := range spec.Default().ClaimableProfiles() {
 				known = append(known, string(p))
 			}
 			names, err = texts(value, "profile", known)
@@ -223,6 +224,9 @@ func (i *implementation) read(root *yaml.Node) error {
 			return wrong(said, "contact is missing: organization, project, version, url and contact must be set together")
 		}
 		i.Submitter = &submitter
+	}
+	if slices.Contains(i.Profiles, spec.ProfileDistribution) && !(&report.Selection{Features: i.Features, ClaimedSuites: i.Suites}).Covers(spec.ProfileDistribution) {
+		return wrong(profiles, "the profile %s needs every suite and all features of its parts: remove the fields suites and features", spec.ProfileDistribution)
 	}
 	claims := runner.Selection{Features: i.Features, Profiles: i.Profiles}
 	if balancer != nil && !claims.Claims(spec.FeatureLoadBalancer) {

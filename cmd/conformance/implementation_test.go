@@ -52,6 +52,7 @@ func TestAWrongImplementationFileSaysWhatIsWrong(t *testing.T) {
 		"name: x\ndataPlane: {name: y}":                                                      `:2: dataPlane conflicts with name on line 1`,
 		"dataPlane: {version: \"1\"}":                                                        `:1: dataPlane needs a name`,
 		"dataPlane: {name: x, colour: red}":                                                  `:1: unknown field "colour" of dataPlane`,
+		"suites: [proxy]\nprofiles: [distribution]":                                          `:2: the profile distribution needs every suite`,
 		"name: x\nname: y":                                                                   `:2: name appears twice`,
 		"- x":                                                                                `:1: an implementation file must be a mapping`,
 		"name: [x":                                                                           `:1: `,

@@ -73,7 +73,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
 			{Name: "implementation", Value: &f.declared, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
 			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all)"},
-			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
+			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
 			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of expected failures to use in place of the built-in known deviations, or "none"`},
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
 			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},

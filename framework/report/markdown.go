@@ -51,7 +51,7 @@ func (r *Report) Markdown() ([]byte, error) {
 	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged })
 	if len(r.Profiles) > 0 && b.Len() < largestMarkdown-4<<10 {
 		b.WriteString("\n## Profiles\n\n| profile | verdict | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
-		for _, p := range r.Profiles {
+		for _, p := range r.ProfileStandings() {
 			n := p.Requirements
 			fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d | %d |\n",
 				MarkdownText(string(p.Profile)), label(p.Verdict), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Blocked, n.Unknown, n.NotJudged, r.NotApplicableOf(p.Profile))

@@ -22,8 +22,9 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	if r.SchemaVersion < tellsNotJudged {
 		return 0
 	}
+	profiles := spec.ExpandProfiles([]spec.Profile{profile})
 	for _, v := range r.Requirements {
-		if v.Profile == profile && v.Verdict == check.NotApplicable {
+		if slices.Contains(profiles, v.Profile) && v.Verdict == check.NotApplicable {
 			n++
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // Partial reports whether something that binds the candidate was left out or could not be judged, so that "conformant" would say too much. A report of before
 // this was told is partial, for nobody knows.
 func (r *Report) Partial() bool {
-	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.mustsNotJudged() > 0
+	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.mustsNotJudged() > 0 || len(r.UntestedClaims()) > 0
 }
 
 // Standing is the verdict as pages that compare reports show it. A report of before it was told what was not judged is at most conformant in part.
@@ -31,10 +31,10 @@ func (r *Report) NotJudgedText() string {
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
-// mustsNotJudged counts the MUST requirements that bind the candidate and were not judged.
+// mustsNotJudged counts the MUST requirements that bind the candidate, are in scope, and were not tested.
 func (r *Report) mustsNotJudged() (n int) {
 	for _, v := range r.Requirements {
-		if v.Level == spec.Must && v.Verdict == check.NotJudged {
+		if v.Level == spec.Must && v.Verdict == check.NotJudged && !v.OutOfScope {
 			n++
 		}
 	}
@@ -64,6 +64,8 @@ type Unjudged struct {
 	ID  spec.ID
 	Why string
 	By  string
+	// OutOfScope means that leaving it untested does not limit the verdict.
+	OutOfScope bool
 }
 
 // NotJudged are the requirements that bind the candidate and were not judged, by ID. Those that the selection left out are not among them.
@@ -72,10 +74,13 @@ func (r *Report) NotJudged() (all []Unjudged) {
 		if v.Verdict != check.NotJudged {
 			continue
 		}
-		u := Unjudged{ID: v.ID}
+		u := Unjudged{ID: v.ID, OutOfScope: v.OutOfScope}
 		for i := range r.Checks {
 			c := &r.Checks[i]
 			if !slices.Contains(c.Requirements, v.ID) {
+				continue
+			}
+			if c.OutOfScope != "" && !v.OutOfScope { // another check is the one that is owed
 				continue
 			}
 			if c.Verdict == check.NotJudged {

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -16,7 +17,8 @@ import (
 type Overview struct {
 	// Subject names the implementation under test. Title adds the components that it ran with.
 	Subject, Title string
-	// Scope names the suites and profiles that the verdict covers. ShortScope abbreviates long lists.
+	// Scope names the suites, profiles, Service CIDRs and IP families that the verdict covers. ShortScope has only the
+	// suites and the first profiles.
 	Scope, ShortScope string
 	// Core reports whether the scope includes the whole core profile of its suites.
 	Core    bool
@@ -40,6 +42,9 @@ func (r *Report) Overview() Overview {
 	o.Subject, _ = subject(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
 	o.Scope, o.ShortScope, o.Core = r.scope()
+	if networks := r.networks(); networks != "" && r.Revision >= scoped {
+		o.Scope += "; " + networks
+	}
 	for _, v := range r.Requirements {
 		if v.Level == spec.Must {
 			o.Musts.add(v.Verdict, v.KnownDeviation)
@@ -121,8 +126,18 @@ func (r *Report) scope() (full, short string, core bool) {
 	if s.Partial() {
 		suites = "selected checks of " + suites
 	}
+	var untested []string
+	for _, p := range r.Profiles {
+		if p.Verdict == check.NotJudged && r.Revision >= scoped && !s.Partial() {
+			untested = append(untested, string(p.Profile))
+		}
+	}
 	if len(s.Features)+len(s.Profiles) == 0 && (r.Candidate.Admission == nil || len(r.Candidate.Admission.Refused) == 0) {
-		return suites + "all profiles", suites + "all profiles", true
+		if len(untested) == 0 {
+			return suites + "all profiles", suites + "all profiles", true
+		}
+		suites += "all profiles except "
+		return suites + strings.Join(untested, ", "), suites + shortList(untested, shortScopeNames), !slices.Contains(untested, string(spec.ProfileCore))
 	}
 	partial, catalogue := map[spec.Profile]bool{}, r.catalogue()
 	for _, v := range r.Requirements {
@@ -133,19 +148,70 @@ func (r *Report) scope() (full, short string, core bool) {
 	var names []string
 	for _, p := range r.Profiles {
 		name := string(p.Profile)
-		if partial[p.Profile] {
-			name = "part of " + name
+		switch {
+		case slices.Contains(untested, name):
+		case partial[p.Profile]:
+			names = append(names, "part of "+name)
+		default:
+			names = append(names, name)
 		}
-		names = append(names, name)
 	}
 	if len(names) == 0 {
 		return suites + "no profiles", suites + "no profiles", false
 	}
 	core = slices.Contains(names, string(spec.ProfileCore))
+	if whole := spec.ProfileDistribution; slices.Contains(names, string(whole)) && s.covers(catalogue, whole) { // it stands for its parts
+		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(whole.Parts(), spec.Profile(name)) })
+	}
 	if !core {
 		suites += "only "
 	}
 	return suites + strings.Join(names, ", "), suites + shortList(names, shortScopeNames), core
+}
+
+// TestedServiceCIDRs returns the Service CIDRs on which a check passed or failed, as far as the report names them. Those
+// of the clusters come first.
+func (r *Report) TestedServiceCIDRs() (all []string) {
+	seen := map[string]bool{}
+	add := func(cidrs string) {
+		for cidr := range strings.SplitSeq(cidrs, ",") {
+			if _, err := netip.ParsePrefix(cidr); err == nil && !seen[cidr] {
+				all, seen[cidr] = append(all, cidr), true
+			}
+		}
+	}
+	if r.Summary.Checks.Decided() > 0 {
+		add(strings.Join(r.ownCIDRs(), ","))
+	}
+	for i := range r.Checks {
+		if c := &r.Checks[i]; c.tested() {
+			add(c.ServiceCIDR)
+		}
+	}
+	return all
+}
+
+// scopeCIDRs is how many Service CIDRs the scope names.
+const scopeCIDRs = 4
+
+// networks names the Service CIDRs and IP families that were tested; empty if the report does not tell.
+func (r *Report) networks() string {
+	cidrs := r.TestedServiceCIDRs()
+	var families []string
+	for _, cidr := range cidrs {
+		families = append(families, map[bool]string{false: "IPv4", true: "IPv6"}[strings.Contains(cidr, ":")])
+	}
+	if r.Candidate.Has(spec.DualStack) && slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool {
+		return p.Profile == spec.FeatureDualStack && p.Requirements.Decided() > 0
+	}) {
+		families = append(families, "IPv4", "IPv6")
+	}
+	slices.Sort(families)
+	text := strings.Join(slices.Compact(families), " and ")
+	if len(cidrs) > 0 {
+		text += " on " + plural(len(cidrs), "Service CIDR") + " " + shortList(cidrs, scopeCIDRs)
+	}
+	return text
 }
 
 // label is a verdict as people read it. Formats for programs keep the stored value.

@@ -100,7 +100,7 @@ func (c *CheckVerdict) malformed(catalogue *spec.Catalogue, suiteVersion string)
 
 // invalidNames checks the IDs, levels and verdicts that output formats print as they are, where they cannot be recomputed.
 func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
-	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.Profiles()
+	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.ClaimableProfiles()
 	seen := map[spec.ID]bool{}
 	for _, v := range r.Requirements {
 		valid = valid && catalogue.Get(v.ID) != nil && !seen[v.ID] && slices.Contains(checkVerdicts, v.Verdict) && (levelWeight[v.Level] > 0 || v.Level == spec.Info)

@@ -23,6 +23,10 @@ const tellsNotJudged = 2
 // countsNotApplicable is the first Revision whose profiles count the requirements that are not applicable.
 const countsNotApplicable = 1
 
+// scoped is the first Revision that tells which untested requirements are out of scope, gives a verdict on the profile
+// distribution, and excuses the same failures in every certificate.
+const scoped = 2
+
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
 	SchemaVersion int                   `json:"schemaVersion"`
@@ -156,6 +160,8 @@ type RequirementVerdict struct {
 	Checks         int           `json:"checks"`
 	// NotJudged is how many of the checks could not be decided by this run. The requirement is judged if another one was.
 	NotJudged int `json:"notJudged,omitempty"`
+	// OutOfScope means that it was not tested, and that every check that could test it is out of scope.
+	OutOfScope bool `json:"outOfScope,omitempty"`
 	// BlockedBy are the requirements that its failures go back to; set when the verdict is blocked.
 	BlockedBy []spec.ID `json:"blockedBy,omitempty"`
 }
@@ -165,6 +171,8 @@ type CheckVerdict struct {
 	check.Result
 	// KnownDeviation is set when the check is non-conformant and a published expectation says so.
 	KnownDeviation *Expectation `json:"knownDeviation,omitempty"`
+	// OutOfScope says why the implementation does not owe what the check left untested; empty if it does.
+	OutOfScope Exemption `json:"outOfScope,omitempty"`
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
 
@@ -193,7 +201,7 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
-		SchemaVersion: SchemaVersion, Revision: countsNotApplicable, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
+		SchemaVersion: SchemaVersion, Revision: scoped, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	covered := make([][]check.Verdict, len(run.Expectations.Deviations))
@@ -208,6 +216,7 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	slices.SortStableFunc(r.Checks, func(a, b CheckVerdict) int {
 		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))
 	})
+	r.exemptChecks()
 	r.conclude(catalogue, results)
 	return r
 }
@@ -216,9 +225,10 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 func (r *Report) conclude(catalogue *spec.Catalogue, results []check.Result) {
 	r.block(catalogue)
 	r.judge(catalogue)
+	r.exemptRequirements()
+	r.profiled(catalogue)
 	r.qualify()
 	r.rooted()
-	r.profiled(catalogue)
 	r.TimeToConsistency = timeToConsistency(results)
 }
 

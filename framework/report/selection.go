@@ -1,6 +1,8 @@
 package report
 
 import (
+	"slices"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -48,6 +50,22 @@ func (s *Selection) Partial() bool {
 	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick
 }
 
+// names reports whether a profile or feature is claimed by name, and not merely because nothing is named.
+func (s *Selection) names(name string) bool {
+	return s != nil && (slices.Contains(s.Profiles, spec.Profile(name)) || slices.Contains(s.Features, name))
+}
+
+// Covers reports whether the claimed suites and features include every requirement of a profile.
+func (s *Selection) Covers(p spec.Profile) bool { return s.covers(spec.Default(), p) }
+
+func (s *Selection) covers(catalogue *spec.Catalogue, p spec.Profile) bool {
+	profiles := spec.ExpandProfiles([]spec.Profile{p})
+	return s == nil || !slices.ContainsFunc(catalogue.Requirements, func(q spec.Requirement) bool {
+		return slices.Contains(profiles, q.Profile) && q.Level != spec.Info &&
+			(len(s.Features) > 0 && !slices.Contains(s.Features, q.Feature) || len(s.ClaimedSuites) > 0 && !slices.Contains(s.ClaimedSuites, string(q.Area)))
+	})
+}
+
 // ofShard reports whether the run judged one shard only.
 func (s *Selection) ofShard() bool { return s != nil && s.Shard != nil }
 
@@ -69,7 +87,7 @@ func (r *Report) qualify() {
 	case r.Verdict != check.Conformant:
 	case r.ownExcuses() > 0:
 		r.Verdict = AsExpected
-	case r.Selection != nil && r.Selection.Partial(), r.SchemaVersion >= tellsNotJudged && r.mustsNotJudged() > 0:
+	case r.Selection != nil && r.Selection.Partial(), r.SchemaVersion >= tellsNotJudged && r.mustsNotJudged() > 0, len(r.UntestedClaims()) > 0:
 		r.Verdict = InPart
 	}
 }

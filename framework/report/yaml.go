@@ -36,6 +36,7 @@ type judged struct {
 	ProxyMode    string            `json:"proxyMode,omitempty"`
 	Tier         string            `json:"tier"`
 	Components   map[string]string `json:"components,omitempty"`
+	ServiceCIDRs []string          `json:"serviceCIDRs,omitempty"`
 	Seed         int64             `json:"seed"`
 	Partial      bool              `json:"partial,omitempty"`
 }
@@ -52,6 +53,7 @@ type profileResult struct {
 	Failed     []spec.ID  `json:"failedRequirements,omitempty"`
 	Undecided  []spec.ID  `json:"undecidedRequirements,omitempty"`
 	NotJudged  []spec.ID  `json:"notJudgedRequirements,omitempty"`
+	OutOfScope []spec.ID  `json:"outOfScopeRequirements,omitempty"`
 }
 
 type extended struct {
@@ -75,6 +77,8 @@ type deviationEntry struct {
 // add counts the verdict on a requirement. Known deviations are counted as skipped, for they neither pass nor fail.
 func (s *profileResult) add(v *RequirementVerdict) {
 	switch {
+	case v.Level == spec.Must && v.OutOfScope:
+		s.OutOfScope = append(s.OutOfScope, v.ID)
 	case v.Level == spec.Must && v.Verdict == check.NotJudged:
 		s.NotJudged = append(s.NotJudged, v.ID)
 	case v.Level != spec.Must || v.unjudged() || v.KnownDeviation:
@@ -110,7 +114,7 @@ func (r *Report) YAML() ([]byte, error) {
 		Catalogue: r.Catalogue, CatalogueVersion: o.Catalogue, Subject: o.Subject, Scope: o.Scope, Verdict: o.Verdict, Sentence: r.Sentence(),
 		Judged: judged{
 			ControlPlane: c.Implementation + " " + c.Version, DataPlane: c.DataPlane.String(), ProxyMode: c.ProxyMode, Tier: c.Tier, Components: c.Components, Seed: r.Seed,
-			Partial: r.Partial(),
+			Partial: r.Partial(), ServiceCIDRs: r.TestedServiceCIDRs(),
 		},
 		Implementation: Submitter{Project: c.Implementation, Version: c.Version},
 	}
@@ -148,15 +152,34 @@ func (r *Report) YAML() ([]byte, error) {
 			out.Profiles[at].Core.add(&v)
 		}
 	}
+	standings := r.ProfileStandings()
+	for _, p := range standings {
+		if parts := p.Profile.Parts(); parts != nil {
+			whole := profileEntry{Name: string(p.Profile)}
+			for i := range r.Requirements {
+				if v := &r.Requirements[i]; slices.Contains(parts, v.Profile) {
+					whole.Core.add(v)
+				}
+			}
+			out.Profiles = append(out.Profiles, whole)
+		}
+	}
 	slices.SortFunc(out.Profiles, func(a, b profileEntry) int { return spec.CompareProfiles(spec.Profile(a.Name), spec.Profile(b.Name)) })
 	for i := range out.Profiles {
-		out.Profiles[i].Core.conclude()
+		entry := &out.Profiles[i]
+		entry.Core.conclude()
+		incomplete := func(p ProfileVerdict) bool {
+			return string(p.Profile) == entry.Name && (p.Verdict == InPart || p.Verdict == check.NotJudged)
+		}
+		if entry.Core.Result == "success" && slices.ContainsFunc(standings, incomplete) {
+			entry.Core.Result = "partial"
+		}
 	}
 	for _, p := range catalogue.Profiles() {
 		if !spec.IsOptional(string(p)) {
 			continue
 		}
-		judged := slices.ContainsFunc(r.Profiles, func(v ProfileVerdict) bool { return v.Profile == p && v.Verdict != check.NotJudged })
+		judged := slices.ContainsFunc(standings, func(v ProfileVerdict) bool { return v.Profile == p && v.Verdict != check.NotJudged })
 		if judged {
 			features.Supported = append(features.Supported, string(p))
 		} else {

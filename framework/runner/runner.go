@@ -94,7 +94,7 @@ type Options struct {
 
 // Claims reports whether an optional feature is claimed.
 func (s *Selection) Claims(feature string) bool {
-	return (len(s.Features) == 0 || slices.Contains(s.Features, feature)) && (len(s.Profiles) == 0 || slices.Contains(s.Profiles, spec.Profile(feature)))
+	return (len(s.Features) == 0 || slices.Contains(s.Features, feature)) && (len(s.Profiles) == 0 || slices.Contains(spec.ExpandProfiles(s.Profiles), spec.Profile(feature)))
 }
 
 // Claimed are the requirements that the candidate claims and that a check decides.
@@ -106,7 +106,7 @@ func (s *Selection) Claimed(declarations []check.Declaration) map[spec.ID]bool {
 		}
 		for _, id := range d.Requirements {
 			r := spec.Default().Get(id)
-			if (len(s.Features) == 0 || slices.Contains(s.Features, r.Feature)) && (len(s.Profiles) == 0 || slices.Contains(s.Profiles, r.Profile)) {
+			if (len(s.Features) == 0 || slices.Contains(s.Features, r.Feature)) && (len(s.Profiles) == 0 || slices.Contains(spec.ExpandProfiles(s.Profiles), r.Profile)) {
 				claimed[id] = true
 			}
 		}
@@ -155,7 +155,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		}
 	}
 	for _, name := range s.Profiles {
-		if all := spec.Default().Profiles(); !slices.Contains(all, name) {
+		if all := spec.Default().ClaimableProfiles(); !slices.Contains(all, name) {
 			problems = append(problems, fmt.Errorf("unknown profile %q; valid profiles: %s", name, joined(all)))
 		}
 	}
@@ -211,7 +211,7 @@ func matchAny(patterns []string, d check.Declaration) bool {
 
 func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version string) check.Setup {
 	setup := check.Setup{
-		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, MaxWait: s.MaxWait, Features: s.Features, Profiles: s.Profiles,
+		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version,
 	}
 	if len(s.Sharing) > 0 || len(s.Elsewhere) > 0 {

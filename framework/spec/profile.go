@@ -23,6 +23,34 @@ const (
 	ProfileIPVS     Profile = "kube-proxy-ipvs"
 )
 
+// ProfileDistribution is what every Kubernetes user relies on. It has no requirements of its own: claiming it claims
+// its Parts.
+const ProfileDistribution Profile = "distribution"
+
+// Parts returns the profiles that p consists of, or nil if it has requirements of its own.
+func (p Profile) Parts() []Profile {
+	if p != ProfileDistribution {
+		return nil
+	}
+	return []Profile{
+		ProfileCore, FeatureEndpointControllers, FeatureExternalName, FeatureHeadlessService, FeatureNodePort, FeatureServiceDNS, FeatureSessionAffinity, FeatureUDP,
+	}
+}
+
+// ExpandProfiles returns the claimed profiles together with their parts. An empty claim, which means all, stays empty.
+func ExpandProfiles(claimed []Profile) []Profile {
+	all := slices.Clone(claimed)
+	for _, p := range claimed {
+		all = append(all, p.Parts()...)
+	}
+	return all
+}
+
+// ClaimableProfiles is Profiles with those that consist of others.
+func (c *Catalogue) ClaimableProfiles() []Profile {
+	return slices.SortedFunc(slices.Values(append(c.Profiles(), ProfileDistribution)), CompareProfiles)
+}
+
 // baseProfiles are the profiles that are no optional feature, in the order in which people read of them.
 var baseProfiles = []Profile{ProfileCore, ProfileAPI, ProfileProxy, ProfileIPTables, ProfileNFTables, ProfileIPVS}
 
@@ -68,13 +96,16 @@ func (c *Catalogue) Profiles() []Profile {
 	return all
 }
 
+// profileOrder lists the profiles that precede the optional features.
+var profileOrder = slices.Insert(slices.Clone(baseProfiles), 1, ProfileDistribution)
+
 // CompareProfiles orders profiles as Profiles does.
 func CompareProfiles(a, b Profile) int {
 	at := func(p Profile) int {
-		if i := slices.Index(baseProfiles, p); i >= 0 {
+		if i := slices.Index(profileOrder, p); i >= 0 {
 			return i
 		}
-		return len(baseProfiles)
+		return len(profileOrder)
 	}
 	if d := at(a) - at(b); d != 0 {
 		return d

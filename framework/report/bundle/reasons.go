@@ -116,13 +116,13 @@ func (a *audit) rejection(feature string) string {
 }
 
 func (a *audit) claims(feature string) bool {
-	return includes(a.claim.Features, feature) && (!spec.IsOptional(feature) || includes(a.claim.Profiles, spec.Profile(feature)))
+	return includes(a.claim.Features, feature) && (!spec.IsOptional(feature) || includes(a.profiles, spec.Profile(feature)))
 }
 
 // unclaimed returns the first requirement of a check that is outside the claim, or nil.
 func (a *audit) unclaimed(c *report.CheckVerdict) *spec.Requirement {
 	for _, id := range c.Requirements {
-		if q := a.index.Requirements.Get(id); !a.claims(q.Feature) || !includes(a.claim.Profiles, q.Profile) {
+		if q := a.index.Requirements.Get(id); !a.claims(q.Feature) || !includes(a.profiles, q.Profile) {
 			return q
 		}
 	}

@@ -16,11 +16,16 @@ import (
 // lastSchema1 is the last catalogue version whose reports have schema 1.
 const lastSchema1 = 2
 
+// lastRevision1 is the last catalogue version whose reports can have a revision below 2.
+const lastRevision1 = 22
+
 // audit compares the check results of a report with the index of its catalogue.
 type audit struct {
 	*report.Report
 	index *catalogues.Index
 	claim *report.Selection
+	// profiles are those of the claim, with their parts.
+	profiles []spec.Profile
 	// observed counts the results that are not applicable because of something that only the run could see.
 	observed int
 	findings []string
@@ -36,6 +41,7 @@ func (a *audit) find(format string, args ...any) {
 // every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
 func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	a := &audit{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrs: map[string][]string{}}
+	a.profiles = spec.ExpandProfiles(a.claim.Profiles)
 	for _, c := range r.Checks {
 		a.cidrs[c.Check] = append(a.cidrs[c.Check], c.ServiceCIDR)
 	}
@@ -49,6 +55,9 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	}
 	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
 		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
+	}
+	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 {
+		a.find("catalogue %d was not published with report revision %d", version, r.Revision)
 	}
 	for i := range r.Checks {
 		a.result(&r.Checks[i])
@@ -83,6 +92,9 @@ func (a *audit) result(c *report.CheckVerdict) {
 	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
 		a.find("check %q failed without violating any of its requirements", c.DisplayName())
 	}
+	if c.OutOfScope != "" && !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.Exemption(c, &d) == c.OutOfScope }) {
+		a.find("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
+	}
 	if x := c.KnownDeviation; x != nil && (!x.Own || a.claim.Expectations == "published") && !a.published(c) {
 		a.find("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
 	}
@@ -109,6 +121,9 @@ func (a *audit) published(c *report.CheckVerdict) bool {
 	if q == nil || c.Failure == nil {
 		return false
 	}
+	if x.Universal {
+		return a.Revision >= 2 && a.universal(c)
+	}
 	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode}
 	if q.Part() == spec.DataPlanePart {
 		entry.Implementation = a.Candidate.DataPlane.Name
@@ -116,11 +131,26 @@ func (a *audit) published(c *report.CheckVerdict) bool {
 	return slices.Contains(a.index.Deviations, entry) && c.CoveredBy(&x, &a.Candidate, a.Started)
 }
 
+// universal reports whether Kubernetes in its default configuration is known to fail the check in the same way. The
+// result names only one deviation, but each failure that it diagnosed needs one.
+func (a *audit) universal(c *report.CheckVerdict) bool {
+	ids := []spec.ID{c.KnownDeviation.Requirement}
+	if c.Failure.Diagnosed {
+		ids = append(ids, c.Failure.Violated...)
+	}
+	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
+		return !slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
+			x := report.Expectation{Requirement: d.Requirement, Check: d.Check, Versions: d.Versions, Universal: true}
+			return d.Requirement == id && d.Default() && c.CoveredBy(&x, &a.Candidate, a.Started)
+		})
+	})
+}
+
 func (a *audit) completeness() {
 	claimed := map[spec.ID]bool{}
 	for _, c := range a.Checks {
 		for _, id := range c.Requirements {
-			if q := a.index.Requirements.Get(id); q != nil && includes(a.claim.Features, q.Feature) && includes(a.claim.Profiles, q.Profile) {
+			if q := a.index.Requirements.Get(id); q != nil && includes(a.claim.Features, q.Feature) && includes(a.profiles, q.Profile) {
 				claimed[id] = true
 			}
 		}

@@ -41,7 +41,7 @@ func Verify(files Files, suite Suite) (r *report.Report, findings, notes []strin
 	all = append(all, ofSelection(r)...)
 	all = append(all, ofClaim(files, r, suite)...)
 	results, notes := VerifyResults(r, suite)
-	all = slices.Concat(all, results, Uncovered(r))
+	all = slices.Concat(all, results, ofExcuses(r), Uncovered(r))
 	if m != nil && m.Program == suite.Program {
 		all = append(all, ofFaces(files, r)...)
 	} else {
@@ -152,12 +152,28 @@ func ofSelection(r *report.Report) (findings []string) {
 	return findings
 }
 
-// Uncovered says of each profile that is claimed and not certified, for a MUST of it was not judged, how many were not and what would judge one.
-func Uncovered(r *report.Report) (lines []string) {
-	for _, p := range r.Profiles {
-		if p.MustsNotJudged > 0 {
-			lines = append(lines, fmt.Sprintf("profile %s is claimed, but %d of its MUST requirements were not tested%s", p.Profile, p.MustsNotJudged, firstUnjudged(r, p.Profile)))
+// ofExcuses finds known deviations that a run accepts and a certificate does not.
+func ofExcuses(r *report.Report) (findings []string) {
+	for i := range r.Checks {
+		if c := &r.Checks[i]; r.Revision >= 2 && c.KnownDeviation != nil && !c.KnownDeviation.Universal {
+			findings = append(findings, fmt.Sprintf("check %q is excused, but Kubernetes does not fail it in its default configuration", c.DisplayName()))
 		}
+	}
+	return limited(findings)
+}
+
+// Uncovered has a line for each claimed profile that is not certified, because a MUST that is in scope was not tested, or
+// because the profile is claimed by name and nothing essential of it was.
+func Uncovered(r *report.Report) (lines []string) {
+	untested := r.UntestedClaims()
+	for _, p := range r.Profiles {
+		if n := p.MustsOwed(); n > 0 && p.Profile.Parts() == nil {
+			lines = append(lines, fmt.Sprintf("profile %s is claimed, but %d of its MUST requirements were not tested%s", p.Profile, n, firstUnjudged(r, p.Profile)))
+			untested = slices.DeleteFunc(untested, func(name spec.Profile) bool { return name == p.Profile })
+		}
+	}
+	for _, name := range untested {
+		lines = append(lines, fmt.Sprintf("profile %s is claimed, but it cannot be tested on this implementation", name))
 	}
 	return lines
 }
@@ -166,7 +182,7 @@ func Uncovered(r *report.Report) (lines []string) {
 func firstUnjudged(r *report.Report, profile spec.Profile) string {
 	for _, u := range r.NotJudged() {
 		q := spec.Default().Get(u.ID)
-		if q == nil || q.Profile != profile || q.Level != spec.Must {
+		if q == nil || q.Profile != profile || q.Level != spec.Must || u.OutOfScope {
 			continue
 		}
 		text := fmt.Sprintf(", such as %s: %s", u.ID, u.Why)

@@ -146,8 +146,14 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 		"different requirements":       func(r *report.Report) { r.Checks[at].Requirements = []spec.ID{spec.AllocUnique} },
 		"no published known deviation": func(r *report.Report) { r.Checks[at].KnownDeviation = &report.Expectation{Requirement: q.ID} },
 		"without violating":            func(r *report.Report) { r.Checks[at].Failure = &check.Failure{Violated: []spec.ID{spec.AllocUnique}} },
-		"cannot be verified":           func(r *report.Report) { r.Catalogue = "sha256:00" },
-		"report schema 1":              func(r *report.Report) { r.SchemaVersion = 1 },
+		"is out of scope for a reason": func(r *report.Report) {
+			r.Revision, r.Checks[at].Verdict, r.Checks[at].Failure, r.Checks[at].OutOfScope = 2, check.NotJudged, nil, report.ComponentControl
+		},
+		"no published known deviation of " + string(q.ID): func(r *report.Report) {
+			r.Revision, r.Checks[at].KnownDeviation = 2, &report.Expectation{Requirement: q.ID, Universal: true}
+		},
+		"cannot be verified": func(r *report.Report) { r.Catalogue = "sha256:00" },
+		"report schema 1":    func(r *report.Report) { r.SchemaVersion = 1 },
 	}
 	for _, why := range []string{
 		"it is hard", "feature " + q.Feature + " is not claimed", "feature SCTP is not claimed", "profile " + string(q.Profile) + " is not claimed",
@@ -168,6 +174,25 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 	for name := range statedVerdicts {
 		if len(ofForeignFaces(Files{name: bytes.ReplaceAll(files[name], []byte("non-conformant"), []byte("conformant"))}, original)) == 0 {
 			t.Errorf("a changed verdict in %s was not detected", name)
+		}
+	}
+}
+
+func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
+	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.37.1/nftables": true} {
+		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
+		r.Revision = 2
+		if r.Summary.Checks.KnownDeviations == 0 || len(ofExcuses(r)) == 0 && spec.Published(r.Catalogue).Version <= lastRevision1 {
+			t.Errorf("%s: deviations that are not universal are accepted", path)
+		}
+		for i := range r.Checks {
+			if x := r.Checks[i].KnownDeviation; x != nil {
+				x.Universal = true
+			}
+		}
+		r.Candidate.DataPlane.Name = "another-proxy"
+		if findings, _ := VerifyResults(r, Suite{}); (len(findings) > 0) != wantRejected {
+			t.Errorf("%s: findings %q", path, findings)
 		}
 	}
 }

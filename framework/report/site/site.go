@@ -267,11 +267,11 @@ func (s *maker) overview() *overview {
 		o.Columns = append(o.Columns, e.Name())
 		byID[i] = e.Report.ByID()
 	}
-	for _, p := range spec.Default().Profiles() {
+	for _, p := range spec.Default().ClaimableProfiles() {
 		row, judged := profileRow{Name: p}, false
 		for i, e := range s.newest {
 			c := cell{Class: "na", Text: "–", Verdict: "not claimed", Column: o.Columns[i]}
-			for _, v := range e.Report.Profiles {
+			for _, v := range e.Report.ProfileStandings() {
 				if n := v.Requirements; v.Profile == p {
 					judged = true
 					c.Text, c.Verdict = fmt.Sprintf("%d/%d", n.Conformant, n.Binding()), string(v.Verdict)

@@ -1,0 +1,150 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
+)
+
+// Exemption says why a check is out of scope: one ordinary cluster cannot run it, so leaving it untested neither makes a
+// verdict "in part" nor withholds a certificate. A check that does run always counts.
+type Exemption string
+
+// The exemptions.
+const (
+	OtherServiceCIDR    Exemption = "service-cidr"    // the check is about a Service CIDR that the cluster does not have
+	OtherNodePortRange  Exemption = "node-port-range" // or about another node port range
+	OtherIPFamilies     Exemption = "ip-families"     // it needs dual-stack on a single-stack cluster, or the reverse
+	ThirdNode           Exemption = "three-nodes"
+	ComponentControl    Exemption = "control"         // of API servers, controllers, nodes, Pod status or the proxy's process
+	AfterKnownDeviation Exemption = "known-deviation" // it stopped where it also stops on Kubernetes
+)
+
+// exemptWithout are the capabilities that a cluster need not have.
+var exemptWithout = map[spec.Capability]Exemption{
+	spec.ChosenServiceCIDR: OtherServiceCIDR, spec.SmallServiceCIDR: OtherServiceCIDR,
+	spec.DualStack: OtherIPFamilies, spec.SingleStack: OtherIPFamilies,
+	spec.ThreeNodes: ThirdNode,
+
+	spec.RestartControlPlane: ComponentControl, spec.SeveralAPIServers: ComponentControl,
+	spec.RestartControllers: ComponentControl, spec.ServiceCIDRController: ComponentControl,
+	spec.OwnNodes: ComponentControl, spec.NarrowLinks: ComponentControl, spec.VirtualClock: ComponentControl, spec.PodObjects: ComponentControl,
+	spec.ProxyConfiguration: ComponentControl, spec.ProxyStops: ComponentControl,
+}
+
+// Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition
+// of the check, the candidate and the claim, and never from the reason that the result gives.
+func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
+	switch {
+	case r.Revision < scoped || !c.leftUntested():
+		return ""
+	case c.endedAtKnownDeviation() && c.KnownDeviation.Universal:
+		return AfterKnownDeviation
+	case c.Verdict != check.NotJudged:
+		return ""
+	}
+	for _, need := range d.Needs {
+		if r.doesWithout(need) {
+			return exemptWithout[need]
+		}
+	}
+	if !r.doesWithout(spec.ChosenServiceCIDR) {
+		return ""
+	}
+	nodePorts := spec.DefaultNodePorts.String()
+	if shared := r.Candidate.Shared; shared != nil {
+		nodePorts = shared.NodePorts
+	}
+	switch {
+	case d.FixedCIDRs && slices.Contains(d.ServiceCIDRs, c.ServiceCIDR) && !slices.Contains(r.ownCIDRs(), c.ServiceCIDR):
+		return OtherServiceCIDR
+	case d.NodePorts != "" && d.NodePorts != nodePorts:
+		return OtherNodePortRange
+	}
+	return ""
+}
+
+// doesWithout reports whether the candidate lacks a capability and need not have it.
+func (r *Report) doesWithout(need spec.Capability) bool {
+	what := &r.Candidate
+	if exemptWithout[need] == "" || what.Has(need) || what.SetupErrors[need] != "" {
+		return false
+	}
+	switch need {
+	case spec.DualStack:
+		return what.Has(spec.SingleStack) && !r.Selection.names(spec.FeatureDualStack)
+	case spec.SingleStack:
+		return what.Has(spec.DualStack)
+	default:
+		return true
+	}
+}
+
+// ownCIDRs returns the Service CIDRs of the clusters of the run. Those of a dual-stack cluster are joined by a comma.
+func (r *Report) ownCIDRs() (all []string) {
+	if r.Selection != nil {
+		all = slices.Clone(r.Selection.ServiceCIDRs)
+	}
+	if shared := r.Candidate.Shared; shared != nil {
+		all = append(all, shared.ServiceCIDRs)
+	}
+	return all
+}
+
+// leftUntested reports whether the check left one of its requirements untested.
+func (c *CheckVerdict) leftUntested() bool {
+	return slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged })
+}
+
+// exemptChecks marks the results that are out of scope. The marks are stored, like known deviations, so that reading a
+// report needs no index of its catalogue. Package bundle verifies them.
+func (r *Report) exemptChecks() {
+	var definitions map[string][]catalogues.Check
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		if !c.leftUntested() {
+			continue
+		}
+		if definitions == nil {
+			definitions = currentChecks()
+		}
+		for _, d := range definitions[c.Check] {
+			if c.OutOfScope == "" {
+				c.OutOfScope = r.Exemption(c, &d)
+			}
+		}
+	}
+}
+
+// currentChecks returns the checks that this process has declared, or else those of the binary's index.
+func currentChecks() map[string][]catalogues.Check {
+	declared := check.Declarations()
+	if len(declared) == 0 {
+		return catalogues.Lookup(spec.Digest(), nil).Checks
+	}
+	all := map[string][]catalogues.Check{}
+	for i := range declared {
+		all[declared[i].Name] = append(all[declared[i].Name], catalogues.CheckOf(&declared[i]))
+	}
+	return all
+}
+
+// exemptRequirements marks the untested requirements that no check in scope could have tested.
+func (r *Report) exemptRequirements() {
+	if r.Revision < scoped {
+		return
+	}
+	owed := map[spec.ID]bool{}
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		for _, id := range c.Requirements {
+			owed[id] = owed[id] || c.OutOfScope == "" && c.VerdictOn(id) == check.NotJudged
+		}
+	}
+	for i := range r.Requirements {
+		v := &r.Requirements[i]
+		v.OutOfScope = v.Verdict == check.NotJudged && !owed[v.ID]
+	}
+}

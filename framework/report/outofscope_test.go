@@ -1,0 +1,136 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
+)
+
+const ownCIDR = "10.96.0.0/16"
+
+// plainCluster is a disposable single-stack cluster with two workers.
+func plainCluster(more ...spec.Capability) candidate.Description {
+	return candidate.Description{
+		Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Shared: &candidate.SharedRanges{ServiceCIDRs: ownCIDR, NodePorts: "30000-32767"},
+		Capabilities: append([]spec.Capability{spec.SingleStack, spec.ExhaustibleRange, spec.DataPlane}, more...),
+	}
+}
+
+func TestWhatIsOutOfScope(t *testing.T) {
+	needs := func(all ...spec.Capability) catalogues.Check { return catalogues.Check{Needs: all} }
+	fixed := catalogues.Check{ServiceCIDRs: []string{ownCIDR, "10.96.0.0/27"}, FixedCIDRs: true}
+	for name, c := range map[string]struct {
+		check   catalogues.Check
+		cidr    string
+		has     []spec.Capability
+		claimed []spec.Profile
+		want    Exemption
+	}{
+		"no needs":                      {},
+		"DNS":                           {check: needs(spec.ClusterDNS)},
+		"API servers":                   {check: needs(spec.SeveralAPIServers), want: ComponentControl},
+		"API servers that it has":       {check: needs(spec.SeveralAPIServers), has: []spec.Capability{spec.SeveralAPIServers}},
+		"a third node":                  {check: needs(spec.DataPlane, spec.ThreeNodes), want: ThirdNode},
+		"a third node that it has":      {check: needs(spec.ThreeNodes), has: []spec.Capability{spec.ThreeNodes}},
+		"filling":                       {check: needs(spec.SmallServiceCIDR), want: OtherServiceCIDR},
+		"dual-stack":                    {check: needs(spec.DualStack), want: OtherIPFamilies},
+		"dual-stack, claimed by name":   {check: needs(spec.DualStack), claimed: []spec.Profile{spec.FeatureDualStack}},
+		"another CIDR":                  {check: fixed, cidr: "10.96.0.0/27", want: OtherServiceCIDR},
+		"another CIDR in the lab":       {check: fixed, cidr: "10.96.0.0/27", has: []spec.Capability{spec.ChosenServiceCIDR}},
+		"its own CIDR":                  {check: fixed, cidr: ownCIDR},
+		"a made-up CIDR":                {check: fixed, cidr: "192.0.2.0/24"},
+		"a check that runs on any CIDR": {check: catalogues.Check{ServiceCIDRs: fixed.ServiceCIDRs}, cidr: "10.96.0.0/27"},
+		"other node ports":              {check: catalogues.Check{NodePorts: "30000-30063"}, want: OtherNodePortRange},
+		"its own node ports":            {check: catalogues.Check{NodePorts: "30000-32767"}},
+	} {
+		r := &Report{Revision: scoped, Candidate: plainCluster(c.has...), Selection: &Selection{Profiles: c.claimed}}
+		v := &CheckVerdict{Result: on(c.cidr, unjudged(spec.AllocUnique, "a"))}
+		if got := r.Exemption(v, &c.check); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+		if got := r.Exemption(&CheckVerdict{Result: on(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
+			t.Errorf("%s: a failure is exempt: %s", name, got)
+		}
+		if r.Revision = countsNotApplicable; r.Exemption(v, &c.check) != "" {
+			t.Errorf("%s: exempt in a report of an earlier revision", name)
+		}
+	}
+}
+
+// mustOf returns a MUST requirement of a profile.
+func mustOf(p spec.Profile) spec.ID {
+	all := spec.Default().Requirements
+	return all[slices.IndexFunc(all, func(q spec.Requirement) bool { return q.Profile == p && q.Level == spec.Must })].ID
+}
+
+// restartCheck returns an untested result of a real check that needs to restart the API server.
+func restartCheck(t *testing.T) check.Result {
+	t.Helper()
+	for name, all := range currentChecks() {
+		if d := all[0]; d.Requirements[0] == spec.AllocRecordSurvivesRestart && slices.Contains(d.Needs, spec.RestartControlPlane) {
+			return check.Result{Suite: d.Suite, Check: name, Requirements: d.Requirements[:1], Verdict: check.NotJudged, Reason: "it cannot"}
+		}
+	}
+	t.Fatal("no such check")
+	return check.Result{}
+}
+
+func profileVerdict(r *Report, name spec.Profile) check.Verdict {
+	for _, p := range r.Profiles {
+		if p.Profile == name {
+			return p.Verdict
+		}
+	}
+	return ""
+}
+
+func TestOneClusterCompletesDistribution(t *testing.T) {
+	var passed []check.Result
+	for _, p := range spec.ProfileDistribution.Parts() {
+		passed = append(passed, result(mustOf(p), "a", check.Conformant))
+	}
+	exempt := restartCheck(t)
+	failed := exempt
+	failed.Verdict, failed.Reason, failed.Failure = check.NonConformant, "", &check.Failure{Message: "m"}
+	for name, c := range map[string]struct {
+		results []check.Result
+		want    check.Verdict
+	}{
+		"all that one cluster can show":     {append(slices.Clone(passed), exempt), check.Conformant},
+		"another check could have shown it": {append(slices.Clone(passed), exempt, unjudged(exempt.Requirements[0], "b")), InPart},
+		"the exempt check ran and failed":   {append(slices.Clone(passed), failed), check.NonConformant},
+		"a part is missing":                 {passed[:len(passed)-1], InPart},
+	} {
+		r := Build(Run{Candidate: plainCluster(), Selection: &Selection{Profiles: []spec.Profile{spec.ProfileDistribution}}}, c.results)
+		if got := profileVerdict(r, spec.ProfileDistribution); got != c.want || r.Verdict != c.want || len(r.Problems()) > 0 {
+			t.Errorf("%s: distribution is %s and the run %s, want %s; %v", name, got, r.Verdict, c.want, r.Problems())
+		}
+		if want := "all suites: distribution; IPv4 on Service CIDR " + ownCIDR; r.Overview().Scope != want {
+			t.Errorf("%s: the scope is %q, want %q", name, r.Overview().Scope, want)
+		}
+	}
+	r := Build(Run{Candidate: plainCluster(), Selection: &Selection{ClaimedSuites: []string{"proxy"}}}, passed)
+	if got := profileVerdict(r, spec.ProfileDistribution); got != "" {
+		t.Errorf("a proxy is %s as a distribution", got)
+	}
+}
+
+func TestAProfileIsNotConformantIfItsSubjectNeverRan(t *testing.T) {
+	results := []check.Result{result(spec.AllocUnique, "a", check.Conformant), result(spec.ProxyIPVSExits, "a", check.Conformant)}
+	r := Build(Run{Candidate: plainCluster(), Selection: &Selection{}}, results)
+	if got := profileVerdict(r, spec.ProfileIPVS); got != check.NotJudged || r.Verdict != check.Conformant || !strings.Contains(r.Overview().Scope, "except kube-proxy-ipvs") {
+		t.Errorf("without IPVS the profile is %s, the run %s, the scope %q", got, r.Verdict, r.Overview().Scope)
+	}
+	r = Build(Run{Candidate: plainCluster(), Selection: &Selection{Profiles: []spec.Profile{spec.ProfileCore, spec.ProfileIPVS}}}, results)
+	if r.Verdict != InPart || !slices.Equal(r.UntestedClaims(), []spec.Profile{spec.ProfileIPVS}) {
+		t.Errorf("claimed by name: %s, untested claims %v", r.Verdict, r.UntestedClaims())
+	}
+	if got := profileVerdict(Build(Run{Candidate: plainCluster(spec.IPVS)}, results), spec.ProfileIPVS); got != check.Conformant {
+		t.Errorf("with IPVS the profile is %s", got)
+	}
+}
