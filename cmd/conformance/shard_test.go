@@ -162,7 +162,7 @@ func decided(t *testing.T, folder string) []byte {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
 		if f := c.Failure; f != nil {
-			f.Message, f.Cases, f.Reproduce = "", nil, nil
+			f.Message, f.Cases, f.Reproduce, f.Offending, f.Transcript = "", nil, nil, nil, nil
 		}
 	}
 	data, err := json.MarshalIndent(r, "", "  ")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -23,7 +24,9 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		n.Pass(ctx, bound)
-		Converge(ctx, what, time.Nanosecond, demand)
+		if unmet := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
+			ginkgo.Fail(strings.Replace(unmet, "within "+patiently(time.Nanosecond).String(), "within "+bound.String(), 1))
+		}
 		return
 	}
 	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*Bounded(patiently(bound))) }

@@ -66,11 +66,12 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, random: seeded(d.Name + cidr),
-		journal: &journal{length: setup.Requests}, serial: &atomic.Int64{},
+		journal: &journal{}, serial: &atomic.Int64{},
 	}
 	if inUse(what) {
 		config.Wrap(cp.guard)
 	}
+	config.Wrap(cp.recording)
 	if cp.http, err = rest.HTTPClientFor(config); err != nil {
 		return nil, err
 	}
@@ -139,7 +140,7 @@ func (cp *ControlPlane) OfVersion(constraint string) bool {
 	return err == nil && admits(what.Version)
 }
 
-// Client is a typed client for objects other than Services. Its requests are not part of the reproduction.
+// Client is a typed client for objects other than Services.
 func (cp *ControlPlane) Client() apiclient.Interface { return cp.client }
 
 // Rand is a source of random numbers that depends on the run's seed and the check. It is not safe for concurrent use.
@@ -168,6 +169,7 @@ func (cp *ControlPlane) Name(prefix string) string {
 // Restart kills the API server and starts it again on the same storage (capability restart-control-plane), with other ranges if some are named.
 func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) {
 	ginkgo.GinkgoHelper()
+	cp.journal.obstruct("the check restarts the API server")
 	own, err := candidate.OwnServer(cp.lease)
 	if err == nil {
 		err = own.Restart(ctx, serviceCIDRs...)
@@ -222,6 +224,7 @@ func (cp *ControlPlane) live(lent string) {
 // It is for checks that need thousands. The caller must not change the object afterwards.
 func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
 	if store, ok := cp.lease.(candidate.IPAddressStore); ok && ctx.Err() == nil {
+		cp.journal.obstruct(tooManyRequests)
 		return store.StoreIPAddress(address)
 	}
 	_, err := candidate.Create(ctx, cp.client.NetworkingV1().IPAddresses(), address)

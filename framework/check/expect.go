@@ -91,6 +91,7 @@ func (n *Network) expect(ctx context.Context, what string, within time.Duration,
 	ginkgo.GinkgoHelper()
 	within = Bounded(n.Patiently(within))
 	outcomes, failed, held := n.await(ctx, what, within, cases)
+	n.noteProbes(what, within, cases, failed, outcomes)
 	if failed != nil {
 		n.fail(ctx, what, within, held, failed, outcomes)
 	}

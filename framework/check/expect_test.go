@@ -194,6 +194,7 @@ func (p *scriptedPlane) Access() candidate.Access { return candidate.Access{URL:
 func (p *scriptedPlane) ServiceCIDRs() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}
 }
+func (p *scriptedPlane) NodePorts() (first, last int) { return 30000, 32767 }
 func (p *scriptedPlane) Nodes() []candidate.Node {
 	return []candidate.Node{{Name: "node-0"}, {Name: "node-1"}, {Name: "node-2"}}
 }

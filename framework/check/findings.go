@@ -147,6 +147,7 @@ func (r *running) addFindings() {
 	}
 	failure := r.result.Failure
 	failure.Diagnosed, failure.Uses, failure.Reproduce = true, nil, nil
+	failure.Offending, failure.Transcript = nil, obstructed("the check finds the cause by comparing many generated scenarios")
 	for _, f := range r.findings {
 		if !slices.Contains(r.result.Requirements, f.Requirement) {
 			r.result.Requirements = append(slices.Clip(r.result.Requirements), f.Requirement)

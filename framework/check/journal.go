@@ -1,183 +1,266 @@
 package check
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
+	"bytes"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
+	"time"
+
+	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/transcript"
 )
 
-// journal keeps the last requests of a check, and what the DNS was asked where its answer is not the one demanded. So a failure can be repeated by hand.
+// journal records what a check does, so that a failure can be repeated without it. Recording is cheap: nothing is
+// decoded or formatted unless the check fails.
 type journal struct {
-	mu      sync.Mutex
-	entries []entry
-	next    int
-	length  int // how many are kept; 0 is journalLength
+	mu       sync.Mutex
+	entries  []*entry
+	serial   int           // of the latest entry
+	inFlight []*entry      // requests without a response yet
+	polling  time.Duration // the bound of the wait that is under way
+	mismatch mismatch
+	obstacle string // why no script can repeat the check
+	nodes    []candidate.Node
+	ended    bool
 }
 
+// entry is an API request, unless one of its last four fields is set.
 type entry struct {
-	server, method, target, contentType string
-	body                                []byte
-	question                            candidate.Question // to the DNS of the cluster, instead of a request
+	serial int
+	within time.Duration // how long the check was prepared to repeat it
+
+	server, method, target, contentType, accept string
+	body                                        []byte
+	getBody                                     func() (io.ReadCloser, error)
+	concurrent                                  bool
+	code                                        int // 0 without a response
+	header                                      http.Header
+	response                                    []byte
+
+	question candidate.Question // to the cluster DNS
+	pod      *podAction
+	probes   *probesSent
+	pause    time.Duration
 }
 
-const journalLength = 6
+// mismatch is the last response that a matcher rejected.
+type mismatch struct {
+	entry      *entry
+	message    string
+	conditions []transcript.Condition
+}
 
-func (j *journal) add(e entry) {
+// A journal that reaches maxEntries, which is enough to fill a /24, keeps only the entries at both ends.
+const (
+	maxEntries      = 640
+	keptAtEachEnd   = 64
+	tooManyRequests = "the check needs hundreds of requests or more"
+)
+
+// maxResponse is the size of the largest response that a journal holds on to, apart from the OpenAPI document.
+const maxResponse = 256 << 10
+
+func (j *journal) add(e entry) *entry {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	length := cmp.Or(j.length, journalLength)
-	if len(j.entries) < length {
-		j.entries = append(j.entries, e)
-		return
+	if j.ended {
+		return &e
 	}
-	j.entries[j.next] = e
-	j.next = (j.next + 1) % length
+	if len(j.entries) == maxEntries {
+		j.entries, j.obstacle = slices.Delete(j.entries, keptAtEachEnd, maxEntries-keptAtEachEnd), tooManyRequests
+	}
+	j.serial++
+	e.serial, e.within = j.serial, j.polling
+	j.entries = append(j.entries, &e)
+	return &e
 }
 
-// aside begins what is no step of the check, such as a control. The function that it returns ends it, and forgets its requests.
+// obstruct notes that the check does something that no script can repeat.
+func (j *journal) obstruct(reason string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.obstacle = reason
+}
+
+// end stops recording, so that cleanup is left out.
+func (j *journal) end() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.ended = true
+}
+
+// aside begins what is no step of the check, such as a control. The function that it returns ends it, and forgets all
+// of it but the pods, which later steps may use.
 func (j *journal) aside() (end func()) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	entries, next := slices.Clone(j.entries), j.next
+	start := j.serial
 	return func() {
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		j.entries, j.next = entries, next
+		j.entries = slices.DeleteFunc(j.entries, func(e *entry) bool { return e.serial > start && e.pod == nil })
 	}
 }
 
-// commands returns the requests, oldest first, as kubectl commands where kubectl can express them.
-func (j *journal) commands() []string {
+// polled wraps an assertion that is retried for a time. The journal forgets each attempt that changed nothing, except
+// the last, so that retries do not bury the cause of a failure.
+func polled(assertion func(gomega.Gomega), within time.Duration) func(gomega.Gomega) {
+	if current == nil || current.cp == nil {
+		return assertion
+	}
+	j, previous := current.cp.journal, -1
+	return func(g gomega.Gomega) {
+		previous = j.beginAttempt(previous, within)
+		defer j.endAttempt()
+		assertion(g)
+	}
+}
+
+// beginAttempt returns the serial number after which the attempt begins. previous is that of the attempt before, or -1.
+func (j *journal) beginAttempt(previous int, within time.Duration) int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	var out []string
-	for i := range j.entries {
-		out = append(out, j.entries[(j.next+i)%len(j.entries)].full())
+	if i := slices.IndexFunc(j.entries, func(e *entry) bool { return e.serial > previous }); previous >= 0 && i >= 0 && changesNothing(j.entries[i:]) {
+		j.entries = j.entries[:i]
 	}
-	return out
+	j.polling = within
+	return j.serial
 }
 
-// CommandOf is a request to this API server as a kubectl command, where kubectl can express it: for checks that show requests themselves.
-func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte, options ...RequestOption) string {
-	return (&entry{server: cp.server, method: method, target: targetOf(path, options), contentType: contentType, body: body}).full()
+func (j *journal) endAttempt() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.polling = 0
 }
 
-// full is the command, with the server where there are several.
-func (e *entry) full() string {
-	if e.server == "" {
-		return e.command()
-	}
-	return e.command() + " # through the " + e.server
-}
-
-// command is the request as a kubectl command, or for curl where kubectl has none; and a question for dig.
-func (e *entry) command() string {
-	if q := e.question; q.Name != "" {
-		return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
-	}
-	if command := e.asWritten(); command != "" {
-		return command
-	}
-	raw := fmt.Sprintf("--raw %s", quote([]byte(e.target)))
-	switch {
-	case e.method == http.MethodGet && len(e.body) == 0:
-		return "kubectl get " + raw
-	case e.method == http.MethodDelete && len(e.body) == 0:
-		return "kubectl delete " + raw
-	case e.method == http.MethodPost && isJSON(e.contentType):
-		return "kubectl create " + raw + " -f - <<<" + quote(e.body)
-	case e.method == http.MethodPut && isJSON(e.contentType):
-		return "kubectl replace " + raw + " -f - <<<" + quote(e.body)
-	}
-	command := fmt.Sprintf("curl -X %s %s", e.method, quote([]byte(proxied+e.target)))
-	if len(e.body) > 0 {
-		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, quote(e.body))
-	}
-	return command + " # requires a running kubectl proxy"
-}
-
-// proxied is where `kubectl proxy` serves the API.
-const proxied = "http://localhost:8001"
-
-func isJSON(contentType string) bool {
-	kind, _, _ := strings.Cut(contentType, ";")
-	return kind == "" || kind == "application/json"
-}
-
-// asWritten is a request for Services or EndpointSlices as people write it, and empty where that would not be the same request.
-func (e *entry) asWritten() string {
-	path, query, _ := strings.Cut(e.target, "?")
-	parts, resource := strings.Split(strings.Trim(path, "/"), "/"), "service"
-	if rest, of := strings.CutPrefix(path, "/apis/discovery.k8s.io/v1/"); of {
-		parts, resource = append([]string{"api", "v1"}, strings.Split(strings.Trim(rest, "/"), "/")...), "endpointslice"
-	}
-	if len(parts) < 5 || len(parts) > 7 || parts[0] != "api" || parts[2] != "namespaces" || parts[4] != resource+"s" {
-		return ""
-	}
-	values, err := url.ParseQuery(query)
-	if err != nil {
-		return ""
-	}
-	flags := " -n " + parts[3]
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		switch value := values.Get(key); {
-		case key == "dryRun" && value == "All":
-			flags += " --dry-run=server"
-		case key == "fieldManager":
-			flags += " --field-manager=" + value
-		case key == "fieldValidation":
-			flags += " --validate=" + strings.ToLower(value)
-		case key == "force" && value == "true":
-			flags += " --force-conflicts"
+// changesNothing reports whether the entries only read, are rejected, or delete what they created.
+func changesNothing(entries []*entry) bool {
+	created := 0
+	for _, e := range entries {
+		switch {
+		case e.pod != nil:
+			return false
+		case !e.writes() || e.code >= http.StatusBadRequest:
+		case e.method == http.MethodPost:
+			created++
+		case e.method == http.MethodDelete && created > 0:
+			created--
 		default:
-			return ""
+			return false
 		}
 	}
-	name := ""
-	if len(parts) > 5 {
-		name = " " + parts[5]
+	return created == 0
+}
+
+func (e *entry) writes() bool {
+	return e.method != "" && (&transcript.Request{Method: e.method, Target: e.target}).Writes()
+}
+
+// noteMismatch remembers which response a matcher rejected, and what it expected instead.
+func noteMismatch(actual any, message string, conditions []transcript.Condition) {
+	response, ok := actual.(Response)
+	if !ok || current == nil || current.cp == nil {
+		return
 	}
-	if len(parts) > 6 {
-		if parts[6] != "status" {
-			return ""
+	j := current.cp.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, e := range slices.Backward(j.entries) {
+		if e.code == response.Code && e.method+" "+e.target == response.Request && bytes.Equal(e.response, response.Body) {
+			j.mismatch = mismatch{e, message, conditions}
+			return
 		}
-		flags += " --subresource=status"
 	}
-	patches := map[string]string{"application/json-patch+json": "json", "application/merge-patch+json": "merge", "application/strategic-merge-patch+json": "strategic"}
+}
+
+// recording is a transport that writes the check's requests into its journal.
+func (cp *ControlPlane) recording(next http.RoundTripper) http.RoundTripper {
+	prefix := ""
+	if base, err := url.Parse(cp.base); err == nil {
+		prefix = strings.TrimSuffix(base.EscapedPath(), "/")
+	}
+	return &recordingTransport{cp, prefix, next}
+}
+
+type recordingTransport struct {
+	cp     *ControlPlane
+	prefix string // of all paths, if the API server is behind a gateway
+	next   http.RoundTripper
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) {
+	j := t.cp.journal
+	e := j.add(entry{
+		server: t.cp.server, method: q.Method, target: strings.TrimPrefix(q.URL.RequestURI(), t.prefix),
+		contentType: q.Header.Get("Content-Type"), accept: q.Header.Get("Accept"), getBody: q.GetBody,
+	})
+	j.sent(e)
+	response, err := t.next.RoundTrip(q)
+	if err != nil {
+		j.answered(e, &http.Response{}, nil)
+		return nil, err
+	}
+	if e.watches() {
+		j.answered(e, response, nil)
+		return response, nil
+	}
+	read := &bufferedBody{}
+	read.data, read.err = readBody(response)
+	response.Body.Close()
+	response.Body = read
+	j.answered(e, response, read.data)
+	return response, nil
+}
+
+func (e *entry) watches() bool {
+	return strings.Contains(e.target, "watch=") || strings.Contains(e.target, "/watch/")
+}
+
+func (j *journal) sent(e *entry) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, other := range j.inFlight {
+		e.concurrent, other.concurrent = true, true
+	}
+	j.inFlight = append(j.inFlight, e)
+}
+
+func (j *journal) answered(e *entry, response *http.Response, body []byte) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.inFlight = slices.DeleteFunc(j.inFlight, func(other *entry) bool { return other == e })
+	e.code, e.header = response.StatusCode, response.Header
+	if len(body) <= maxResponse || strings.HasPrefix(e.target, "/openapi/") {
+		e.response = body
+	}
+}
+
+// bufferedBody is a response body that was read to its end, or until err.
+type bufferedBody struct {
+	data   []byte
+	err    error
+	offset int
+}
+
+// Read implements io.Reader.
+func (b *bufferedBody) Read(p []byte) (int, error) {
+	n := copy(p, b.data[b.offset:])
+	b.offset += n
 	switch {
-	case e.method == http.MethodPost && name == "" && isJSON(e.contentType):
-		return "kubectl create" + flags + " -f - <<<" + quote(e.body)
-	case e.method == http.MethodPut && isJSON(e.contentType):
-		return "kubectl replace" + flags + " -f - <<<" + quote(e.body)
-	case e.method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
-		return "kubectl get " + resource + "s" + flags + " -o yaml"
-	case e.method == http.MethodGet && name != "":
-		return "kubectl get " + resource + flags + name + " -o yaml"
-	case e.method == http.MethodDelete && name != "" && len(e.body) == 0:
-		return "kubectl delete " + resource + flags + name
-	case e.method == http.MethodPatch && strings.HasPrefix(e.contentType, "application/apply-patch"):
-		return "kubectl apply --server-side" + flags + " -f - <<<" + quote(e.body)
-	case e.method == http.MethodPatch && patches[e.contentType] != "":
-		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.contentType] + " -p " + quote(e.body)
+	case b.offset < len(b.data):
+		return n, nil
+	case b.err != nil:
+		return n, b.err
 	}
-	return ""
+	return n, io.EOF
 }
 
-// longestBody is how many bytes of a request are shown. More is of no use to a reader, and a shell takes no word of 128
-// KiB.
-const longestBody = 16 << 10
-
-func quote(body []byte) string {
-	cut := ""
-	if n := len(body); n > longestBody {
-		body, cut = body[:longestBody], fmt.Sprintf(" # truncated: %d bytes in total", n)
-	}
-	return "'" + strings.ReplaceAll(string(body), "'", `'\''`) + "'" + cut
-}
+// Close implements io.Closer.
+func (*bufferedBody) Close() error { return nil }

@@ -1,9 +1,16 @@
 package check
 
 import (
+	"fmt"
 	"net/http"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/transcript"
 )
 
 func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {
@@ -39,28 +46,94 @@ func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {
 	}
 }
 
-func TestTheJournalKeepsTheLastRequests(t *testing.T) {
+func TestTheJournalKeepsTheSetupAndCollapsesLoops(t *testing.T) {
 	var j journal
-	for i := range journalLength + 2 {
-		j.add(entry{server: strings.Repeat("x", i), method: http.MethodGet, target: "/" + strings.Repeat("i", i)})
+	j.add(entry{method: http.MethodDelete, target: "/setup"})
+	j.add(entry{method: http.MethodGet, target: "/early"})
+	for i := range 100 {
+		j.add(entry{method: http.MethodDelete, target: fmt.Sprint("/fill-", i)})
 	}
-	commands := j.commands()
-	if len(commands) != journalLength || commands[0] != "kubectl get --raw '/ii' # through the xx" {
-		t.Errorf("got %q", commands)
+	j.add(entry{server: "second API server", method: http.MethodGet, target: "/late"})
+	want := []string{
+		"kubectl delete --raw '/setup'", "kubectl delete --raw '/fill-0'", "kubectl delete --raw '/fill-1'", "# and 98 more like it",
+		"kubectl get --raw '/late' # through the second API server",
+	}
+	if got := j.commands(maxCommands); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+	if got := j.commands(3); !slices.Equal(got, []string{want[0], "# more requests are left out", want[4]}) {
+		t.Errorf("with a limit of 3, got %q", got)
 	}
 }
 
-func TestTheJournalForgetsControls(t *testing.T) {
+func TestTheJournalIsBounded(t *testing.T) {
+	var j journal
+	for range 3 * maxEntries {
+		j.add(entry{method: http.MethodGet, target: "/"})
+	}
+	if len(j.entries) > maxEntries || j.entries[0].serial != 1 || j.transcript(false).Obstacle != tooManyRequests {
+		t.Errorf("%d entries from serial %d, obstacle %q", len(j.entries), j.entries[0].serial, j.obstacle)
+	}
+}
+
+func TestTheJournalForgetsRetriesThatChangedNothing(t *testing.T) {
+	var j journal
+	j.add(entry{method: http.MethodPatch, target: "/cause", code: http.StatusOK})
+	previous := -1
+	for i, code := range []int{http.StatusConflict, http.StatusCreated, http.StatusConflict, http.StatusConflict} {
+		previous = j.beginAttempt(previous, time.Second)
+		j.add(entry{method: http.MethodPost, target: fmt.Sprint("/attempt", i), code: code})
+		j.endAttempt()
+	}
+	var got []string
+	for _, step := range j.transcript(false).Steps {
+		got = append(got, fmt.Sprint(step.Request.Target, " ", step.Seconds))
+	}
+	if want := []string{"/cause 0", "/attempt1 1", "/attempt3 1"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheJournalForgetsControlsAndCleanup(t *testing.T) {
 	var j journal
 	add := func(name string) { j.add(entry{method: http.MethodGet, target: "/" + name}) }
 	add("step")
 	end := j.aside()
-	for range journalLength {
-		add("control")
-	}
+	add("control")
 	end()
 	add("next")
-	if got := strings.Join(j.commands(), "; "); got != "kubectl get --raw '/step'; kubectl get --raw '/next'" {
+	j.end()
+	add("cleanup")
+	if got := strings.Join(j.commands(maxCommands), "; "); got != "kubectl get --raw '/step'; kubectl get --raw '/next'" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestAProbeSaysWhichOutcomesAreCorrect(t *testing.T) {
+	pod := func(name, address string) candidate.Pod {
+		return candidate.Pod{PodName: candidate.PodName{Name: name}, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr(address)}}
+	}
+	a, b, client := pod("a", "10.0.0.1"), pod("b", "10.0.0.2"), pod("client", "10.0.0.3")
+	world := &probedWorld{pods: []candidate.Pod{a, b, client}}
+	by := func(p candidate.Pod) candidate.Outcome {
+		return candidate.Outcome{Result: candidate.Answered, Pod: p.PodName, PodPort: BackendPort, Source: netip.MustParseAddrPort("10.9.9.9:1")}
+	}
+	for _, c := range []struct {
+		want     Want
+		observed []candidate.Outcome
+		allowed  string
+		spread   transcript.Spread
+	}{
+		{AnsweredBy(a), inTurns(3, by(b)), "a:8080", ""},
+		{ConnectionRefused(), inTurns(2, candidate.Outcome{Result: candidate.Dropped}), "refused unreachable", ""},
+		{AllOf(AnsweredBy(a), SeenFrom(client.Addresses[0])), inTurns(3, by(a)), "a:8080:preserved", ""},
+		{AnsweredByEach(a, b), inTurns(40, by(a)), "a:8080 b:8080", transcript.EachPod},
+		{AlwaysBySame(a, b), inTurns(40, by(a), by(b)), "a:8080 b:8080", transcript.OnePod},
+		{Evenly(a, b), inTurns(400, by(a), by(a), by(a), by(a), by(b)), "", ""}, // only statistics can tell
+	} {
+		p, ok := world.probe(&Case{From: FromPod(client), To: netip.MustParseAddrPort("10.96.0.9:80"), Want: c.want}, c.observed, true)
+		if ok != (c.allowed != "") || ok && (strings.Join(p.Allowed, " ") != c.allowed || p.Spread != c.spread) {
+			t.Errorf("%s: got %+v, %t", c.want.Text, p, ok)
+		}
 	}
 }

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/internal/transcript"
 )
 
 // matcher is a demand on one value: meets decides, wanted says what is demanded.
@@ -16,6 +19,8 @@ type matcher struct {
 	wanted string
 	meets  func(actual any) (bool, string, error) // with the observation for the failure message
 	seen   string
+	// conditions say what meets does in a form that a script can evaluate. Only matchers of responses have them.
+	conditions []transcript.Condition
 }
 
 func (m *matcher) Match(actual any) (ok bool, err error) {
@@ -23,14 +28,30 @@ func (m *matcher) Match(actual any) (ok bool, err error) {
 	return ok, err
 }
 
-func (m *matcher) FailureMessage(any) string { return "expected " + m.wanted + "\nobserved " + m.seen }
-
-func (m *matcher) NegatedFailureMessage(any) string {
-	return "did not expect " + m.wanted + "\nobserved " + m.seen
+func (m *matcher) FailureMessage(actual any) string {
+	message := "expected " + m.wanted + "\nobserved " + m.seen
+	noteMismatch(actual, message, m.conditions)
+	return message
 }
 
-func onResponse(wanted string, meets func(Response) bool) types.GomegaMatcher {
-	return &matcher{wanted: wanted, meets: func(actual any) (bool, string, error) {
+func (m *matcher) NegatedFailureMessage(actual any) string {
+	message := "did not expect " + m.wanted + "\nobserved " + m.seen
+	if len(m.conditions) == 1 {
+		noteMismatch(actual, message, []transcript.Condition{m.conditions[0].Not()})
+	}
+	return message
+}
+
+func is(subject string, value any) transcript.Condition {
+	return transcript.Condition{Subject: subject, Operator: transcript.Is, Value: fmt.Sprint(value)}
+}
+
+func matches(subject, pattern string) transcript.Condition {
+	return transcript.Condition{Subject: subject, Operator: transcript.Matches, Value: pattern}
+}
+
+func onResponse(wanted string, meets func(Response) bool, conditions ...transcript.Condition) types.GomegaMatcher {
+	return &matcher{wanted: wanted, conditions: conditions, meets: func(actual any) (bool, string, error) {
 		a, ok := actual.(Response)
 		if !ok {
 			return false, "", fmt.Errorf("this matcher expects a check.Response, not a %T", actual)
@@ -41,41 +62,44 @@ func onResponse(wanted string, meets func(Response) bool) types.GomegaMatcher {
 
 // BeAccepted demands that the request succeeded.
 func BeAccepted() types.GomegaMatcher {
-	return onResponse("the request to be accepted", Response.Accepted)
+	return onResponse("the request to be accepted", Response.Accepted, matches(transcript.Status, "^2"))
 }
 
 // BeRefused demands that the server refused the request as the client's fault: a code from 400 to 499 with a Status.
 func BeRefused() types.GomegaMatcher {
 	return onResponse("the request to be rejected (4xx)", func(a Response) bool {
 		return a.Code >= 400 && a.Code < 500 && a.Status != nil
-	})
+	}, matches(transcript.Status, "^4"), is(".kind", "Status"))
 }
 
 // BeRefusedWith demands a refusal with exactly this code and reason.
 func BeRefusedWith(code int, reason metav1.StatusReason) types.GomegaMatcher {
 	return onResponse(fmt.Sprintf("the request to be rejected with %d %s", code, reason), func(a Response) bool {
 		return a.Code == code && a.Status != nil && a.Status.Reason == reason
-	})
+	}, is(transcript.Status, code), is(".reason", reason))
 }
 
 // BeInvalid demands a refusal with 422 Invalid that names one of the fields as a cause. "spec.ports" does not stand for
 // "spec.ports[0]"; no field at all accepts any cause.
 func BeInvalid(fields ...string) types.GomegaMatcher {
 	wanted := "the request to be rejected with 422 Invalid"
+	conditions := []transcript.Condition{is(transcript.Status, "422"), is(".reason", metav1.StatusReasonInvalid)}
 	if len(fields) > 0 {
 		wanted += " at " + strings.Join(fields, " or ")
+		anyField := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(fields, "\n")), "\n", "|")
+		conditions = append(conditions, matches(".details.causes[*].field", "(^| )("+anyField+")( |$)"))
 	}
 	return onResponse(wanted, func(a Response) bool {
 		return a.Code == http.StatusUnprocessableEntity && a.Status != nil && a.Status.Reason == metav1.StatusReasonInvalid &&
 			(len(fields) == 0 || slices.ContainsFunc(a.Fields(), func(f string) bool { return slices.Contains(fields, f) }))
-	})
+	}, conditions...)
 }
 
 // BeExhausted demands the response of a server whose range is full: a refusal (4xx or 500 InternalError) that is a Status.
 func BeExhausted() types.GomegaMatcher {
 	return onResponse("the request to be rejected because the range is full", func(a Response) bool {
 		return a.Code >= 400 && a.Code <= 500 && a.Status != nil && a.Status.Status == metav1.StatusFailure
-	})
+	}, matches(transcript.Status, "^(4..|500)$"), is(".status", metav1.StatusFailure))
 }
 
 // Fields are the fields that a refusal names as causes.
@@ -93,7 +117,7 @@ func (a Response) Fields() []string {
 func Warn(text string) types.GomegaMatcher {
 	return onResponse(fmt.Sprintf("a warning with %q", text), func(a Response) bool {
 		return slices.ContainsFunc(a.Warnings, func(w string) bool { return strings.Contains(w, text) })
-	})
+	}, matches(transcript.Warnings, regexp.QuoteMeta(strings.ReplaceAll(text, `"`, `\"`))))
 }
 
 // Band is one of the two parts of a Service range.

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
@@ -11,6 +12,7 @@ import (
 // was handed out twice"). What is in other words stays as it is.
 func plainMessage(message string) string {
 	message = retried.ReplaceAllString(message, "$1 (at $2):\n")
+	message = fieldMismatch.ReplaceAllString(message, "field $1")
 	lines := strings.Split(message, "\n")
 	for i, l := range lines {
 		said := strings.TrimSpace(strings.Join(lines[:i], "\n"))
@@ -26,10 +28,11 @@ func plainMessage(message string) string {
 			case demand == "to be false" && said != "":
 				return "expected that this does not happen\nobserved that " + said
 			}
-			if value, equal := strings.CutPrefix(demand, "to equal "); equal {
+			if value, equal := strings.CutPrefix(demand, "to equal"); equal {
+				value, observed = differingFields(strings.TrimSpace(value), observed)
 				return described(said, value, observed)
 			}
-			return described(said, "it "+demand, observed)
+			return described(said, cmp.Or(plainDemands[demand], "it "+compact(demand)), compact(observed))
 		case "Unexpected error:":
 			text, demand := indented(lines[i+1:])
 			if demand != "occurred" {
@@ -44,6 +47,47 @@ func plainMessage(message string) string {
 
 // retried is what Gomega says before the message of the last look.
 var retried = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\n?The function passed to Eventually failed at (?:\S*/)?([^/\s]+/[^/\s]+:\d+) with:\n`)
+
+// fieldMismatch is what Gomega says before the message about a field of a struct.
+var fieldMismatch = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
+
+// plainDemands name the expected value where Gomega describes it.
+var plainDemands = map[string]string{"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value"}
+
+// unsetField is a line of Gomega's dump of a struct that says nothing.
+var unsetField = regexp.MustCompile(`(?m)^ *\w+: (nil|""|0|false|\[\]|\{\}),\n`)
+
+// compact puts Gomega's dump of a value on one line, without the fields that are not set.
+func compact(dump string) string {
+	if !strings.Contains(dump, ",\n") {
+		return dump
+	}
+	line := strings.Join(strings.Fields(unsetField.ReplaceAllString(dump, "")), " ")
+	return strings.NewReplacer("{ ", "{", "[ ", "[", ", }", "}", ", ]", "]").Replace(line)
+}
+
+// differingFields reduces Gomega's dumps of two structs to the top-level fields in which they differ.
+func differingFields(expected, observed string) (string, string) {
+	wanted, seen := topLevelField.FindAllString(expected+"\n", -1), topLevelField.FindAllString(observed+"\n", -1)
+	var left, right []string
+	for i := 0; len(wanted) == len(seen) && i < len(wanted); i++ {
+		if wanted[i] != seen[i] {
+			left, right = append(left, fieldText(wanted[i])), append(right, fieldText(seen[i]))
+		}
+	}
+	if len(left) == 0 {
+		return compact(expected), compact(observed)
+	}
+	return strings.Join(left, ", "), strings.Join(right, ", ")
+}
+
+// topLevelField matches a field of the outermost struct of a dump, with the lines that continue it.
+var topLevelField = regexp.MustCompile(`(?m)^ {4}\w+: .*\n(?: {5}.*\n| {4}[\]}].*\n)*`)
+
+func fieldText(field string) string {
+	name, value, _ := strings.Cut(strings.TrimSpace(field), ": ")
+	return name + ": " + strings.TrimSuffix(compact(value), ",")
+}
 
 // typed is the type that Gomega puts before a value.
 var typed = regexp.MustCompile(`(?m)^(\s*)<[^<>\n]*(?:<[^<>\n]*>[^<>\n]*)*>: ?`)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 )
 
 func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
@@ -25,7 +26,11 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 		{func() { g.Expect("10.96.0.1").To(gomega.Equal("10.96.0.2"), "the address") },
 			"the address\nexpected 10.96.0.2\nobserved 10.96.0.1"},
 		{func() { g.Expect(&five).To(gomega.HaveValue(gomega.Equal(int32(4)))) }, "expected 4\nobserved 5"},
-		{func() { g.Expect("").NotTo(gomega.BeEmpty()) }, "expected it not to be empty\nobserved nothing"},
+		{func() { g.Expect("").NotTo(gomega.BeEmpty()) }, "expected a value\nobserved nothing"},
+		{func() { g.Expect(corev1.ServicePort{}).To(gomega.HaveField("Name", "http"), "spec.ports[0]") }, "spec.ports[0]\nfield Name\nexpected http\nobserved nothing"},
+		{func() {
+			g.Expect(corev1.ServiceSpec{Type: "NodePort", ClusterIP: "None"}).To(gomega.Equal(corev1.ServiceSpec{Type: "ClusterIP", ClusterIP: "None", Ports: []corev1.ServicePort{{Port: 80}}}))
+		}, `expected Ports: [{Port: 80, TargetPort: {Type: 0, IntVal: 0, StrVal: ""}}], Type: "ClusterIP"` + "\n" + `observed Ports: nil, Type: "NodePort"`},
 		{func() { g.Expect([]string{"a"}).To(gomega.ContainElement("b")) }, "expected it to contain element matching b\nobserved [\"a\"]"},
 		{func() {
 			g.Expect(fmt.Errorf("create: %w", errors.New("no route"))).NotTo(gomega.HaveOccurred(), "the Service")
@@ -34,7 +39,7 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 		{func() {
 			g.Eventually(context.Background(), func(g gomega.Gomega) { g.Expect(3).To(gomega.Equal(4), "the count") }).
 				WithTimeout(time.Millisecond).Should(gomega.Succeed(), "the Service is served within 30s")
-		}, "the Service is served within 30s (at check/message_test.go:35):\nthe count\nexpected 4\nobserved 3"},
+		}, "the Service is served within 30s (at check/message_test.go:40):\nthe count\nexpected 4\nobserved 3"},
 		{func() { g.Expect(Response{Code: 200}).To(BeRefused()) }, BeRefused().FailureMessage(nil) + Response{Code: 200}.String()},
 	} {
 		if c.demand(); got != c.want {

@@ -2,9 +2,7 @@ package check
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -19,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/transcript"
 )
 
 // Network is what a check sees of the data plane under test. It has nodes, the pods that it starts on them, clients,
@@ -69,6 +68,7 @@ func (n *Network) Plane() candidate.DataPlane { return n.plane }
 // OwnNodes is what starts and ends the proxies of nodes that AddNode has made, and interferes with them. The check does not apply where nothing does.
 func (n *Network) OwnNodes() candidate.NodeOwner {
 	ginkgo.GinkgoHelper()
+	n.journal.obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
 	own, err := candidate.OwnNodes(n.plane)
 	mustOffer(err, "get dedicated nodes")
 	return own
@@ -81,6 +81,7 @@ func (n *Network) Aside() (end func()) { return n.journal.aside() }
 // WithoutControllers does something while no endpoint controller runs, and starts them again. It must be short, for all checks share them.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
+	n.journal.obstruct("the check restarts the endpoint controllers")
 	own, err := candidate.OwnControllers(n.plane)
 	mustOffer(err, "stop the endpoint controllers")
 	mustOffer(own.StopControllers(ctx), "stop the endpoint controllers")
@@ -155,6 +156,7 @@ func (n *Network) Start(ctx context.Context, pod candidate.Pod) candidate.Pod {
 	pod.AnyName = pod.AnyName && !pod.Unready && !pod.HostNetwork && pod.Hostname == "" && pod.Subdomain == "" && pod.Variables == nil && !pod.WithoutServiceLinks
 	started, err := n.plane.StartPod(ctx, pod)
 	mustOffer(err, "start pod %s", pod.PodName)
+	n.notePod(transcript.Start, started)
 	n.mu.Lock()
 	n.pods = append(n.pods, started)
 	n.mu.Unlock()
@@ -200,6 +202,7 @@ func (n *Network) borrow(ctx context.Context, node string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	lent, err := n.plane.LendPod(ctx, node, defaultPorts)
 	mustOffer(err, "get a shared pod on %s", node)
+	n.notePod(transcript.Start, lent)
 	n.mu.Lock()
 	n.pods, n.lent[lent.PodName] = append(n.pods, lent), true
 	n.mu.Unlock()
@@ -216,12 +219,14 @@ func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 		Abort("the check sets the readiness of terminating pod %s, which may come from the shared pool; start the pod with an explicit name", pod.PodName)
 	}
 	n.shots.changing()
+	n.noteReadiness(pod, ready)
 	mustOffer(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
 }
 
 // AnswerReadiness lets the pod pass its readiness probe from now on, or fail it, and does not wait for what follows.
 func (n *Network) AnswerReadiness(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
+	n.noteReadiness(pod, ready)
 	mustOffer(n.plane.AnswerReadiness(ctx, pod.PodName, ready), "set the readiness probe result of pod %s", pod.PodName)
 }
 
@@ -245,6 +250,7 @@ func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 	n.ending[pod.PodName] = true
 	n.mu.Unlock()
 	n.shots.changing()
+	n.notePod(transcript.Terminate, pod)
 	mustOffer(n.plane.Terminate(ctx, pod.PodName), "terminate pod %s", pod.PodName)
 }
 
@@ -253,6 +259,7 @@ func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forget(pod)
 	n.shots.changing()
+	n.notePod(transcript.Kill, pod)
 	mustOffer(n.plane.Kill(ctx, pod.PodName), "kill pod %s", pod.PodName)
 }
 
@@ -261,6 +268,7 @@ func (n *Network) Remove(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forget(pod)
 	n.shots.changing()
+	n.notePod(transcript.Remove, pod)
 	mustOffer(n.plane.Remove(ctx, pod.PodName), "remove pod %s", pod.PodName)
 }
 
@@ -297,6 +305,7 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
 	Must(n.plane.Pass(ctx, d))
 	n.shots.passed(d, true)
+	n.journal.add(entry{pause: d})
 }
 
 // pause is Pass between two looks at what is waited for.
@@ -362,7 +371,6 @@ func (n *Network) Slice(svc *corev1.Service, pods ...candidate.Pod) *discoveryv1
 // CreateSlice creates a hand-made EndpointSlice.
 func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
-	n.showSlice(http.MethodPost, s)
 	created, err := candidate.Create(ctx, n.slicesOf(s), s)
 	Must(err)
 	return created
@@ -372,7 +380,6 @@ func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	n.shots.changing()
-	n.showSlice(http.MethodPut, s)
 	updated, err := candidate.Update(ctx, n.slicesOf(s), s)
 	Must(err)
 	return updated
@@ -382,23 +389,7 @@ func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
 	n.shots.changing()
-	n.showSlice(http.MethodDelete, s)
 	Must(candidate.Delete(ctx, n.slicesOf(s), s.Name, metav1.DeleteOptions{}))
-}
-
-// showSlice puts a request for a hand-made EndpointSlice beside those of the check, without what the server adds.
-func (n *Network) showSlice(method string, s *discoveryv1.EndpointSlice) {
-	e := entry{server: n.server, method: method, target: "/apis/discovery.k8s.io/v1/namespaces/" + s.Namespace + "/endpointslices"}
-	if method != http.MethodPost {
-		e.target += "/" + s.Name
-	}
-	if method != http.MethodDelete {
-		e.body, _ = json.Marshal(&discoveryv1.EndpointSlice{ // of plain values
-			TypeMeta:   metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"},
-			ObjectMeta: metav1.ObjectMeta{Name: s.Name, Labels: s.Labels}, AddressType: s.AddressType, Endpoints: s.Endpoints, Ports: s.Ports,
-		})
-	}
-	n.journal.add(e)
 }
 
 // slicesOf are those of the namespace of a slice.

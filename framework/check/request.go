@@ -257,7 +257,6 @@ func makesLoadBalancer(body []byte, options []RequestOption) bool {
 
 func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType string, body []byte, options []RequestOption) (Response, error) {
 	target := targetOf(path, options)
-	cp.journal.add(entry{server: cp.server, method: method, target: target, contentType: contentType, body: body})
 	request, err := http.NewRequestWithContext(ctx, method, cp.base+target, bytes.NewReader(body))
 	if err != nil {
 		return Response{}, err
@@ -288,6 +287,9 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 
 // readBody reads a response into a buffer that starts at the announced length.
 func readBody(response *http.Response) ([]byte, error) {
+	if read, ok := response.Body.(*bufferedBody); ok {
+		return read.data, read.err
+	}
 	body := bytes.NewBuffer(make([]byte, 0, min(max(response.ContentLength, 0), 1<<20)+bytes.MinRead))
 	_, err := body.ReadFrom(response.Body)
 	return body.Bytes(), err

@@ -183,6 +183,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	if err != nil {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
 	}
+	defer cp.journal.end()
 	if d.Traffic {
 		net := newNetwork(cp, plane, what)
 		net.ownNodes = d.nodesOfItsOwn()
@@ -405,7 +406,7 @@ func judge(report ginkgo.SpecReport) {
 			})
 		}
 		if current.cp != nil {
-			r.Failure.Reproduce = current.cp.journal.commands()
+			current.cp.describeFailure(r.Failure, current.declared, r.ServiceCIDR)
 		}
 		current.addFindings()
 	}
@@ -413,7 +414,7 @@ func judge(report ginkgo.SpecReport) {
 		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.words(shots), Timeline: t})
 	}
 	if setup.Requests > 0 && current.cp != nil {
-		r.Requests = current.cp.journal.commands()
+		r.Requests = current.cp.journal.commands(setup.Requests)
 	}
 	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: r.Verdict == Unknown && r.Reason != Interrupted && current.transient})
 	current = nil
@@ -469,6 +470,7 @@ func Converge(ctx context.Context, what string, within time.Duration, demand fun
 func converge(ctx context.Context, what string, within time.Duration, more func() time.Duration, demand func(g gomega.Gomega)) (unmet string) {
 	ginkgo.GinkgoHelper()
 	within = Bounded(patiently(within))
+	demand = polled(demand, within)
 	bound, left, polling := within, within, patiently(pollInterval)
 	if onVirtualClock() { // nothing happens by itself there: a demand that waits lets time pass
 		bound, left, polling = min(within, virtualBound), min(within, eagerFor), virtualPolling

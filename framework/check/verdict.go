@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/transcript"
 )
 
 // Verdict is what a check says of a candidate.
@@ -74,8 +75,12 @@ type Failure struct {
 	// Cases are what a demand on traffic expected and observed, with those first that are not met. They are at most 40,
 	// and each stands for all that fared alike.
 	Cases []CaseSeen `json:"cases,omitempty"`
-	// Reproduce are kubectl commands that repeat the last requests before the failure.
+	// Reproduce are the requests before the failure as kubectl commands, without retries and repetitions.
 	Reproduce []string `json:"reproduce,omitempty"`
+	// Offending is the request whose response was wrong, as a kubectl command. A read follows the write that it observes.
+	Offending []string `json:"offending,omitempty"`
+	// Transcript is what `conformance report defect --script` makes a script from. Its Go type is not a stable API.
+	Transcript *transcript.Transcript `json:"transcript,omitempty"`
 }
 
 // CaseSeen is what clients met at destinations.

@@ -1,0 +1,139 @@
+package check
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// CommandOf is a request to this API server as a kubectl command, where kubectl can express it: for checks that show requests themselves.
+func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte, options ...RequestOption) string {
+	return (&entry{server: cp.server, method: method, target: targetOf(path, options), contentType: contentType, body: body}).full()
+}
+
+// full is the command, with the server where there are several.
+func (e *entry) full() string {
+	if e.server == "" {
+		return e.command()
+	}
+	return e.command() + " # through the " + e.server
+}
+
+// command is the request as a kubectl command, or for curl where kubectl has none; and a question for dig.
+func (e *entry) command() string {
+	if q := e.question; q.Name != "" {
+		return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
+	}
+	if name := createdName.FindSubmatch(e.body); name != nil && e.createsNamespace() {
+		return "kubectl create namespace " + string(name[1])
+	}
+	if command := e.asWritten(); command != "" {
+		return command
+	}
+	raw := fmt.Sprintf("--raw %s", quote([]byte(e.target)))
+	switch {
+	case e.method == http.MethodGet && len(e.body) == 0:
+		return "kubectl get " + raw
+	case e.method == http.MethodDelete && len(e.body) == 0:
+		return "kubectl delete " + raw
+	case e.method == http.MethodPost && isJSON(e.contentType):
+		return "kubectl create " + raw + " -f - <<<" + quote(e.body)
+	case e.method == http.MethodPut && isJSON(e.contentType):
+		return "kubectl replace " + raw + " -f - <<<" + quote(e.body)
+	}
+	command := fmt.Sprintf("curl -X %s %s", e.method, quote([]byte(proxied+e.target)))
+	if len(e.body) > 0 {
+		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, quote(e.body))
+	}
+	return command + " # requires a running kubectl proxy"
+}
+
+// createdName finds the name in the JSON of an object.
+var createdName = regexp.MustCompile(`"metadata":\{"name":"([a-z0-9-]+)"`)
+
+func (e *entry) createsNamespace() bool {
+	return e.method == http.MethodPost && e.target == "/api/v1/namespaces"
+}
+
+// proxied is where `kubectl proxy` serves the API.
+const proxied = "http://localhost:8001"
+
+func isJSON(contentType string) bool {
+	kind, _, _ := strings.Cut(contentType, ";")
+	return kind == "" || kind == "application/json"
+}
+
+// asWritten is a request for Services or EndpointSlices as people write it, and empty where that would not be the same request.
+func (e *entry) asWritten() string {
+	path, query, _ := strings.Cut(e.target, "?")
+	parts, resource := strings.Split(strings.Trim(path, "/"), "/"), "service"
+	if rest, of := strings.CutPrefix(path, "/apis/discovery.k8s.io/v1/"); of {
+		parts, resource = append([]string{"api", "v1"}, strings.Split(strings.Trim(rest, "/"), "/")...), "endpointslice"
+	}
+	if len(parts) < 5 || len(parts) > 7 || parts[0] != "api" || parts[2] != "namespaces" || parts[4] != resource+"s" {
+		return ""
+	}
+	values, err := url.ParseQuery(query)
+	if err != nil {
+		return ""
+	}
+	flags := " -n " + parts[3]
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		switch value := values.Get(key); {
+		case key == "dryRun" && value == "All":
+			flags += " --dry-run=server"
+		case key == "fieldManager":
+			flags += " --field-manager=" + value
+		case key == "fieldValidation":
+			flags += " --validate=" + strings.ToLower(value)
+		case key == "force" && value == "true":
+			flags += " --force-conflicts"
+		default:
+			return ""
+		}
+	}
+	name := ""
+	if len(parts) > 5 {
+		name = " " + parts[5]
+	}
+	if len(parts) > 6 {
+		if parts[6] != "status" {
+			return ""
+		}
+		flags += " --subresource=status"
+	}
+	patches := map[string]string{"application/json-patch+json": "json", "application/merge-patch+json": "merge", "application/strategic-merge-patch+json": "strategic"}
+	switch {
+	case e.method == http.MethodPost && name == "" && isJSON(e.contentType):
+		return "kubectl create" + flags + " -f - <<<" + quote(e.body)
+	case e.method == http.MethodPut && isJSON(e.contentType):
+		return "kubectl replace" + flags + " -f - <<<" + quote(e.body)
+	case e.method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
+		return "kubectl get " + resource + "s" + flags + " -o yaml"
+	case e.method == http.MethodGet && name != "":
+		return "kubectl get " + resource + flags + name + " -o yaml"
+	case e.method == http.MethodDelete && name != "" && len(e.body) == 0:
+		return "kubectl delete " + resource + flags + name
+	case e.method == http.MethodPatch && strings.HasPrefix(e.contentType, "application/apply-patch"):
+		return "kubectl apply --server-side" + flags + " -f - <<<" + quote(e.body)
+	case e.method == http.MethodPatch && patches[e.contentType] != "":
+		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.contentType] + " -p " + quote(e.body)
+	}
+	return ""
+}
+
+// longestBody is how many bytes of a request are shown. More is of no use to a reader, and a shell takes no word of 128
+// KiB.
+const longestBody = 16 << 10
+
+func quote(body []byte) string {
+	cut := ""
+	if n := len(body); n > longestBody {
+		body, cut = body[:longestBody], fmt.Sprintf(" # truncated: %d bytes in total", n)
+	}
+	return "'" + strings.ReplaceAll(string(body), "'", `'\''`) + "'" + cut
+}

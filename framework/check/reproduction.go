@@ -1,0 +1,244 @@
+package check
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/transcript"
+)
+
+// This file turns the journal of a failed check into the parts of a Failure that say how to reproduce it.
+
+// Bounds of what a failure stores.
+const (
+	maxCommands    = 30
+	wholeResponses = 8 // the last ones; earlier responses are abridged
+	maxRequestSize = 1 << 20
+)
+
+// describeFailure sets the commands, the offending request and the transcript of a failure that has its message.
+func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR string) {
+	j := cp.journal
+	f.Reproduce = j.commands(maxCommands)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !strings.Contains(f.Message, j.mismatch.message) {
+		j.mismatch = mismatch{} // a later attempt passed
+	}
+	f.Offending = j.offending(f.Message, d.Traffic)
+	if f.Transcript = j.transcript(d.Traffic); f.Transcript.Obstacle != "" {
+		return
+	}
+	t := f.Transcript
+	t.Namespaces, t.Disruptive = cp.spaces, d.disruptive != ""
+	t.Versions = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(d.versions))), func(v string) bool { return v == "" })
+	for _, cidr := range cp.lease.ServiceCIDRs() {
+		t.ServiceCIDRs = append(t.ServiceCIDRs, cidr.String())
+	}
+	if first, last := cp.lease.NodePorts(); first > 0 {
+		t.NodePorts = spec.PortRange{First: first, Last: last}.String()
+	}
+	switch {
+	case d.exclusive:
+		t.Needs = transcript.EmptyRanges
+	case serviceCIDR != "":
+		t.Needs = transcript.SameRanges
+	case slices.Contains(d.needs, spec.DualStack) || slices.Contains(d.needs, spec.SingleStack):
+		t.Needs = transcript.SameFamilies
+	}
+}
+
+// decode fetches the request's body, and converts what a typed client sent and received to JSON.
+func (e *entry) decode() {
+	if e.getBody != nil {
+		if body, err := e.getBody(); err == nil {
+			e.body, _ = io.ReadAll(body) // from memory
+		}
+		e.getBody = nil
+	}
+	if !strings.HasPrefix(e.accept, runtime.ContentTypeProtobuf+",") && e.accept != "application/json, */*" {
+		return
+	}
+	e.accept, e.response = "", protobufToJSON(e.response)
+	if e.header != nil {
+		e.header = http.Header{"Warning": e.header.Values("Warning")}
+	}
+	if e.contentType == runtime.ContentTypeProtobuf {
+		e.contentType, e.body = runtime.ContentTypeJSON, protobufToJSON(e.body)
+	}
+	if e.method == http.MethodDelete && bytes.Count(e.body, []byte(":")) <= 2 { // options with only a kind and an API version
+		e.contentType, e.body = "", nil
+	}
+}
+
+// protobufToJSON returns anything but an object in protobuf as it is.
+func protobufToJSON(data []byte) []byte {
+	object, kind, err := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme()).Decode(data, nil, nil)
+	if err != nil {
+		return data
+	}
+	object.GetObjectKind().SetGroupVersionKind(*kind)
+	converted, err := json.Marshal(object)
+	if err != nil {
+		return data
+	}
+	return converted
+}
+
+// serialNumber matches what tells the objects of a loop apart.
+var serialNumber = regexp.MustCompile(`-[0-9]+\b`)
+
+// commands returns at most limit kubectl commands, oldest first: the writes, and the reads after the last one. Loops
+// are collapsed. If there are still too many, the middle is left out, because the setup matters as much as the end.
+func (j *journal) commands(limit int) []string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	lastWrite := -1
+	for i, e := range j.entries {
+		if e.decode(); e.method != "" && e.method != http.MethodGet {
+			lastWrite = i
+		}
+	}
+	var out []string
+	previous, repeats := "", 0
+	for i, e := range j.entries {
+		if e.method == "" && e.question.Name == "" || e.method == http.MethodGet && i < lastWrite {
+			continue
+		}
+		command := e.full()
+		shape := serialNumber.ReplaceAllString(command, "")
+		if shape != previous {
+			previous, repeats = shape, 0
+		}
+		switch repeats++; {
+		case repeats <= 2:
+			out = append(out, command)
+		case repeats == 3:
+			out = append(out, "# and 1 more like it")
+		default:
+			out[len(out)-1] = fmt.Sprintf("# and %d more like it", repeats-2)
+		}
+	}
+	if len(out) > limit {
+		out = slices.Replace(out, limit/2, len(out)-(limit-limit/2-1), "# more requests are left out")
+	}
+	return out
+}
+
+// allocatedValue finds the cluster IP in the JSON of a Service, and addressInText the addresses in a message.
+var (
+	allocatedValue = regexp.MustCompile(`"clusterIP":"([0-9a-f.:]+)"`)
+	addressInText  = regexp.MustCompile(`[0-9a-f]+[.:][0-9a-f.:]*[0-9a-f:]`)
+)
+
+// offending returns the request that the failure is about. If that is a read, the write that it observes comes first.
+// For traffic it is the last change, since the message shows the probes.
+func (j *journal) offending(message string, traffic bool) []string {
+	requests := slices.DeleteFunc(slices.Clone(j.entries), func(e *entry) bool { return e.method == "" || e.createsNamespace() })
+	at := slices.Index(requests, j.mismatch.entry)
+	if at < 0 && !traffic {
+		at = blamed(requests, message)
+	}
+	if at < 0 {
+		at = len(requests) - 1
+	}
+	var commands []string
+	for i, e := range slices.Backward(requests[:at+1]) {
+		if e.method != http.MethodGet {
+			return append([]string{e.full()}, commands...)
+		}
+		if i == at && !traffic {
+			commands = []string{e.full()}
+		}
+	}
+	return commands
+}
+
+// blamed returns the index of the last request whose response a message quotes, or else of the last write that got a
+// cluster IP which it names as observed. It returns -1 if there is none.
+func blamed(requests []*entry, message string) int {
+	for i, e := range slices.Backward(requests) {
+		if strings.Contains(message, fmt.Sprintf("%s %s: %d", e.method, e.target, e.code)) {
+			return i
+		}
+	}
+	_, observed, _ := strings.Cut(message, "\nobserved ")
+	named := addressInText.FindAllString(observed, 2)
+	for i, e := range slices.Backward(requests) {
+		if ip := allocatedValue.FindSubmatch(e.response); ip != nil && len(named) == 1 && string(ip[1]) == named[0] && e.method != http.MethodDelete {
+			return i
+		}
+	}
+	return -1
+}
+
+func obstructed(reason string) *transcript.Transcript {
+	return &transcript.Transcript{Obstacle: reason}
+}
+
+// transcript returns the steps of the check, whose entries must be decoded.
+func (j *journal) transcript(traffic bool) *transcript.Transcript {
+	if j.obstacle != "" {
+		return obstructed(j.obstacle)
+	}
+	if traffic {
+		return j.trafficTranscript()
+	}
+	t, size := &transcript.Transcript{}, 0
+	for i, e := range j.entries {
+		if e.createsNamespace() && e.code == http.StatusCreated {
+			continue
+		}
+		if size += len(e.body); size > maxRequestSize {
+			return obstructed("the requests are too large")
+		}
+		if reason := e.obstacle(); reason != "" {
+			return obstructed(reason)
+		}
+		step := e.step(i >= len(j.entries)-wholeResponses || e == j.mismatch.entry)
+		if e == j.mismatch.entry {
+			step.Expected = j.mismatch.conditions
+		}
+		t.Steps = append(t.Steps, step)
+	}
+	return t
+}
+
+// obstacle says why a script cannot repeat a request, or returns "".
+func (e *entry) obstacle() string {
+	switch {
+	case e.server != "":
+		return "the check needs a second API server"
+	case e.watches():
+		return "the check observes a watch"
+	case e.code == 0:
+		return "a request of the check was cut off"
+	case !utf8.Valid(e.body) || bytes.IndexByte(e.body, 0) >= 0 || e.accept == runtime.ContentTypeProtobuf:
+		return "the check sends or reads binary data"
+	}
+	return ""
+}
+
+func (e *entry) step(whole bool) transcript.Step {
+	request := &transcript.Request{Method: e.method, Target: e.target, ContentType: e.contentType, Body: string(e.body)}
+	if e.accept != runtime.ContentTypeJSON {
+		request.Accept = e.accept
+	}
+	return transcript.Step{
+		Request: request, Response: transcript.Keep(request, e.code, e.header, e.response, whole),
+		Concurrent: e.concurrent, Seconds: int(math.Ceil(e.within.Seconds())),
+	}
+}

@@ -1,0 +1,257 @@
+package check
+
+import (
+	"fmt"
+	"math"
+	"net/netip"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/transcript"
+)
+
+// This file records the pods and probes of a check, and turns them into the steps of a transcript.
+
+type podAction struct {
+	action transcript.Action
+	pod    candidate.Pod
+}
+
+type probesSent struct {
+	what     string
+	within   time.Duration
+	cases    []Case
+	outcomes [][]candidate.Outcome
+	failed   bool
+}
+
+// maxProbes bounds the probes of a step. A script uses one of them.
+const maxProbes = 12
+
+func (n *Network) notePod(action transcript.Action, pod candidate.Pod) {
+	switch {
+	case pod.Outside || pod.Narrow:
+		n.journal.obstruct("the check needs a backend outside the cluster, or a link with a small MTU")
+	case len(pod.Labels) > 0 && pod.Namespace != n.Namespace():
+		n.journal.obstruct("the check needs backends in several namespaces")
+	}
+	n.journal.add(entry{pod: &podAction{action, pod}})
+}
+
+func (n *Network) noteReadiness(pod candidate.Pod, ready bool) {
+	if ready {
+		n.notePod(transcript.Ready, pod)
+	} else {
+		n.notePod(transcript.Unready, pod)
+	}
+}
+
+// noteProbes records an assertion on traffic. failed is nil if it held, and otherwise has the cases as they were last sent.
+func (n *Network) noteProbes(what string, within time.Duration, cases, failed []Case, outcomes [][]candidate.Outcome) {
+	if failed != nil {
+		cases = failed
+		nodes := n.Nodes()
+		n.journal.mu.Lock()
+		n.journal.nodes = nodes
+		n.journal.mu.Unlock()
+	}
+	n.journal.add(entry{probes: &probesSent{what, within, cases, outcomes, failed != nil}})
+}
+
+// trafficTranscript returns the steps up to the first assertion on traffic that failed.
+func (j *journal) trafficTranscript() *transcript.Transcript {
+	t, world := &transcript.Transcript{}, &probedWorld{nodes: j.nodes}
+	for _, node := range j.nodes {
+		t.Nodes = append(t.Nodes, transcript.Node{Name: node.Name, Addresses: addressTexts(node.Addresses)})
+	}
+	for _, e := range j.entries {
+		switch {
+		case e.pod != nil:
+			if e.pod.action == transcript.Start {
+				world.pods = append(world.pods, e.pod.pod)
+			}
+			t.Steps = append(t.Steps, transcript.Step{Pod: e.pod.transcribed()})
+		case e.pause > 0:
+			t.Steps = append(t.Steps, transcript.Step{Seconds: int(math.Ceil(e.pause.Seconds()))})
+		case e.probes != nil:
+			step := world.step(e.probes)
+			if len(step.Probes) > 0 {
+				t.Steps = append(t.Steps, step)
+			}
+			if e.probes.failed && len(step.Probes) == 0 {
+				return obstructed("the failed probes need UDP, SCTP, a client outside the cluster, a lasting connection, a special request or statistics")
+			}
+			if e.probes.failed {
+				return t
+			}
+		case e.writes() && !e.createsNamespace() && e.code/100 == 2:
+			t.Steps = append(t.Steps, e.step(false))
+		}
+	}
+	return obstructed("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
+}
+
+func (a *podAction) transcribed() *transcript.Pod {
+	pod := &transcript.Pod{Action: a.action, Name: a.pod.Name}
+	if a.action != transcript.Start {
+		return pod
+	}
+	pod.Node, pod.Labels, pod.Unready, pod.HostNetwork, pod.Addresses = a.pod.Node, a.pod.Labels, a.pod.Unready, a.pod.HostNetwork, addressTexts(a.pod.Addresses)
+	for _, p := range a.pod.Ports {
+		pod.Ports = append(pod.Ports, transcript.Port{Name: p.Name, Protocol: string(p.Protocol), Number: p.Number})
+	}
+	return pod
+}
+
+func addressTexts(addresses []netip.Addr) (texts []string) {
+	for _, a := range addresses {
+		texts = append(texts, a.String())
+	}
+	return texts
+}
+
+// probedWorld is who can take part in a connection.
+type probedWorld struct {
+	nodes []candidate.Node
+	pods  []candidate.Pod
+}
+
+// step returns the probes that a script can send. Of a failed assertion, it returns only those that failed.
+func (w *probedWorld) step(sent *probesSent) transcript.Step {
+	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
+	for i := range sent.cases {
+		c := &sent.cases[i]
+		plain := candidate.Probe{From: candidate.Client{Pod: c.From.Pod, Node: c.From.Node}, To: c.To, Protocol: corev1.ProtocolTCP, Count: c.probe().Count}
+		if c.probe() != plain || sent.failed && c.Want.Met(sent.outcomes[i]) || len(step.Probes) == maxProbes {
+			continue
+		}
+		if p, ok := w.probe(c, sent.outcomes[i], sent.failed); ok {
+			step.Probes = append(step.Probes, p)
+		}
+	}
+	return step
+}
+
+// probe finds out what a case allows by asking its Want about every outcome that a connection can have. It reports
+// false if the result does not tell the observed outcomes from correct ones.
+func (w *probedWorld) probe(c *Case, observed []candidate.Outcome, failed bool) (p transcript.Probe, ok bool) {
+	defer func() {
+		if recover() != nil { // a Want may rely on more than these outcomes have
+			ok = false
+		}
+	}()
+	p = transcript.Probe{Pod: c.From.Pod.Name, Node: c.From.Node, To: c.To.String(), Count: max(3, c.probe().Count), Failed: failed}
+	p.Answered = every(observed, func(o candidate.Outcome) bool { return o.Result == candidate.Answered })
+	single, ok := c.Want.again()
+	if !ok {
+		single = c.Want
+	}
+	allows := func(o candidate.Outcome) bool { return single.Met(inTurns(p.Count, o)) }
+	for _, result := range []candidate.Result{candidate.Refused, candidate.Unreachable, candidate.Dropped} {
+		if allows(candidate.Outcome{Result: result}) {
+			p.Allowed = append(p.Allowed, string(result))
+		}
+	}
+	own, others := w.sources(c)
+	var answers []candidate.Outcome // one that is allowed of each pod
+	for _, pod := range w.pods {
+		for _, port := range pod.Ports {
+			if port.Protocol != corev1.ProtocolTCP {
+				continue
+			}
+			from := func(source netip.Addr) candidate.Outcome {
+				return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: port.Number, Source: netip.AddrPortFrom(source, 1)}
+			}
+			name, source := fmt.Sprintf("%s:%d", pod.Name, port.Number), own
+			preserved, other := allows(from(own)), slices.IndexFunc(others, func(a netip.Addr) bool { return allows(from(a)) })
+			switch {
+			case !preserved && other < 0:
+				continue
+			case preserved && other >= 0 || c.From.Node != "": // a node has many addresses of its own
+			case preserved:
+				name += ":preserved"
+			default:
+				name, source = name+":translated", others[other]
+			}
+			p.Allowed = append(p.Allowed, name)
+			if len(answers) == 0 || answers[len(answers)-1].Pod != pod.PodName {
+				answers = append(answers, from(source))
+			}
+		}
+	}
+	if len(p.Allowed) == 0 {
+		return p, false
+	}
+	if !failed || slices.ContainsFunc(observed, func(o candidate.Outcome) bool { return forbids(p.Allowed, &o, own) }) {
+		p.Count = min(p.Count, maxPlainCount)
+		return p, true
+	}
+	p.Spread = spreadOf(&c.Want, p.Count, answers, observed)
+	return p, p.Spread != ""
+}
+
+// maxPlainCount bounds the connections of a probe that looks for a forbidden outcome.
+const maxPlainCount = 30
+
+// sources returns the client's own address, and the addresses that it could be translated to.
+func (w *probedWorld) sources(c *Case) (own netip.Addr, others []netip.Addr) {
+	family := corev1.IPv4Protocol
+	if c.To.Addr().Is6() {
+		family = corev1.IPv6Protocol
+	}
+	for _, pod := range w.pods {
+		if pod.PodName == c.From.Pod {
+			own = AddressOf(pod.Addresses, family)
+		}
+	}
+	for _, node := range w.nodes {
+		if node.Name == c.From.Node {
+			own = AddressOf(node.Addresses, family)
+		}
+		others = append(others, AddressOf(node.Addresses, family))
+	}
+	return own, append(others, c.To.Addr())
+}
+
+// forbids reports whether an outcome is none of the allowed ones. A script cannot tell outcomes without a name apart.
+func forbids(allowed []string, o *candidate.Outcome, own netip.Addr) bool {
+	if o.Result != candidate.Answered {
+		return slices.Contains([]candidate.Result{candidate.Refused, candidate.Unreachable, candidate.Dropped}, o.Result) && !slices.Contains(allowed, string(o.Result))
+	}
+	name, source := fmt.Sprintf("%s:%d", o.Pod.Name, o.PodPort), ":translated"
+	if o.Source.Addr().Unmap() == own {
+		source = ":preserved"
+	}
+	return o.Pod.Name != "" && !slices.Contains(allowed, name) && !slices.Contains(allowed, name+source)
+}
+
+// spreadOf returns the distribution that want asks for and the observed outcomes lack, or "".
+func spreadOf(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
+	if len(answers) < 2 {
+		return ""
+	}
+	seen := map[candidate.PodName]bool{}
+	for _, o := range observed {
+		seen[o.Pod] = true
+	}
+	byAll, needsEach := want.Met(inTurns(count, answers...)), true
+	for i := range answers {
+		needsEach = needsEach && !want.Met(inTurns(count, slices.Delete(slices.Clone(answers), i, i+1)...))
+	}
+	n := float64(len(answers))
+	switch {
+	case byAll && needsEach && len(seen) < len(answers) && n*math.Pow(1-1/n, float64(count)) <= FalseAlarm:
+		return transcript.EachPod
+	case !want.Met(inTurns(count, answers[:2]...)) && want.Met(inTurns(count, answers[0])) && len(seen) > 1:
+		return transcript.OnePod
+	}
+	return ""
+}
+
+// inTurns returns count outcomes that cycle through the given ones.
+func inTurns(count int, outcomes ...candidate.Outcome) []candidate.Outcome {
+	return slices.Repeat(outcomes, count/len(outcomes)+1)[:count]
+}

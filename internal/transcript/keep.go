@@ -1,0 +1,103 @@
+package transcript
+
+import (
+	"encoding/json"
+	"mime"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// maxBody is the size of the largest response body that is kept whole.
+const maxBody = 64 << 10
+
+// serviceSchemas matches the OpenAPI schemas of a Service and its parts.
+var serviceSchemas = regexp.MustCompile(`^io\.k8s\.api\.core\.v1\.(Service(Spec|Status|Port)?|LoadBalancer\w+|PortStatus|SessionAffinityConfig|ClientIPConfig)$`)
+
+// Keep returns what a transcript stores of a response. It stores the whole body only if whole is set, and never a list
+// of objects that other people own.
+func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Response {
+	kept := &Response{Code: code, Warnings: header.Values("Warning")}
+	if media, _, _ := mime.ParseMediaType(header.Get("Content-Type")); media != "application/json" {
+		kept.MediaType = media
+	}
+	var object map[string]any
+	if json.Unmarshal(body, &object) != nil {
+		kept.Abridged = true
+		return kept
+	}
+	if _, list := object["items"]; list && !strings.Contains(r.Path(), "/namespaces/") {
+		whole = false
+	}
+	if schemas, ok := field(object, "components", "schemas").(map[string]any); ok {
+		for name, schema := range schemas {
+			if !serviceSchemas.MatchString(name) {
+				delete(schemas, name)
+			}
+			dropDescriptions(schema)
+		}
+		object = map[string]any{"components": map[string]any{"schemas": schemas}}
+	}
+	if kept.Body = encode(object); !whole || len(kept.Body) > maxBody {
+		kept.Body, kept.Abridged = chosenValues(body), true
+	}
+	return kept
+}
+
+func field(object map[string]any, outer, inner string) any {
+	m, _ := object[outer].(map[string]any)
+	return m[inner]
+}
+
+func dropDescriptions(schema any) {
+	if m, ok := schema.(map[string]any); ok {
+		delete(m, "description")
+		for _, v := range m {
+			dropDescriptions(v)
+		}
+	}
+}
+
+// chosenValues reduces an object to the fields whose values the server may have chosen.
+func chosenValues(body []byte) string {
+	var object struct {
+		Metadata struct {
+			Name            string `json:"name,omitempty"`
+			UID             string `json:"uid,omitempty"`
+			ResourceVersion string `json:"resourceVersion,omitempty"`
+			Created         string `json:"creationTimestamp,omitempty"`
+			Continue        string `json:"continue,omitempty"`
+		} `json:"metadata,omitzero"`
+		Spec struct {
+			ClusterIP   string   `json:"clusterIP,omitempty"`
+			ClusterIPs  []string `json:"clusterIPs,omitempty"`
+			HealthCheck int      `json:"healthCheckNodePort,omitempty"`
+			Ports       []struct {
+				NodePort int `json:"nodePort,omitempty"`
+			} `json:"ports,omitempty"`
+		} `json:"spec,omitzero"`
+	}
+	if json.Unmarshal(body, &object) != nil {
+		return ""
+	}
+	return encode(object)
+}
+
+func encode(v any) string {
+	data, _ := json.Marshal(v) // it was decoded from JSON
+	return string(data)
+}
+
+// Text returns what a subject that is not in the body stands for.
+func (r *Response) Text(subject string) string {
+	switch {
+	case subject == Status:
+		return strconv.Itoa(r.Code)
+	case subject == Warnings:
+		return strings.Join(r.Warnings, "; ")
+	case r.MediaType == "":
+		return "application/json"
+	}
+	return r.MediaType
+}
