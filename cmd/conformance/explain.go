@@ -88,12 +88,17 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 	}
 	fmt.Fprintln(out)
 	for _, source := range spec.Default().References(r) {
-		section := ""
+		label, section := "explain-source", ""
 		if source.Section != "" {
 			section = ", " + words.In(language, "explain-section") + " " + source.Section
 		}
-		field("explain-source", source.Document.Title+section+"\n"+under+source.URL)
+		if id, place, _ := strings.Cut(r.PromisedBy, "#"); id == source.Document.ID && place == source.Section {
+			label = "explain-promised-by"
+		}
+		field(label, source.Document.Title+section+"\n"+under+source.URL)
 	}
+	field("explain-inferred", r.InferredFrom)
+	field("explain-level", r.LevelReason)
 	if r.Basis != "" {
 		field("explain-basis", words.In(language, "basis-"+string(r.Basis)))
 	}
@@ -146,8 +151,17 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 		if d.Versions != "" {
 			versions = " " + d.Versions
 		}
-		field("explain-deviation", fmt.Sprintf("%s%s: %s (%s)", d.Implementation, versions, d.Behavior, d.Source))
+		text := fmt.Sprintf("%s%s: %s (%s)", d.Implementation, versions, d.Behavior, d.Source)
+		if class, ok := deviationClassWords[d.Class]; ok {
+			text += fmt.Sprintf("\n%s%s (%s)", under, words.In(language, class), words.In(language, "model-labelled"))
+		}
+		field("explain-deviation", text)
 	}
+}
+
+// deviationClassWords has the key of the words that describe each class.
+var deviationClassWords = map[spec.DeviationClass]string{
+	spec.DeviationBug: "deviation-bug", spec.DeviationIntended: "deviation-intended", spec.DeviationUndocumented: "deviation-undocumented",
 }
 
 // labelWidth is how wide labels are, in columns of a terminal.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
 )
 
@@ -85,6 +86,31 @@ func TestExplainShowsTheClassOfEachPublicBug(t *testing.T) {
 	} {
 		if stdout, stderr, code := conformance(t, t.TempDir(), "explain", id); code != report.ExitConformant || !strings.Contains(stdout, say) {
 			t.Errorf("%s: exit code %d, want %q: %s%s", id, code, say, stdout, stderr)
+		}
+	}
+}
+
+func TestExplainGivesTheReasonForALevel(t *testing.T) {
+	r := &spec.Requirement{
+		ID: "api-example", Sources: []string{"service-v1#spec.type", "service-v1#spec.ports"},
+		PromisedBy: "service-v1#spec.ports", InferredFrom: "It follows.", LevelReason: "No page says more.",
+	}
+	for _, class := range spec.DeviationClasses {
+		r.Deviations = append(r.Deviations, spec.Deviation{Implementation: "kubernetes", Class: class})
+	}
+	var out strings.Builder
+	explain(&out, r, "en")
+	for _, want := range []string{
+		"source       Service [v1] API reference, section spec.type\n",
+		"promised by  Service [v1] API reference, section spec.ports\n",
+		"inferred     It follows.\n",
+		"why level    No page says more.\n",
+		"a bug against documented behavior (model-labelled)\n",
+		"intended, or a known trade-off (model-labelled)\n",
+		"no document promises what the check asks (model-labelled)\n",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing from:\n%s", want, &out)
 		}
 	}
 }

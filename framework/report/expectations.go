@@ -31,6 +31,8 @@ type Expectation struct {
 	ProxyMode string `json:"proxyMode,omitempty"`
 	// Intermittent is a deviation that shows in some runs only, such as one that hangs on the order of two events. To pass is no error then.
 	Intermittent bool `json:"intermittent,omitempty"`
+	// Class says why the implementation deviates. It is optional, and does not affect verdicts.
+	Class spec.DeviationClass `json:"class,omitempty"`
 	// Reason says what the implementation does instead, and why.
 	Reason string `json:"reason"`
 	// Source is the place of the cause in the implementation's source.
@@ -53,7 +55,7 @@ type Expectation struct {
 func (x *Expectation) Excuses(other *Expectation) bool {
 	reworded := *x
 	reworded.Reason, reworded.Source, reworded.Link = other.Reason, other.Source, other.Link
-	reworded.WaitsFor, reworded.Expires = other.WaitsFor, other.Expires
+	reworded.Class, reworded.WaitsFor, reworded.Expires = other.Class, other.WaitsFor, other.Expires
 	return reworded == *other
 }
 
@@ -126,14 +128,16 @@ func RunExpectations(c *candidate.Description) (Expectations, error) {
 	return all, errors.Join(err, universalErr)
 }
 
-// MarkOwn marks what stands in no published list for the candidate.
+// MarkOwn marks what stands in no published list for the candidate. An entry that was copied from an earlier release
+// counts as published as long as a published entry excuses the same failures and names the same source.
 func (e *Expectations) MarkOwn(c *candidate.Description) error {
 	published, err := PublishedExpectations(c)
 	if err != nil {
 		return err
 	}
 	for i := range e.Deviations {
-		e.Deviations[i].Own = !slices.Contains(published.Deviations, e.Deviations[i])
+		x := &e.Deviations[i]
+		x.Own = !slices.ContainsFunc(published.Deviations, func(p Expectation) bool { return p.Excuses(x) && p.Source == x.Source })
 	}
 	return nil
 }
@@ -152,7 +156,7 @@ func publishedList(implementation string) (Expectations, error) {
 }
 
 // CheckPublished reads every embedded list. A deviation must stand in a list of the part that it is about, for in
-// another one nobody would look for it. It says what it waits for, and ends on a day, unless a later version is known
+// another one nobody would look for it. A bug says what it waits for, and ends on a day, unless a later version is known
 // to be free of it. What is released stays as it is.
 func CheckPublished() error {
 	names, err := fs.Glob(fixtures.Expectations, "expectations/*.yaml")
@@ -169,8 +173,9 @@ func CheckPublished() error {
 			if r := spec.Default().Get(x.Requirement); r != nil && parts[implementation] != "" && r.Part() != parts[implementation] {
 				problems = append(problems, fmt.Errorf("%s: %s belongs in the list for the %s", name, x.Requirement, r.Part()))
 			}
-			if ended := strings.Contains(x.Versions, "<"); ended != (x.WaitsFor == "") {
-				problems = append(problems, fmt.Errorf("%s: %s: waitsFor must be set if and only if the deviation affects the latest version", name, x.Requirement))
+			bug := x.Class != spec.DeviationIntended && x.Class != spec.DeviationUndocumented
+			if open := bug && !strings.Contains(x.Versions, "<"); open != (x.WaitsFor != "") {
+				problems = append(problems, fmt.Errorf("%s: %s: waitsFor must be set if and only if the deviation is a bug that affects the latest version", name, x.Requirement))
 			}
 		}
 	}
@@ -207,6 +212,9 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		}
 		if x.Reason == "" {
 			bad("a reason is required")
+		}
+		if x.Class != "" && !slices.Contains(spec.DeviationClasses, x.Class) {
+			bad("unknown class %q; use one of %v, or omit it", x.Class, spec.DeviationClasses)
 		}
 		if _, err := spec.ParseVersions(x.Versions); err != nil {
 			bad("versions %q: %w", x.Versions, err)

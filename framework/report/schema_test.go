@@ -22,7 +22,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	must := requirement(t, spec.Must)
-	known := Expectation{Requirement: must, Check: "*: x", Versions: ">=1.31", ProxyMode: "ipvs", Reason: "r", Source: "s", Link: "l", Expires: "2999-01-01"}
+	known := Expectation{Requirement: must, Check: "*: x", Versions: ">=1.31", ProxyMode: "ipvs", Class: spec.DeviationBug, Reason: "r", Source: "s", Link: "l", Expires: "2999-01-01"}
 	passing := Expectation{Requirement: must, Check: "*: a", Reason: "r"}
 	full := result(must, "a", check.Conformant)
 	full.Suite = "proxy" // so that the report has a time to consistency

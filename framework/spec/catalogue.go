@@ -185,6 +185,11 @@ func (c *Catalogue) problems(r *Requirement) (ps []error) {
 			bad("unknown capability %q", n)
 		}
 	}
+	for _, d := range r.Deviations {
+		if d.Class != "" && !slices.Contains(DeviationClasses, d.Class) {
+			bad("unknown deviation class %q; valid classes: %v", d.Class, DeviationClasses)
+		}
+	}
 	for _, v := range append([]string{r.Versions}, deviationVersions(r)...) {
 		if _, err := ParseVersions(v); err != nil {
 			bad("versions %q: %w", v, err)

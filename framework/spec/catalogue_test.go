@@ -106,6 +106,7 @@ func TestLoadRefuses(t *testing.T) {
 		"unknown capability":       {one(map[string]string{"needs": "[ipvs, telepathy]"}), `unknown capability "telepathy"`},
 		"bad versions":             {one(map[string]string{"versions": "'1.33 or so'"}), `versions "1.33 or so"`},
 		"bad versions, deviation":  {one(map[string]string{"deviations": "[{implementation: x, behavior: y, versions: '>>1.33'}]"}), `versions ">>1.33"`},
+		"unknown deviation class":  {one(map[string]string{"deviations": "[{implementation: x, behavior: z, class: feature}]"}), `unknown deviation class "feature"`},
 		"document without a file":  {map[string]string{"x.yaml": requirement(nil)}, `unknown document "page"`},
 		"duplicate in one file":    {map[string]string{"documents.yaml": documentsFile, "x.yaml": requirement(nil) + strings.SplitAfter(requirement(nil), "requirements:\n")[1]}, "spec/x.yaml: requirement alloc-one is already defined in spec/x.yaml"},
 		"duplicate in other file":  {map[string]string{"documents.yaml": documentsFile, "x.yaml": requirement(nil), "y.yaml": requirement(nil)}, "spec/y.yaml: requirement alloc-one is already defined in spec/x.yaml"},

@@ -12,13 +12,14 @@ import (
 
 // listed is what the catalogue takes from an entry of a published list of known failures. Package report reads the whole entry.
 type listed struct {
-	Requirement ID     `json:"requirement"`
-	Versions    string `json:"versions"`
-	ProxyMode   string `json:"proxyMode"`
-	Reason      string `json:"reason"`
-	Source      string `json:"source"`
-	WaitsFor    string `json:"waitsFor"`
-	Expires     string `json:"expires"`
+	Requirement ID             `json:"requirement"`
+	Versions    string         `json:"versions"`
+	ProxyMode   string         `json:"proxyMode"`
+	Class       DeviationClass `json:"class"`
+	Reason      string         `json:"reason"`
+	Source      string         `json:"source"`
+	WaitsFor    string         `json:"waitsFor"`
+	Expires     string         `json:"expires"`
 }
 
 // takeListed adds to each requirement the deviations that the published lists in dir (IMPLEMENTATION.yaml) hold of it. A deviation that a list holds for several
@@ -57,7 +58,7 @@ func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 			}
 			who := strings.TrimSpace(implementation + " " + strings.Join(modes, " and "))
 			r.Deviations = append(r.Deviations, Deviation{
-				Implementation: who, Versions: x.Versions, Behavior: x.Reason, Source: x.Source, WaitsFor: x.WaitsFor, Expires: x.Expires,
+				Implementation: who, Versions: x.Versions, Class: x.Class, Behavior: x.Reason, Source: x.Source, WaitsFor: x.WaitsFor, Expires: x.Expires,
 			})
 		}
 	}

@@ -14,14 +14,14 @@ deviations:
 - {requirement: alloc-second, check: a, proxyMode: iptables, reason: Drops it., source: x.go}
 - {requirement: alloc-second, check: b, proxyMode: iptables, reason: Drops it., source: x.go}
 - {requirement: alloc-second, proxyMode: nftables, reason: Drops it., source: x.go}
-- {requirement: alloc-second, versions: "<1.34", reason: Refuses it.}
+- {requirement: alloc-second, versions: "<1.34", class: intended, reason: Refuses it.}
 `)}}
 	if err := c.takeListed(lists, "lists"); err != nil {
 		t.Fatal(err)
 	}
 	want := []Deviation{
 		{Implementation: "someproxy iptables and nftables", Behavior: "Drops it.", Source: "x.go"},
-		{Implementation: "someproxy", Versions: "<1.34", Behavior: "Refuses it."},
+		{Implementation: "someproxy", Versions: "<1.34", Class: DeviationIntended, Behavior: "Refuses it."},
 	}
 	if got := c.Get("alloc-second").Deviations; !reflect.DeepEqual(got, want) {
 		t.Errorf("deviations %+v", got)

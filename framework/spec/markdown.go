@@ -17,8 +17,12 @@ func (c *Catalogue) Markdown(checked func(ID) []string) string {
 # Specification
 
 Every testable statement of the documents below, in our own words, as a requirement with a stable ID. MUST, SHOULD and
-MAY are read from the wording of the document; INFO is background that no check decides. A requirement without a check
-says why. A *deviation* is a place where a published implementation is documented or was observed to differ.
+MAY are read from the wording of the document; INFO is background that no check decides. A MUST names the passage that
+promises it, or says what it is inferred from. A requirement without a check says why.
+
+A *deviation* is a place where a published implementation is documented or was observed to differ. Its class is *bug*
+(it breaks documented behavior), *intended* (a deliberate choice or a known trade-off) or *undocumented* (no document
+promises what the check asks). The promises, inferences and classes are model-labelled.
 
 | document | title | basis | as of |
 |---|---|---|---|
@@ -117,6 +121,15 @@ func (c *Catalogue) writeRequirement(b *strings.Builder, r *Requirement, checks 
 		sources = append(sources, c.sourceLink(s))
 	}
 	item("Source", strings.Join(sources, ", "))
+	if r.PromisedBy != "" {
+		item("Promised by", c.sourceLink(r.PromisedBy))
+	}
+	if r.InferredFrom != "" {
+		item("Inferred", escape(r.InferredFrom))
+	}
+	if r.LevelReason != "" {
+		item("Why this level", escape(r.LevelReason))
+	}
 	item("Basis", string(r.Basis))
 	item("Profile", string(r.Profile))
 	if r.Versions != "" {
@@ -147,6 +160,9 @@ func (c *Catalogue) writeRequirement(b *strings.Builder, r *Requirement, checks 
 			who += " `" + d.Versions + "`"
 		}
 		item("Deviation of "+who, escape(d.Behavior))
+		if d.Class != "" {
+			item("Class of that deviation", string(d.Class))
+		}
 		if d.Source != "" {
 			item("Source of that deviation", escape(d.Source))
 		}

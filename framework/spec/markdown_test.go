@@ -15,12 +15,15 @@ requirements:
   statement: Names with a_b and *, but not in ` + "`c_d`" + `.
   level: SHOULD
   sources: [fields#spec.clusterIP]
+  levelReason: No page says so.
   feature: Zeta
   unchecked: nobody can see it
 - id: alloc-first
   statement: The first thing holds.
   level: MUST
   sources: [page#the-part, fields]
+  promisedBy: page#the-part
+  inferredFrom: It follows.
   feature: Alpha
   versions: ">=1.31 <1.36"
   needs: [data-plane, ipvs]
@@ -28,6 +31,7 @@ requirements:
   deviations:
   - implementation: someone
     versions: ">=1.33"
+    class: bug
     behavior: does not
     source: file.go line 7
 `,
@@ -49,6 +53,8 @@ func TestMarkdownRequirement(t *testing.T) {
 **MUST** The first thing holds.
 
 - **Source.** [page#the-part](https://example.com/page/#the-part), [fields](https://example.com/fields/)
+- **Promised by.** [page#the-part](https://example.com/page/#the-part)
+- **Inferred.** It follows.
 - **Basis.** document
 - **Profile.** core
 - **Kubernetes.** ` + "`>=1.31 <1.36`" + `
@@ -57,6 +63,7 @@ func TestMarkdownRequirement(t *testing.T) {
 - **Check.** ` + "`sees it twice`" + `
 - **Note.** read so
 - **Deviation of someone ` + "`>=1.33`" + `.** does not
+- **Class of that deviation.** bug
 - **Source of that deviation.** file.go line 7
 
 ## allocation: Zeta
@@ -66,6 +73,7 @@ func TestMarkdownRequirement(t *testing.T) {
 **SHOULD** Names with a\_b and \*, but not in ` + "`c_d`" + `.
 
 - **Source.** [fields](https://example.com/fields/) spec.clusterIP
+- **Why this level.** No page says so.
 - **Basis.** upstream
 - **Profile.** kubernetes-api
 - **No check.** nobody can see it

@@ -87,17 +87,32 @@ var Capabilities = []Capability{
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
 }
 
+// DeviationClass says why an implementation deviates from a requirement.
+type DeviationClass string
+
+// The classes. Only a bug waits for a fix.
+const (
+	DeviationBug          DeviationClass = "bug"          // a bug against documented behavior
+	DeviationIntended     DeviationClass = "intended"     // done on purpose, or a known trade-off
+	DeviationUndocumented DeviationClass = "undocumented" // no document promises what the check asks
+)
+
+// DeviationClasses lists every class, for validation.
+var DeviationClasses = []DeviationClass{DeviationBug, DeviationIntended, DeviationUndocumented}
+
 // Deviation is a place where a known implementation is documented or was observed to differ from a requirement.
 type Deviation struct {
 	// Implementation that deviates, for example "kubernetes" or "kube-proxy ipvs".
 	Implementation string `json:"implementation"`
 	// Versions is a version constraint such as ">=1.33" or ">=1.31 <1.36"; empty means every supported version.
 	Versions string `json:"versions,omitempty"`
+	// Class says why the implementation deviates. Every built-in deviation has one.
+	Class DeviationClass `json:"class,omitempty"`
 	// Behavior says what is done instead.
 	Behavior string `json:"behavior"`
 	// Source is where the cause stands (file:line of a version, issue, KEP).
 	Source string `json:"source,omitempty"`
-	// WaitsFor says what is expected to end the deviation; empty where released versions keep it for ever, or where no check shows it.
+	// WaitsFor says what is expected to end the deviation; empty unless it is a bug in the latest release that a check shows.
 	WaitsFor string `json:"waitsFor,omitempty"`
 	// Expires is the day (YYYY-MM-DD) on which maintainers should review the deviation; empty means never. It does not affect verdicts.
 	Expires string `json:"expires,omitempty"`

@@ -1,0 +1,39 @@
+package report
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestClassOfAnExpectationIsOptionalAndValidated(t *testing.T) {
+	parse := func(class string) (Expectations, error) {
+		return parseExpectations("f.yaml", []byte("deviations: [{requirement: alloc-unique, reason: r, class: '"+class+"'}]"))
+	}
+	for _, class := range append([]spec.DeviationClass{""}, spec.DeviationClasses...) {
+		if list, err := parse(string(class)); err != nil || list.Deviations[0].Class != class {
+			t.Errorf("class %q was read as %+v: %v", class, list, err)
+		}
+	}
+	if _, err := parse("feature"); err == nil || !strings.Contains(err.Error(), `unknown class "feature"; use one of [bug intended undocumented]`) {
+		t.Errorf("error %v", err)
+	}
+}
+
+func TestACopyOfAnEarlierBuiltInEntryIsStillPublished(t *testing.T) {
+	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
+	published, err := PublishedExpectations(&what)
+	if err != nil {
+		t.Fatal(err)
+	}
+	copied := published.Deviations[0]
+	copied.Class, copied.Reason, copied.WaitsFor, copied.Expires = "", "Earlier words.", "a fix", "2027-01-31"
+	narrower := copied
+	narrower.Check = "*: another check"
+	list := Expectations{Deviations: []Expectation{copied, narrower}}
+	if err := list.MarkOwn(&what); err != nil || list.Deviations[0].Own || !list.Deviations[1].Own {
+		t.Errorf("marked as %+v: %v", list.Deviations, err)
+	}
+}
