@@ -10,7 +10,7 @@ import (
 func (f *runFlags) clusterOptions() options.Table {
 	return slices.Concat(
 		options.Table{
-			{Name: "agent-image", Value: &f.agentImage, Help: "image for test pods (see conformance image); the kind tier builds its own by default"},
+			{Name: "agent-image", Value: &f.agentImage, Help: "image for test pods that contains the agent (see conformance image); by default the kind tier builds one, and the cluster tier uses --base-image"},
 			{Name: "allow-disruptive", Value: &f.cluster.disruptive, Help: "allow checks that provision load balancers, or that could crash a faulty proxy, DNS server or controller"},
 			{Name: "disposable", Value: &f.cluster.disposable, Help: "the existing cluster is only for tests: checks may fill its Service CIDR, remove its DNS Service temporarily, and crash a faulty proxy"},
 			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are"},
@@ -22,5 +22,6 @@ func (f *runFlags) clusterOptions() options.Table {
 			{Name: "cluster-command", Value: &f.cluster.commands.create, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
 			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},
 		}.For(options.NoForward, onCluster),
+		f.cluster.policy.options().For(0, onCluster),
 	)
 }

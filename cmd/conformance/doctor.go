@@ -26,9 +26,9 @@ func newDoctor() *cobra.Command {
 		Long: `Check the prerequisites of a run, given the same flags as run. Print how many checks will run, what will be
 created, and how to fix each problem. Exit 2 if the run cannot work.
 
-With --tier cluster and --agent-image, it starts two pods in a temporary namespace and deletes them again.`,
+With --tier cluster, it starts test pods in temporary namespaces and deletes them again.`,
 		Example: `  conformance doctor --tier kind
-  conformance doctor --tier cluster --context staging --agent-image registry.example/conformance:1`,
+  conformance doctor --tier cluster --context staging`,
 		Args: noArguments,
 	}
 	f := newRunFlags(cmd)

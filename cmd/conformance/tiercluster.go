@@ -25,6 +25,7 @@ type clusterTier struct {
 	outside    string // file
 	disruptive bool
 	commands   clusterCommands
+	policy     policyFlags
 
 	// Hidden flags, for a process that judges one of several clusters.
 	reportedTier string
@@ -38,8 +39,11 @@ type clusterTier struct {
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
-	if t.outside != "" && f.agentImage == "" {
-		return usage("--outside requires --agent-image")
+	if t.outside != "" && f.agentImage == "" && t.policy.baseImage == noBaseImage {
+		return usage("--outside needs test pods; omit --base-image none, or pass --agent-image")
+	}
+	if err := t.policy.parse(); err != nil {
+		return usage("%w", err)
 	}
 	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
 		return err
@@ -78,6 +82,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
 		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
 	}
+	t.policy.apply(&o, p)
 	if t.outside != "" {
 		o.Outside, err = cluster.ReadOutside(t.outside)
 	}
@@ -118,12 +123,13 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 		return nil, err
 	}
 	defer pipeline.Close(c)
+	findings := preflight.Cluster(ctx, c, p.Traffic) // it may find that no traffic can be tested
 	what := c.Describe()
 	server := finding("API server", "Kubernetes "+what.Version, nil)
 	if warning := spec.VersionWarning(what.Version); warning != "" {
 		server.Severity, server.Detail = preflight.Warning, warning
 	}
-	return append([]preflight.Finding{server, checksFinding(p, &what)}, preflight.Cluster(ctx, c, p.Traffic)...), nil
+	return append([]preflight.Finding{server, checksFinding(p, &what)}, findings...), nil
 }
 
 func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
@@ -146,7 +152,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	}
 	stays := !t.deletedAfter
 	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true}
-	if p.Traffic && f.agentImage != "" {
+	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
 		target.Workers = c.TrafficWorkers()
 	}
 	if what := c.Describe(); t.ofKind != "" && t.disposable && !what.Has(spec.DataPlane) {

@@ -52,7 +52,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 		return nil, err
 	}
 	services, target := c.client.CoreV1().Services(c.hostNamespace()), intstr.FromInt32(canaryTargetPort)
-	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.ServiceSpec{
+	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
 		Selector: selector, Ports: []corev1.ServicePort{{Name: "fixed", Port: canaryPort, TargetPort: target}, {Name: "changing", Port: canaryPort + 1, TargetPort: target}},
 	}})
 	if err != nil {

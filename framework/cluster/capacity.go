@@ -68,19 +68,25 @@ func (c *Cluster) TrafficWorkers() int {
 
 func (c *Cluster) reusesBackends() bool { return ptr.Deref(c.freePods, podsForReuse) >= podsForReuse }
 
-// errNodeFull says that a kubelet rejected a pod because of its pod limit.
-var errNodeFull = errors.New("the node is at its pod limit")
+// errNodeFull says that a kubelet rejected a pod for lack of room, and errOverQuota that a ResourceQuota did.
+var (
+	errNodeFull  = errors.New("the node is full")
+	errOverQuota = errors.New("the namespace is at its quota")
+)
 
-// start starts the pod. On a full node it tries again for a while, because deleted pods count until they have stopped.
+// start starts the pod. On a full node, or at a quota, it tries again for a while, because deleted pods count until they have stopped.
 func (p *pod) start(ctx context.Context) (err error) {
 	waited := wait.PollUntilContextTimeout(ctx, time.Second, 20*time.Second, true, func(context.Context) (bool, error) {
-		if err = p.create(ctx); errors.Is(err, errNodeFull) {
+		if err = p.createWithAgent(ctx); errors.Is(err, errNodeFull) || errors.Is(err, errOverQuota) {
 			return false, p.remove(ctx)
 		}
 		return true, nil
 	})
 	if errors.Is(err, errNodeFull) {
-		return candidate.UnavailableHere("nodes with a higher pod limit", "the check needs more pods than a node has room for")
+		return candidate.UnavailableHere("nodes with more room, or lower requests in --pod-resources", "the check needs more pods than a node has room for")
+	}
+	if errors.Is(err, errOverQuota) {
+		return candidate.UnavailableHere("a larger ResourceQuota, or lower values in --pod-resources", "%v", err)
 	}
 	return cmp.Or(err, waited)
 }

@@ -13,9 +13,11 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/client-go/rest"
@@ -35,8 +37,12 @@ type Options struct {
 	SetupErrors map[spec.Capability]string
 	// ServiceCIDRs are the cluster's ranges, for clusters that do not tell.
 	ServiceCIDRs []netip.Prefix
-	// AgentImage is the image of the pods that checks of traffic start (conformance image); empty is a cluster without a data plane.
+	// AgentImage is the image of the pods that checks of traffic start (conformance image). Without it or Pods.BaseImage, the cluster has no data plane.
 	AgentImage string
+	// Pods say where and how test pods run.
+	Pods PodOptions
+	// Metadata are labels and annotations for the objects of the run.
+	Metadata candidate.Metadata
 	// Outside is an agent outside of the cluster; nil is a cluster without clients there.
 	Outside *Outside
 	// AllowDisruptive lets checks do what others who use the cluster could feel.
@@ -88,6 +94,14 @@ type Cluster struct {
 	freePods         *int  // on the fullest node; nil if it is not known
 	fullNodes        int   // that are left out of the run
 	hostNetworkError error // why no pod can use the host network, see TryAgent
+	noTestPods       error // why no test pod runs at all
+
+	apiOnly        *candidate.Description // the description before the data plane was looked for
+	selection      nodeSelection
+	sources        sources
+	pullSecrets    []*corev1.Secret
+	hasPullSecrets sync.Map    // names of namespaces
+	assignsUsers   atomic.Bool // admission chooses the user ID of pods
 
 	runID, token string
 	leases       atomic.Int64
@@ -152,8 +166,11 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 			return nil, err
 		}
 	}
-	if o.AgentImage != "" {
-		if err := c.discoverDataPlane(ctx); err != nil {
+	if c.image() != "" {
+		if err := c.readPullSecrets(ctx); err != nil {
+			return nil, err
+		}
+		if err := c.findDataPlane(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -178,7 +195,9 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list the nodes: %w", err)
 	}
-	c.nodes = nodesOf(list)
+	if c.nodes, err = c.selectNodes(list); err != nil {
+		return err
+	}
 	if err := c.measureCapacity(ctx, list); err != nil {
 		return err
 	}
@@ -264,7 +283,7 @@ func (c *Cluster) Describe() candidate.Description { return c.description }
 
 // Close implements candidate.Candidate: it removes the agents that leases shared, and ends the servers of checks.
 func (c *Cluster) Close(ctx context.Context) error {
-	err := errors.Join(c.removeBackends(ctx), c.removeHosts(ctx))
+	err := errors.Join(c.removeBackends(ctx), c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c))
 	if c.options.Servers != nil {
 		err = errors.Join(err, c.options.Servers.Close(ctx))
 	}

@@ -25,7 +25,9 @@ const nodesNeeded = 3
 // withoutDataPlane tells why the cluster offers no data plane; nil if it does.
 func (c *Cluster) withoutDataPlane() error {
 	switch {
-	case c.options.AgentImage == "":
+	case c.noTestPods != nil:
+		return c.noTestPods
+	case c.image() == "":
 		return candidate.UnavailableHere("--agent-image", "no image is set for the test pods; push one with `conformance image push`")
 	case len(c.nodes) < nodesNeeded:
 		return candidate.UnavailableHere(fmt.Sprintf("a cluster of %d nodes", nodesNeeded), "the cluster has %d ready, schedulable nodes, but traffic checks need %d", len(c.nodes), nodesNeeded)

@@ -109,7 +109,6 @@ func TestNodesThatMayNotStayAreLeftOut(t *testing.T) {
 		control,
 		with(corev1.NodeSpec{Unschedulable: true}),
 		with(corev1.NodeSpec{Taints: []corev1.Taint{{Key: "ToBeDeletedByClusterAutoscaler", Effect: corev1.TaintEffectNoSchedule}}}),
-		with(corev1.NodeSpec{Taints: []corev1.Taint{{Key: "example.com/maintenance", Effect: corev1.TaintEffectNoExecute}}}),
 		node("broken", corev1.ConditionFalse, nil),
 		node("windows", corev1.ConditionTrue, map[string]string{corev1.LabelOSStable: "windows"}),
 		node("worker", corev1.ConditionTrue, map[string]string{corev1.LabelTopologyZone: "zone-a"}),

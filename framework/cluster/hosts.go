@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
 )
@@ -14,11 +12,10 @@ import (
 // hosts are the agents that leases share. One runs in the host network of each node that a client was asked for on, and
 // one asks the DNS. The others are lent to one lease after the other. They start when they are first needed.
 type hosts struct {
-	mu      sync.Mutex
-	agents  map[string]*started // by node; "" is the one that asks the DNS
-	tried   bool                // the namespace may exist
-	created bool                // it exists
-	idle    candidate.IdlePods[*pod]
+	mu        sync.Mutex
+	agents    map[string]*started // by node; "" is the one that asks the DNS
+	namespace sharedNamespace
+	idle      candidate.IdlePods[*pod]
 }
 
 // started is an agent, or why there is none.
@@ -74,21 +71,7 @@ func (c *Cluster) sharedAgent(ctx context.Context, key string, as candidate.Pod)
 
 // ensureHostNamespace creates the namespace of shared agents. Its label lets pods use the host network where a cluster enforces pod security standards.
 func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
-	c.hosts.mu.Lock()
-	defer c.hosts.mu.Unlock()
-	if c.hosts.created {
-		return nil
-	}
-	c.hosts.tried = true
-	// An interruption must not cut the request off: the server could carry it out after removeHosts has been here.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
-	defer cancel()
-	ns := c.trafficNamespace(c.hostNamespace())
-	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create the agent namespace: %w", err)
-	}
-	c.hosts.created = true
-	return nil
+	return c.hosts.namespace.ensure(ctx, c, c.hostNamespace())
 }
 
 // endLease tells the agents that leases share to close what a lease has left open.
@@ -109,14 +92,4 @@ func (c *Cluster) endLease(ctx context.Context, lease string) {
 		ended.Go(func() { _ = a.End(ctx, lease) }) // connections that stay open harm nobody
 	}
 	ended.Wait()
-}
-
-// removeHosts deletes the shared agents and their namespace.
-func (c *Cluster) removeHosts(ctx context.Context) error {
-	c.hosts.mu.Lock()
-	defer c.hosts.mu.Unlock()
-	if !c.hosts.tried {
-		return nil
-	}
-	return c.removeShared(ctx, c.hostNamespace())
 }

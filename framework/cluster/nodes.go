@@ -1,13 +1,112 @@
 package cluster
 
 import (
+	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
+
+// mostSources is how many nodes a run uses if it has to upload the agent to each.
+const mostSources = 10
+
+// nodeSelection is what is known about the nodes beyond candidate.Node.
+type nodeSelection struct {
+	architectures map[string]string
+	leftOut       map[string]string // why a ready node is not used
+}
+
+func (s *nodeSelection) architecture(node string) string {
+	return cmp.Or(s.architectures[node], "amd64")
+}
+
+func (s *nodeSelection) leaveOut(node, reason string) {
+	if s.leftOut == nil {
+		s.leftOut = map[string]string{}
+	}
+	s.leftOut[node] = cmp.Or(s.leftOut[node], reason)
+}
+
+// selectNodes returns the nodes that test pods may use. The pods are bound to their nodes, so this does the work of the
+// scheduler. A node that has once been left out stays so.
+func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
+	selector, err := labels.Parse(c.options.Pods.NodeSelector)
+	if err != nil {
+		return nil, fmt.Errorf("--node-selector: %w", err)
+	}
+	s := &c.selection
+	s.architectures = map[string]string{}
+	for i := range list.Items {
+		n := &list.Items[i]
+		s.architectures[n.Name] = cmp.Or(n.Status.NodeInfo.Architecture, n.Labels[corev1.LabelArchStable])
+		switch taint := untolerated(n, c.options.Pods.Tolerations); {
+		case !usable(n):
+		case !selector.Matches(labels.Set(n.Labels)):
+			s.leaveOut(n.Name, "not matched by --node-selector")
+		case virtual(n):
+			s.leaveOut(n.Name, "a virtual node")
+		case taint != nil:
+			s.leaveOut(n.Name, "tainted; to use it, pass --toleration "+taint.ToString())
+		}
+	}
+	isLeftOut := func(n candidate.Node) bool { return s.leftOut[n.Name] != "" }
+	nodes := slices.DeleteFunc(nodesOf(list), isLeftOut)
+	if c.delivers() && len(nodes) > mostSources {
+		for _, n := range acrossZones(nodes)[mostSources:] {
+			s.leaveOut(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", mostSources))
+		}
+	}
+	return slices.DeleteFunc(nodes, isLeftOut), nil
+}
+
+// acrossZones orders nodes so that each zone contributes two in turn, which is what checks of topology need.
+func acrossZones(nodes []candidate.Node) []candidate.Node {
+	turn, seen := map[string]int{}, map[string]int{}
+	for _, n := range nodes {
+		turn[n.Name] = seen[n.Zone] / 2
+		seen[n.Zone]++
+	}
+	return slices.SortedStableFunc(slices.Values(nodes), func(a, b candidate.Node) int { return turn[a.Name] - turn[b.Name] })
+}
+
+// NodesLeftOut says which ready nodes get no test pods, in one line for each reason.
+func (c *Cluster) NodesLeftOut() (lines []string) {
+	byReason := map[string][]string{}
+	for node, reason := range c.selection.leftOut {
+		byReason[reason] = append(byReason[reason], node)
+	}
+	for reason, nodes := range byReason {
+		who := slices.Min(nodes)
+		if others := len(nodes) - 1; others > 0 {
+			who += fmt.Sprintf(" and %d more", others)
+		}
+		lines = append(lines, who+": "+reason)
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// untolerated returns a taint that keeps test pods off a node, or nil.
+func untolerated(n *corev1.Node, tolerations []corev1.Toleration) *corev1.Taint {
+	for _, taint := range n.Spec.Taints {
+		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, false) }
+		if taint.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(tolerations, tolerates) {
+			return &taint
+		}
+	}
+	return nil
+}
+
+// virtual reports whether a Node stands for something other than a machine with a kubelet and a service proxy.
+func virtual(n *corev1.Node) bool {
+	return n.Labels["type"] == "virtual-kubelet" || n.Labels["eks.amazonaws.com/compute-type"] == "fargate" || n.Annotations["kwok.x-k8s.io/node"] == "fake"
+}
 
 // nodesOf returns the nodes that are ready and schedulable, those that run no control plane first.
 func nodesOf(list *corev1.NodeList) []candidate.Node {
@@ -60,12 +159,12 @@ func nobodyIn(list *corev1.NodeList) (nobody []netip.Addr) {
 	return nobody
 }
 
-// usable reports whether a node stays, as far as can be seen. The taint of a control plane (NoSchedule) does not keep pods of checks away, which are bound to their node.
+// usable reports whether a node stays, as far as can be seen.
 func usable(n *corev1.Node) bool {
 	ready := slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
-	leaves := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoExecute || t.Key == taintToBeDeleted })
+	leaves := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })
 	_, spare := n.Labels[candidate.SpareLabel]
 	return ready && !spare && !leaves && !n.Spec.Unschedulable && n.Labels[corev1.LabelOSStable] != "windows"
 }

@@ -28,9 +28,15 @@ func (c *Cluster) Plan(traffic bool) string {
 		line("traffic", "none: %v", err)
 	default:
 		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.notKubeProxy()))
+		if c.delivers() {
+			line("test pods", "%s, with the agent delivered through the API server", c.image())
+		}
 		if c.freePods != nil {
 			line("pod limits", "the fullest node has room for %d more pods; %d nearly full nodes are left out", *c.freePods, c.fullNodes)
 		}
+	}
+	for _, leftOut := range c.NodesLeftOut() {
+		line("not used", "%s", leftOut)
 	}
 	line("namespaces", "about one per check, named conformance-… and labeled %s", candidate.RunLabel)
 	switch {

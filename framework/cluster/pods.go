@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/agent/delivery"
 )
 
 // controlPort is where an agent is told what to do, in a pod that has a network of its own.
@@ -49,6 +51,9 @@ type pod struct {
 	ended, touched atomic.Bool
 	// lease is that of a backend outside of the cluster, which has no Pod object; empty for pods.
 	lease string
+	// serves is set for a source pod, and source for a pod that downloads the agent from one.
+	serves *delivery.Payload
+	source *pod
 }
 
 // StartPod implements candidate.DataPlane.
@@ -134,8 +139,16 @@ func (p *pod) create(ctx context.Context) error {
 		return err
 	}
 	p.agent = p.cluster.agentOf(p.PodName, port)
-	object := p.cluster.podObject(p, port, string(config))
-	if _, err := candidate.Create(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), object); err != nil {
+	if err := p.cluster.copyPullSecrets(ctx, p.Namespace); err != nil {
+		return err
+	}
+	switch err := p.submit(ctx, port, string(config), func(object *corev1.Pod) error {
+		_, err := candidate.Create(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), object)
+		return err
+	}); {
+	case forbiddenFor(err, "exceeded quota"):
+		return fmt.Errorf("%w: %w", errOverQuota, err)
+	case err != nil:
 		return fmt.Errorf("create pod %s: %w", p.PodName, err)
 	}
 	if p.readyBy == readyByGate { // the pod is ready once its agent has answered
@@ -144,16 +157,8 @@ func (p *pod) create(ctx context.Context) error {
 		}
 	}
 	started, err := p.wait(ctx, "run", func(o *corev1.Pod) (bool, error) {
-		for _, s := range o.Status.ContainerStatuses {
-			if w := s.State.Waiting; w != nil && (strings.HasPrefix(w.Reason, "Err") || strings.HasPrefix(w.Reason, "Image") || w.Reason == "CrashLoopBackOff") {
-				return false, fmt.Errorf("its container does not start: %s: %s", w.Reason, w.Message)
-			}
-		}
-		if o.Status.Reason == "OutOfpods" {
-			return false, errNodeFull
-		}
-		if o.Status.Phase == corev1.PodFailed {
-			return false, fmt.Errorf("it failed: %s", failure(o))
+		if err := startError(o); err != nil {
+			return false, err
 		}
 		return o.Status.Phase == corev1.PodRunning && len(o.Status.PodIPs) > 0 && isReady(o) == !p.Unready, nil
 	})
@@ -176,26 +181,49 @@ func (p *pod) create(ctx context.Context) error {
 	return nil
 }
 
-// failure says why a pod has failed.
-func failure(o *corev1.Pod) string {
+// startError says why a pod will not run, or is nil if it still may.
+func startError(o *corev1.Pod) error {
 	for _, s := range o.Status.ContainerStatuses {
-		if t := s.State.Terminated; t != nil {
-			return fmt.Sprintf("exit code %d: %s", t.ExitCode, strings.TrimSpace(t.Message))
+		switch w, t := s.State.Waiting, s.State.Terminated; {
+		case w != nil && (strings.HasPrefix(w.Reason, "Err") || strings.Contains(w.Reason, "Image") || w.Reason == "CrashLoopBackOff"),
+			w != nil && w.Reason == "CreateContainerConfigError" && strings.Contains(w.Message, "runAsNonRoot"):
+			return fmt.Errorf("its container does not start: %s: %s", w.Reason, w.Message)
+		case t != nil && t.ExitCode == delivery.ExitNoAgent:
+			return fmt.Errorf("%w: %s", errNoAgent, strings.Join(slices.Compact(strings.Split(strings.TrimSpace(t.Message), "\n")), "; "))
+		case t != nil && t.ExitCode != 0:
+			return fmt.Errorf("it failed: exit code %d: %s", t.ExitCode, strings.TrimSpace(t.Message))
 		}
 	}
-	return strings.TrimSpace(o.Status.Reason + " " + o.Status.Message)
+	switch {
+	case strings.HasPrefix(o.Status.Reason, "OutOf"): // pods, cpu or memory
+		return errNodeFull
+	case o.Status.Phase == corev1.PodFailed:
+		return fmt.Errorf("it failed: %s", strings.TrimSpace(o.Status.Reason+" "+o.Status.Message))
+	}
+	return nil
 }
 
-// answers waits until the agent answers.
+// answers waits until the agent answers, or its pod fails.
 func (p *pod) answers(ctx context.Context) error {
+	if p.agent.Ready(ctx, false) == nil {
+		return nil
+	}
+	running, stop := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer stop(nil)
+	watching.Go(func() {
+		_, err := p.wait(running, "answer", func(o *corev1.Pod) (bool, error) { return false, startError(o) })
+		stop(err)
+	})
 	for {
 		err := p.agent.Ready(ctx, false)
 		if err == nil {
 			return nil
 		}
 		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for the agent of pod %s: %w", p.PodName, err)
+		case <-running.Done():
+			return fmt.Errorf("wait for the agent of pod %s: %w", p.PodName, errors.Join(err, context.Cause(running)))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -232,7 +260,7 @@ func (p *pod) wait(ctx context.Context, what string, demanded func(*corev1.Pod) 
 func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
 	yes, no, grace := true, false, int64(orphanGracePeriod)
 	container := corev1.Container{
-		Name: "agent", Image: c.options.AgentImage, Args: []string{"agent"}, Command: []string{"/conformance"}, ImagePullPolicy: corev1.PullIfNotPresent,
+		Name: "agent", Image: c.image(), Resources: c.options.Pods.resources(), Args: []string{"agent"}, Command: []string{"/conformance"}, ImagePullPolicy: corev1.PullIfNotPresent,
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		Env:                      []corev1.EnvVar{{Name: agent.ConfigVariable, Value: config}},
 		SecurityContext: &corev1.SecurityContext{
@@ -247,20 +275,25 @@ func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
 		container.Env = append(container.Env, corev1.EnvVar{Name: name, Value: as.Variables[name]})
 	}
 	links := !as.WithoutServiceLinks
-	labels := map[string]string{candidate.RunLabel: c.runID}
+	labels := c.objectLabels()
 	if as.lent {
 		labels[lentLabel] = "true"
 	}
 	maps.Copy(labels, as.Labels)
-	return &corev1.Pod{
+	object := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: as.Name, Namespace: as.Namespace, Labels: labels},
 		Spec: corev1.PodSpec{
 			NodeName: as.Node, Containers: []corev1.Container{container}, ReadinessGates: gates, HostNetwork: as.HostNetwork, Hostname: as.Hostname, Subdomain: as.Subdomain,
 			EnableServiceLinks: &links, AutomountServiceAccountToken: &no, TerminationGracePeriodSeconds: &grace, RestartPolicy: corev1.RestartPolicyNever,
-			Tolerations:     []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+			Tolerations:     c.options.Pods.Tolerations,
 			SecurityContext: &corev1.PodSecurityContext{RunAsNonRoot: &yes, SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
 		},
 	}
+	for _, s := range c.pullSecrets {
+		object.Spec.ImagePullSecrets = append(object.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: s.Name})
+	}
+	as.addDelivery(&object.Spec)
+	return object
 }
 
 // agentOf returns the client of the agent in a pod, which is reached through the API server.

@@ -1,53 +1,127 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
 )
 
-// podStartTimeout leaves time to pull the agent image.
+// podStartTimeout leaves time to pull the image.
 const podStartTimeout = 2 * time.Minute
 
-// TryAgent starts one agent pod, in the host network or not, and calls it through the API server. The error gives the
-// cause and the fix. If an agent in the host network fails, checks that need one end at once with the same error.
-// Call it before any check runs.
-func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) (err error) {
+// errUnreachable says that a pod runs, but that requests through the API server do not arrive.
+var errUnreachable = errors.New("the API server cannot reach a test pod")
+
+// TryAgent starts agent pods and calls them through the API server. The error gives the cause and the fix. Call it
+// before any check runs.
+//
+// Without hostNetwork it tries every node, and leaves out those where the agent does not run. If too few remain, the
+// cluster has no data plane from then on. That is an error if Options.AgentImage is set, and otherwise a
+// *candidate.UnavailableError.
+//
+// With hostNetwork it tries one node. If that fails, checks that need the host network end at once with the same error.
+func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	if err := c.withoutDataPlane(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
-	defer cancel()
-	var client *agent.Client
-	ports := fmt.Sprintf("pods on TCP port %d", controlPort)
 	if hostNetwork {
-		defer func() { c.hostNetworkError = err }()
-		ports = fmt.Sprintf("nodes on TCP ports %d-%d", firstHostPort, firstHostPort+hostPorts-1)
-		client, err = c.host(ctx, c.nodes[0].Name)
-	} else {
-		client, err = c.resolver(ctx)
+		c.hostNetworkError = c.tryPod(ctx, fmt.Sprintf("nodes on TCP ports %d-%d", firstHostPort, firstHostPort+hostPorts-1), func(ctx context.Context) (*agent.Client, error) {
+			return c.host(ctx, c.nodes[0].Name)
+		})
+		return c.hostNetworkError
 	}
-	switch {
-	case refused(err):
-		return fmt.Errorf("the cluster does not admit a test pod: %w; exempt namespaces with the label %s from that policy (on OpenShift, grant an SCC that allows hostNetwork)", err, candidate.RunLabel)
-	case err != nil:
-		return fmt.Errorf("a test pod does not start: %w; check that the nodes can pull --agent-image %s", err, c.options.AgentImage)
+	errs := make([]error, len(c.nodes))
+	var trials errgroup.Group
+	trials.SetLimit(mostSources)
+	for i, node := range c.nodes {
+		trials.Go(func() error {
+			errs[i] = c.tryNode(ctx, node.Name)
+			return errs[i]
+		})
 	}
-	ctx, cancel = context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	if err := client.Ready(ctx, true); err != nil {
-		return fmt.Errorf("the API server cannot reach a test pod: %w; allow connections from the control plane to %s", err, ports)
+	if trials.Wait() == nil || ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
-	return nil
+	for i, node := range c.nodes {
+		if errs[i] != nil {
+			c.selection.leaveOut(node.Name, errs[i].Error())
+		}
+	}
+	if err := c.findDataPlane(ctx); err != nil || c.withoutDataPlane() == nil {
+		return err
+	}
+	if !c.delivers() {
+		return cmp.Or(errs...)
+	}
+	c.noTestPods = candidate.UnavailableHere("--agent-image", "%v", cmp.Or(errs...))
+	return c.noTestPods
 }
 
-// trafficNamespace returns a namespace for test pods. Some use the host network, which the baseline Pod Security Standard forbids.
-func (c *Cluster) trafficNamespace(name string) *corev1.Namespace {
-	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID, candidate.PodSecurityLabel: "privileged"}}}
+// tryNode starts a test pod on a node, and deletes it again.
+func (c *Cluster) tryNode(ctx context.Context, node string) error {
+	if c.delivers() { // compiling does not count against the time that a pod has to start
+		if _, err := c.payloadFor(ctx, node); err != nil {
+			return err
+		}
+	}
+	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + node}, Node: node}, cluster: c, readyBy: readyAtStart}
+	defer func() { _ = p.remove(ctx) }() // otherwise it goes with its namespace
+	return c.tryPod(ctx, fmt.Sprintf("pods on TCP port %d", controlPort), func(ctx context.Context) (*agent.Client, error) {
+		err := c.ensureHostNamespace(ctx)
+		if err == nil {
+			err = p.start(ctx)
+		}
+		return p.agent, err
+	})
+}
+
+// tryPod starts an agent, calls it, and explains a failure. ports are those that the API server must reach.
+func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.Context) (*agent.Client, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
+	defer cancel()
+	client, err := start(ctx)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		if err = client.Ready(ctx, true); err == nil {
+			return nil
+		}
+		err = fmt.Errorf("%w: %w", errUnreachable, err)
+	}
+	switch {
+	case errors.Is(err, errUnreachable):
+		return fmt.Errorf("%w; allow connections from the control plane to %s", err, ports)
+	case errors.Is(err, errNoAgent):
+		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
+	case candidate.IsUnavailable(err):
+		return err
+	case refused(err):
+		return fmt.Errorf("the cluster does not admit a test pod: %w; %s", err, remedy("Pod", err))
+	case c.delivers():
+		return fmt.Errorf("a test pod does not start: %w; name a BusyBox image that the nodes can pull with --base-image, or use --agent-image (a registry that needs a login takes --image-pull-secret)", err)
+	}
+	return fmt.Errorf("a test pod does not start: %w; check that the nodes can pull --agent-image %s and run it (a registry that needs a login takes --image-pull-secret)", err, c.options.AgentImage)
+}
+
+// findDataPlane describes what the cluster offers to checks that send traffic. It starts over when it is called again.
+func (c *Cluster) findDataPlane(ctx context.Context) error {
+	if c.apiOnly == nil {
+		c.apiOnly = new(c.description)
+	}
+	c.description = *c.apiOnly
+	c.description.Capabilities = slices.Clone(c.apiOnly.Capabilities)
+	err := c.discoverDataPlane(ctx)
+	if c.delivers() && refused(err) { // a user who may only test the API has not asked for more
+		c.description, c.noTestPods = *c.apiOnly, candidate.UnavailableHere("the permissions in fixtures/rbac.yaml", "%v", err)
+		return nil
+	}
+	return err
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -113,7 +112,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 		}
 		return a.resolve(ctx, in.Domain, in.Questions)
 	},
-	PathEnviron: func(context.Context, *agent, url.Values, []byte) (any, error) { return environment(os.Environ()), nil },
+	PathEnviron: func(context.Context, *agent, url.Values, []byte) (any, error) { return containerEnvironment() },
 	PathEnd: func(_ context.Context, a *agent, query url.Values, _ []byte) (any, error) {
 		lease := query.Get(leaseParameter)
 		if lease == "" {

@@ -3,6 +3,8 @@
 package agent
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -22,5 +24,16 @@ func TestEnvironmentIsToldWithoutTheConfiguration(t *testing.T) {
 	}
 	if strings.Contains(strings.Join(told, "\n"), ConfigVariable) {
 		t.Error("the configuration of the agent is told")
+	}
+}
+
+func TestTheEnvironmentIsThatFromBeforeTheShell(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "environ")
+	if err := os.WriteFile(file, []byte("B=two\nlines\x00"+ConfigVariable+"={}\x009APP_PORT=80\x00"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(EnvironmentFileVariable, file)
+	if got, err := containerEnvironment(); err != nil || !slices.Equal(got, []string{"9APP_PORT=80", "B=two\nlines"}) {
+		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// Cluster checks the permissions of a run on a cluster. If the run sends traffic, it also starts two agent pods and
-// calls them, which tests admission, the image and the firewall. Closing the cluster deletes the pods.
+// Cluster checks the permissions of a run on a cluster. If the run sends traffic, it also starts an agent on each node and
+// calls it, which tests admission, the image and the firewall. Closing the cluster deletes the pods.
 func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	findings := []Finding{permissions(ctx, c.Client())}
 	if !traffic || Err(findings) != nil {
@@ -29,6 +29,7 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	}
 	pods := Finding{Name: "test pods", Detail: "admitted, started and reachable through the API server"}
 	host := Finding{Name: "host network", Detail: pods.Detail}
+	known := c.NodesLeftOut()
 	switch err := c.TryAgent(ctx, false); {
 	case candidate.IsUnavailable(err):
 		pods.Severity, pods.Detail = Warning, "checks that send traffic will not run: "+err.Error()
@@ -36,6 +37,11 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	case err != nil:
 		pods.Severity, pods.Detail, pods.Fix = Problem, err.Error(), "or test the API alone with --suite allocation,apischema"
 		return append(findings, pods)
+	}
+	for _, line := range c.NodesLeftOut() {
+		if !slices.Contains(known, line) {
+			findings = append(findings, Finding{Name: "node not used", Severity: Warning, Detail: line})
+		}
 	}
 	if err := c.TryAgent(ctx, true); err != nil {
 		host.Severity, host.Detail = Warning, "checks that use it will be unknown: "+err.Error()

@@ -27,10 +27,28 @@ func Get(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
 	if path, err := embedded.Write(dir, arch); !errors.Is(err, embedded.ErrNone) {
 		return path, err
 	}
-	if self, err := os.Executable(); err == nil && arch == runtime.GOARCH && image.Fits(self) == nil {
+	if self, ok := thisProgram(arch); ok {
 		return self, nil
 	}
 	return Compile(ctx, dir, arch, out)
+}
+
+// Smallest is Get for an agent that is copied into every pod. It uses this program, which is several times larger, only if compiling fails.
+func Smallest(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
+	if path, err := embedded.Write(dir, arch); !errors.Is(err, embedded.ErrNone) {
+		return path, err
+	}
+	path, err := Compile(ctx, dir, arch, out)
+	if self, ok := thisProgram(arch); ok && err != nil && ctx.Err() == nil {
+		return self, nil
+	}
+	return path, err
+}
+
+// thisProgram returns the path of this program, and whether it can be the agent on linux/arch.
+func thisProgram(arch string) (string, bool) {
+	self, err := os.Executable()
+	return self, err == nil && arch == runtime.GOARCH && image.Fits(self) == nil
 }
 
 // Compile builds the agent for linux/arch with the installed Go toolchain, or returns the cached result of an earlier call.

@@ -1,0 +1,190 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/agent/delivery"
+)
+
+// DefaultBaseImage is the BusyBox image of the Kubernetes 1.37 e2e tests, which many registry mirrors have.
+const DefaultBaseImage = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
+
+// Without an agent image, each node gets one source pod, and the test pods of that node download the agent from it by
+// pod IP. So the agent crosses the API server once per node, and no download depends on a Service, on DNS or on the
+// network between nodes.
+
+// agentDir is where the emptyDir volume for the agent is mounted.
+const agentDir = "/agent"
+
+// nonRootUser is the user of pods whose image would run as root.
+const nonRootUser = 65532
+
+// errNoAgent says that a test pod could not download the agent.
+var errNoAgent = errors.New("the agent was not delivered")
+
+// sources are the source pods of a run.
+type sources struct {
+	namespace sharedNamespace
+	nodes     sync.Map // of *nodeSource, by node
+
+	packing  sync.Mutex
+	payloads map[string]packed // by architecture
+}
+
+// packed is the agent for an architecture, or why there is none.
+type packed struct {
+	payload *delivery.Payload
+	err     error
+}
+
+// nodeSource holds the source pod of a node.
+type nodeSource struct {
+	busy    chan struct{} // a lock that a canceled check does not wait for
+	pod     *pod          // nil if there is none
+	started int
+}
+
+// delivers reports whether the agent is delivered into test pods.
+func (c *Cluster) delivers() bool {
+	return c.options.AgentImage == "" && c.options.Pods.BaseImage != "" && c.options.Pods.AgentBinary != nil
+}
+
+// image is that of test pods; empty if the run starts none.
+func (c *Cluster) image() string {
+	if c.delivers() {
+		return c.options.Pods.BaseImage
+	}
+	return c.options.AgentImage
+}
+
+// sourceNamespace is separate from that of any test pod, so that the first pod already shows whether a network policy
+// isolates the namespaces of the run.
+func (c *Cluster) sourceNamespace() string { return "conformance-" + c.runID + "-sources" }
+
+// payloadFor returns the agent for a node. The first call for an architecture may compile it.
+func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payload, error) {
+	s, architecture := &c.sources, c.selection.architecture(node)
+	s.packing.Lock()
+	defer s.packing.Unlock()
+	p, known := s.payloads[architecture]
+	if known {
+		return p.payload, p.err
+	}
+	var binary []byte
+	if binary, p.err = c.options.Pods.AgentBinary(ctx, architecture); p.err == nil {
+		p.payload, p.err = delivery.Pack(binary)
+	}
+	if s.payloads == nil {
+		s.payloads = map[string]packed{}
+	}
+	if ctx.Err() == nil {
+		s.payloads[architecture] = p
+	}
+	return p.payload, p.err
+}
+
+// sourceOn returns the source pod of a node. It starts one if there is none, or only the one that is known to be lost.
+func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, error) {
+	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{busy: make(chan struct{}, 1)})
+	s := entry.(*nodeSource)
+	select {
+	case s.busy <- struct{}{}:
+		defer func() { <-s.busy }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if s.pod != nil && s.pod != lost {
+		return s.pod, nil
+	}
+	if s.pod != nil {
+		_ = s.pod.remove(ctx) // otherwise it goes with its namespace
+		s.pod = nil
+	}
+	payload, err := c.payloadFor(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.sources.namespace.ensure(ctx, c, c.sourceNamespace()); err != nil {
+		return nil, err
+	}
+	s.started++
+	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", node, s.started)}
+	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readyBy: readyAtStart, serves: payload}
+	if err = p.start(ctx); err == nil {
+		err = p.upload(ctx, payload.Compressed)
+	}
+	if err != nil {
+		_ = p.remove(ctx) // the first error matters
+		return nil, err
+	}
+	s.pod = p
+	return p, nil
+}
+
+// upload sends the agent to a source pod. Without a body, it only asks whether the pod has it.
+func (p *pod) upload(ctx context.Context, body []byte) error {
+	answer, err := p.agent.Do(ctx, http.MethodPost, delivery.UploadPath, nil, body)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w: %w", errUnreachable, err)
+	case string(answer) != delivery.Stored:
+		return fmt.Errorf("upload the agent to pod %s: %.200s", p.PodName, strings.TrimSpace(string(answer)))
+	}
+	return nil
+}
+
+// createWithAgent is create for a pod that may have to download the agent. It replaces a source that has been lost.
+func (p *pod) createWithAgent(ctx context.Context) (err error) {
+	if !p.cluster.delivers() || p.serves != nil {
+		return p.create(ctx)
+	}
+	if p.source, err = p.cluster.sourceOn(ctx, p.Node, nil); err != nil {
+		return err
+	}
+	if err = p.create(ctx); !errors.Is(err, errNoAgent) || p.source.stillServes(ctx) {
+		return err
+	}
+	if p.source, err = p.cluster.sourceOn(ctx, p.Node, p.source); err != nil {
+		return err
+	}
+	if err := p.remove(ctx); err != nil {
+		return err
+	}
+	return p.create(ctx)
+}
+
+func (p *pod) stillServes(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	return p.upload(ctx, nil) == nil
+}
+
+// addDelivery turns the spec of a pod with an agent image into that of a source, or of a pod that downloads the agent.
+// It needs no init container, which would add a second or two to the start of each pod.
+func (p *pod) addDelivery(spec *corev1.PodSpec) {
+	container := &spec.Containers[0]
+	switch {
+	case p.serves != nil:
+		container.Command, container.Env = p.serves.Serve(agentDir, strconv.Itoa(controlPort)), nil
+	case p.source != nil:
+		container.Command = p.source.serves.Fetch(agentDir, netip.AddrPortFrom(p.source.Addresses[0], controlPort))
+	default:
+		return
+	}
+	container.Args = nil
+	container.VolumeMounts = []corev1.VolumeMount{{Name: "agent", MountPath: agentDir}}
+	spec.Volumes = []corev1.Volume{{Name: "agent", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
+	if !p.cluster.assignsUsers.Load() {
+		spec.SecurityContext.RunAsUser = new(int64(nonRootUser))
+	}
+}
