@@ -136,6 +136,28 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 	}
 }
 
+// A result is out of scope by what its check needs, whatever reason it gives.
+func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
+	var results []check.Result
+	for _, d := range check.All() {
+		if id := d.Requirements[0]; id == spec.AllocRecordSurvivesRestart || id == spec.APIPortNamesUnique {
+			results = append(results, check.Result{Suite: d.Suite, Check: d.Name, Requirements: d.Requirements, Verdict: check.NotJudged, Reason: "it needs the lab"})
+		}
+	}
+	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", Capabilities: []spec.Capability{spec.SingleStack}}
+	r := report.Build(report.Run{Candidate: what}, results)
+	if all := r.ByID(); !all[spec.AllocRecordSurvivesRestart].OutOfScope || all[spec.APIPortNamesUnique].OutOfScope {
+		t.Errorf("requirements %+v", r.Requirements)
+	}
+	suite, err := suiteOfProgram()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if findings, _ := bundle.VerifyResults(r, suite); len(findings) > 0 {
+		t.Errorf("findings %q", findings)
+	}
+}
+
 // TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan demands a note on what is left to the program that made it.
 func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testing.T) {
 	files, err := bundle.Open(certified(t, "one"))

@@ -108,7 +108,7 @@ func (r *Report) exemptChecks() {
 			continue
 		}
 		if definitions == nil {
-			definitions = currentChecks()
+			definitions = catalogues.CurrentChecks(check.Declarations())
 		}
 		for _, d := range definitions[c.Check] {
 			if c.OutOfScope == "" {
@@ -116,19 +116,6 @@ func (r *Report) exemptChecks() {
 			}
 		}
 	}
-}
-
-// currentChecks returns the checks that this process has declared, or else those of the binary's index.
-func currentChecks() map[string][]catalogues.Check {
-	declared := check.Declarations()
-	if len(declared) == 0 {
-		return catalogues.Lookup(spec.Digest(), nil).Checks
-	}
-	all := map[string][]catalogues.Check{}
-	for i := range declared {
-		all[declared[i].Name] = append(all[declared[i].Name], catalogues.CheckOf(&declared[i]))
-	}
-	return all
 }
 
 // exemptRequirements marks the untested requirements that no check in scope could have tested.

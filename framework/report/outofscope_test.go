@@ -68,18 +68,6 @@ func mustOf(p spec.Profile) spec.ID {
 	return all[slices.IndexFunc(all, func(q spec.Requirement) bool { return q.Profile == p && q.Level == spec.Must })].ID
 }
 
-// restartCheck returns an untested result of a real check that needs to restart the API server.
-func restartCheck(t *testing.T) check.Result {
-	t.Helper()
-	for name, all := range currentChecks() {
-		if d := all[0]; d.Requirements[0] == spec.AllocRecordSurvivesRestart && slices.Contains(d.Needs, spec.RestartControlPlane) {
-			return check.Result{Suite: d.Suite, Check: name, Requirements: d.Requirements[:1], Verdict: check.NotJudged, Reason: "it cannot"}
-		}
-	}
-	t.Fatal("no such check")
-	return check.Result{}
-}
-
 func profileVerdict(r *Report, name spec.Profile) check.Verdict {
 	for _, p := range r.Profiles {
 		if p.Profile == name {
@@ -94,7 +82,7 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 	for _, p := range spec.ProfileDistribution.Parts() {
 		passed = append(passed, result(mustOf(p), "a", check.Conformant))
 	}
-	exempt := restartCheck(t)
+	exempt := unjudged(spec.AllocRecordSurvivesRestart, "restart")
 	failed := exempt
 	failed.Verdict, failed.Reason, failed.Failure = check.NonConformant, "", &check.Failure{Message: "m"}
 	for name, c := range map[string]struct {
@@ -107,6 +95,12 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 		"a part is missing":                 {passed[:len(passed)-1], InPart},
 	} {
 		r := Build(Run{Candidate: plainCluster(), Selection: &Selection{Profiles: []spec.Profile{spec.ProfileDistribution}}}, c.results)
+		for i := range r.Checks {
+			if x := &r.Checks[i]; x.Check == exempt.Check {
+				x.OutOfScope = r.Exemption(x, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
+			}
+		}
+		r = r.recomputed(false)
 		if got := profileVerdict(r, spec.ProfileDistribution); got != c.want || r.Verdict != c.want || len(r.Problems()) > 0 {
 			t.Errorf("%s: distribution is %s and the run %s, want %s; %v", name, got, r.Verdict, c.want, r.Problems())
 		}

@@ -128,6 +128,19 @@ func StableName(digest, name string) string {
 	return spec.DefaultCheckNames().Stable(name)
 }
 
+// CurrentChecks returns the declared checks by name. If there are none, it returns those of the binary's own index, which
+// is empty until `make generate` has written it.
+func CurrentChecks(declared []check.Declaration) map[string][]Check {
+	if _, err := fs.Stat(fixtures.Catalogues, fileName(Version(spec.Digest()))); err == nil && len(declared) == 0 {
+		return Lookup(spec.Digest(), nil).Checks
+	}
+	all := map[string][]Check{}
+	for i := range declared {
+		all[declared[i].Name] = append(all[declared[i].Name], CheckOf(&declared[i]))
+	}
+	return all
+}
+
 var published sync.Map // digest to *Index
 
 // Lookup returns the index of the catalogue with a digest, or nil if this binary does not know it. The binary's own
