@@ -47,7 +47,7 @@ var byCapability = map[spec.Capability]string{
 	spec.PodObjects:            ByLab,
 	spec.OutsideBackends:       ByOutside,
 	spec.VirtualClock:          "an implementation with a virtual clock",
-	spec.SCTP:                  "nodes with SCTP support in the kernel",
+	spec.SCTP:                  "--tier lab, on a kernel with SCTP",
 	spec.LoadBalancer:          ByOutside,
 	spec.ClusterDNS:            "a cluster with DNS",
 	spec.Kubelet:               "--tier kind or cluster",
