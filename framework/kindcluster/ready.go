@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -119,7 +120,10 @@ func missing(ctx context.Context, client apiclient.Interface, nodes int) error {
 		return fmt.Errorf("list DaemonSets: %w", err)
 	}
 	for _, s := range sets.Items {
-		if want, have := int32(nodes), s.Status.NumberReady; have < want {
+		if s.Status.ObservedGeneration < s.Generation {
+			return fmt.Errorf("the DaemonSet %s has not been scheduled yet", s.Name)
+		}
+		if want, have := s.Status.DesiredNumberScheduled, s.Status.NumberReady; have < want {
 			return fmt.Errorf("%s is ready on %d of %d nodes%s", s.Name, have, want, proxyHint(s.Name))
 		}
 	}
@@ -135,7 +139,11 @@ func missing(ctx context.Context, client apiclient.Interface, nodes int) error {
 	return nil
 }
 
+// ready also waits for the node's taint to go, because DaemonSets that do not tolerate it count the node only then.
 func ready(n *corev1.Node) bool {
+	if slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady }) {
+		return false
+	}
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
 			return c.Status == corev1.ConditionTrue

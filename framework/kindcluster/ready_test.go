@@ -22,7 +22,11 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status}}}}
 	}
 	proxy := func(n int32) *appsv1.DaemonSet {
-		return &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-proxy"}, Status: appsv1.DaemonSetStatus{NumberReady: n}}
+		return &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-proxy"}, Status: appsv1.DaemonSetStatus{DesiredNumberScheduled: 2, NumberReady: n}}
+	}
+	selective := func(observed int64, desired, ready int32) *appsv1.DaemonSet {
+		return &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "vip", Generation: 1},
+			Status: appsv1.DaemonSetStatus{ObservedGeneration: observed, DesiredNumberScheduled: desired, NumberReady: ready}}
 	}
 	dns := func(n int32) *appsv1.Deployment {
 		two := int32(2)
@@ -34,12 +38,16 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 		objects []runtime.Object
 		want    string
 	}{
-		"a node":           {[]runtime.Object{a, proxy(2), dns(2)}, "1 of 2 nodes"},
-		"a ready node":     {[]runtime.Object{a, node("b", corev1.ConditionFalse), proxy(2), dns(2)}, "node b is not ready"},
-		"a node's verdict": {[]runtime.Object{a, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "b"}}, proxy(2), dns(2)}, "node b is not ready"},
-		"a proxy":          {[]runtime.Object{a, b, proxy(1), dns(2)}, "kube-proxy is ready on 1 of 2 nodes (does the kernel"},
-		"the DNS":          {[]runtime.Object{a, b, proxy(2), dns(1)}, "1 of 2 replicas of coredns"},
-		"nothing":          {[]runtime.Object{a, b, proxy(2), dns(2)}, ""},
+		"a node":            {[]runtime.Object{a, proxy(2), dns(2)}, "1 of 2 nodes"},
+		"a ready node":      {[]runtime.Object{a, node("b", corev1.ConditionFalse), proxy(2), dns(2)}, "node b is not ready"},
+		"a node's verdict":  {[]runtime.Object{a, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "b"}}, proxy(2), dns(2)}, "node b is not ready"},
+		"a proxy":           {[]runtime.Object{a, b, proxy(1), dns(2)}, "kube-proxy is ready on 1 of 2 nodes (does the kernel"},
+		"the DNS":           {[]runtime.Object{a, b, proxy(2), dns(1)}, "1 of 2 replicas of coredns"},
+		"a new DaemonSet":   {[]runtime.Object{a, b, selective(0, 0, 0)}, "vip has not been scheduled"},
+		"its only pod":      {[]runtime.Object{a, b, selective(1, 1, 0)}, "vip is ready on 0 of 1 nodes"},
+		"a skipped node":    {[]runtime.Object{a, b, selective(1, 1, 1)}, ""},
+		"all nodes skipped": {[]runtime.Object{a, b, selective(1, 0, 0)}, ""},
+		"nothing":           {[]runtime.Object{a, b, proxy(2), dns(2)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := missing(t.Context(), fromclientset.Of(kubernetesfake.NewClientset(c.objects...)), 2)
