@@ -36,8 +36,9 @@ var testNetworks = []netip.Prefix{
 // allClients hold the clients outside of the cluster (clientRanges) of all nodes.
 var allClients = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("2001:db8:52::/48")}
 
-// limits are read and lifted: a kernel tells a peer of errors once a second, and more look like silence.
-const limits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit"
+// limits are read and set to 0: a kernel sends a peer one ICMP error a second, and further rejections look like drops. Clearing
+// the masks also lifts the global limit, which all network namespaces share before Linux 6.12. For IPv6, 0 is an unused type.
+const limits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
 
 // Fence puts the fence up; ranges are those of the cluster's Services. The cluster must be one of kind.
 func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, err error) {

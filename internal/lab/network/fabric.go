@@ -64,11 +64,14 @@ type Fabric struct {
 // connections that it tracks.
 var unnumbered = map[string]string{"net/ipv6/conf/default/addr_gen_mode": "1"}
 
-// prompt lifts the limits on ICMP errors, without which some refusals look like silence. Linux before 6.12 has one limit for the whole machine, 1000 a second, which stays.
+// prompt lifts the limits on ICMP errors, without which some refusals look like silence. Linux before 6.12 has one limit for the whole machine,
+// which only the rate masks lift.
 var prompt = map[string]string{
 	"net/ipv4/icmp_ratelimit":                      "0",
 	"net/ipv4/icmp_msgs_per_sec":                   "100000",
 	"net/ipv4/icmp_msgs_burst":                     "10000",
+	"net/ipv4/icmp_ratemask":                       "0",
+	"net/ipv6/icmp/ratemask":                       "0", // a list of types, of which 0 is unused
 	"net/ipv6/icmp/ratelimit":                      "0",
 	"net/netfilter/nf_conntrack_udp_timeout":       "15",
 	"net/netfilter/nf_conntrack_tcp_timeout_close": "1",    // seconds; kube-proxy looks through the connections with every sync
