@@ -26,7 +26,7 @@ type Spares struct {
 	config      []byte // of the cluster's proxies
 	mode        string
 	kubeconfig  []byte
-	ipvs, ipset bool // the kernel has IPVS; the nodes have ipset
+	ipvs, ipset bool // the kernel has IPVS, loaded or not; the nodes have ipset
 }
 
 const (
@@ -100,7 +100,11 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if _, err := onPlane(leaveSpares); err != nil {
 		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
-	said, err := onNodes(ctx, spare, func(int) string { return stopScript + withoutProxy + resetScript })
+	prepare := stopScript + withoutProxy + resetScript
+	if s.mode != candidate.IPVS {
+		prepare = neverLoadIPVS + prepare
+	}
+	said, err := onNodes(ctx, spare, func(int) string { return prepare })
 	if err != nil {
 		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
 	}
@@ -231,6 +235,14 @@ const (
 	chmod +x /usr/local/bin/ipset
 fi
 `
+	// Nodes load modules into the user's kernel, and kube-proxy runs `modprobe ip_vs` with --cleanup and in nftables mode.
+	neverLoadIPVS = `cat >/usr/local/sbin/modprobe <<'END'
+#!/bin/sh
+case "$*" in *ip_vs*) exit 1 ;; esac
+PATH=/usr/sbin:/sbin exec modprobe "$@"
+END
+chmod +x /usr/local/sbin/modprobe
+`
 	// Neither image has ipvsadm. A reset makes do with kube-proxy's own cleanup; an interference reports that it is missing.
 	cleanupAsIPVSAdm = "command -v ipvsadm >/dev/null || ipvsadm() { " + spareFolder + "/kube-proxy --cleanup >/dev/null 2>&1 || ! " + ownproxy.HasVirtualServers + "; }\n"
 	noIPVSAdm        = "ipvsadm is missing"
@@ -262,8 +274,7 @@ if ! test -e ` + spareFolder + `/ip6tables; then
 	iptables-save >` + spareFolder + `/iptables
 	ip6tables-save >` + spareFolder + `/ip6tables
 fi
-modprobe ip_vs 2>/dev/null || true
-if test -e /proc/net/ip_vs; then echo ipvs; fi
+if test -e /proc/net/ip_vs || PATH=/usr/sbin:/sbin modprobe --dry-run ip_vs 2>/dev/null; then echo ipvs; fi
 if command -v ipset >/dev/null; then echo ipset; fi
 ip -o addr show dev eth0 scope global
 `
@@ -314,8 +325,8 @@ func furtherAddresses(printed string) (further []netip.Addr) {
 // Secondary are the second addresses of each node.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondary }
 
-// IPVS reports whether the nodes can run kube-proxy in ipvs mode.
-func (s *Spares) IPVS() bool { return s.ipvs && s.ipset }
+// IPVS reports whether the nodes can run kube-proxy in ipvs mode. That loads kernel modules, so they do only if the cluster has that mode.
+func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.ipvs && s.ipset }
 
 // on runs a script on a node.
 func (s *Spares) on(ctx context.Context, node, script string) (string, error) {
