@@ -8,12 +8,14 @@ import (
 	"maps"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/kind/pkg/cluster/constants"
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
@@ -41,14 +43,18 @@ type Servers struct {
 
 	image, controllers string // images of kube-apiserver and kube-controller-manager; the latter may be unknown
 	flags              []string
-	mounts             []string // folders of the node
-	credentials        []byte   // kubeconfig with full rights on every server
-	folder             string   // for kubeconfigs, on this machine
-	prefix             string   // of the names of containers and of keys in etcd
+	mounts             []bindMount
+	environment        []string
+	credentials        []byte // kubeconfig with full rights on every server
+	folder             string // for kubeconfigs, on this machine
+	prefix             string // of the names of containers and of keys in etcd
 
 	pool  *apiservers.Pool
 	ports atomic.Int64
 }
+
+// bindMount makes a path of the node appear in a container.
+type bindMount struct{ from, to string }
 
 const (
 	// serverPrefix begins the names of containers that the servers run in.
@@ -157,12 +163,21 @@ func (s *Servers) read(manifest string) error {
 			s.etcd, _, _ = strings.Cut(value, ",")
 		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
 			continue
+		case "--audit-log-path": // that file belongs to the cluster's own server, and our mounts are read-only
+			continue
 		}
 		s.flags = append(s.flags, flag)
 	}
 	for _, v := range pod.Spec.Volumes {
-		if v.HostPath != nil {
-			s.mounts = append(s.mounts, v.HostPath.Path)
+		for _, m := range c.VolumeMounts {
+			if v.HostPath != nil && m.Name == v.Name {
+				s.mounts = append(s.mounts, bindMount{v.HostPath.Path, m.MountPath})
+			}
+		}
+	}
+	for _, e := range c.Env {
+		if e.ValueFrom == nil {
+			s.environment = append(s.environment, e.Name+"="+e.Value)
 		}
 	}
 	_, tag, _ := strings.Cut(s.image[strings.LastIndex(s.image, "/")+1:], ":")
@@ -176,9 +191,12 @@ func (s *Servers) read(manifest string) error {
 			return err
 		}
 	}
-	s.version, s.api = version, version.Minor >= 33
+	s.version, s.api = version, version.Minor >= 33 && !slices.ContainsFunc(s.flags, withoutServiceCIDRs.MatchString)
 	return nil
 }
+
+// withoutServiceCIDRs matches a flag that turns off the ServiceCIDR API.
+var withoutServiceCIDRs = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
 
 // on runs a script in the shell of the node, and returns what it printed.
 func (s *Servers) on(ctx context.Context, script string) (string, error) {
@@ -257,18 +275,19 @@ curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.cr
 }
 
 // run starts a container of an image with the folders of the cluster's API server, and others of the node.
-func (s *Servers) run(ctx context.Context, name, image string, command []string, mounts ...string) error {
+func (s *Servers) run(ctx context.Context, name, image string, command []string, mounts ...bindMount) error {
 	var script strings.Builder
 	// ctr ignores the CRI plugin's snapshotter, which kind changes on rootless engines and on ZFS.
 	script.WriteString(`snapshotter=$(sed -n 's/^ *snapshotter = "\(.*\)"/\1/p' /etc/containerd/config.toml | head -n 1)` + "\n")
 	fmt.Fprintf(&script, "mkdir -p /var/log/%[1]s\nctr -n k8s.io run -d --snapshotter ${snapshotter:-overlayfs} --env GOGC=300 --net-host --log-uri file:///var/log/%[1]s/%[2]s.log", strings.TrimSuffix(serverPrefix, "-"), name)
+	var words []string
 	for _, m := range slices.Concat(s.mounts, mounts) {
-		fmt.Fprintf(&script, " --mount type=bind,src=%[1]s,dst=%[1]s,options=rbind:ro", m)
+		words = append(words, "--mount", fmt.Sprintf("type=bind,src=%s,dst=%s,options=rbind:ro", m.from, m.to))
 	}
-	fmt.Fprintf(&script, " %s %s", image, name)
-	for _, word := range command {
-		script.WriteString(" '" + strings.ReplaceAll(word, "'", `'\''`) + "'")
+	for _, variable := range s.environment {
+		words = append(words, "--env", variable)
 	}
+	script.WriteString(" " + shellescape.QuoteCommand(slices.Concat(words, []string{image, name}, command)))
 	_, err := s.on(ctx, script.String())
 	return err
 }
@@ -348,12 +367,14 @@ func (v *server) begin(ctx context.Context) error {
 	return v.of.await(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.of.api) })
 }
 
+var customized = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
+
 // leanFlags turns off what costs a per-check server time and has no bearing on Services. A cluster whose API groups, authorization or admission
 // were customized keeps its flags.
 func leanFlags(flags []string, version spec.Version) []string {
 	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
-	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, func(flag string) bool { return strings.HasPrefix(flag, "--feature-gates") }) {
+	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customized.MatchString) {
 		return flags
 	}
 	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
@@ -455,7 +476,7 @@ func (v *server) startController(ctx context.Context) (string, error) {
 	}
 	err = v.of.run(ctx, name, v.of.controllers, []string{
 		"kube-controller-manager", "--kubeconfig=" + file, "--controllers=service-cidr-controller", "--leader-elect=false", "--secure-port=0",
-	}, path.Dir(file))
+	}, bindMount{path.Dir(file), path.Dir(file)})
 	if err == nil {
 		err = v.of.await(ctx, name, v.client.DefaultRangeHeld)
 	}

@@ -14,7 +14,9 @@ const manifestOfTests = `apiVersion: v1
 kind: Pod
 spec:
   containers:
-  - command: [kube-apiserver, --advertise-address=172.18.0.2, "--authorization-mode=Node,RBAC", --secure-port=6443, --service-cluster-ip-range=10.96.0.0/24, --tls-cert-file=/etc/kubernetes/pki/apiserver.crt]
+  - command: [kube-apiserver, --advertise-address=172.18.0.2, "--authorization-mode=Node,RBAC", --secure-port=6443, --service-cluster-ip-range=10.96.0.0/24, --tls-cert-file=/etc/kubernetes/pki/apiserver.crt, --audit-log-path=/var/log/audit.log]
+    env: [{name: KEY, value: a b}]
+    volumeMounts: [{name: k8s-certs, mountPath: /pki}]
     image: registry.example/kube-apiserver:v1.35.8
   volumes:
   - hostPath: {path: /etc/kubernetes/pki}
@@ -29,11 +31,18 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 	if want := []string{"--authorization-mode=Node,RBAC", "--tls-cert-file=/etc/kubernetes/pki/apiserver.crt"}; !slices.Equal(s.flags, want) {
 		t.Errorf("flags %v, want %v", s.flags, want)
 	}
-	if s.image != "registry.example/kube-apiserver:v1.35.8" || s.version.Minor != 35 || !s.api || !slices.Equal(s.mounts, []string{"/etc/kubernetes/pki"}) {
+	if s.image != "registry.example/kube-apiserver:v1.35.8" || s.version.Minor != 35 || !s.api ||
+		!slices.Equal(s.mounts, []bindMount{{"/etc/kubernetes/pki", "/pki"}}) || !slices.Equal(s.environment, []string{"KEY=a b"}) {
 		t.Errorf("%+v", s)
 	}
 	if slices.Contains(s.Capabilities(), spec.ServiceCIDRController) {
 		t.Error("there is no controller, whose image is not known")
+	}
+	for _, flag := range []string{"--feature-gates=A=true,MultiCIDRServiceAllocator=false", "--runtime-config=networking.k8s.io/v1/servicecidrs=false"} {
+		off := &Servers{}
+		if err := off.read(strings.Replace(manifestOfTests, "--secure-port=6443", `"`+flag+`"`, 1)); err != nil || off.api {
+			t.Errorf("%s: the ServiceCIDR API is expected; error %v", flag, err)
+		}
 	}
 	if err := s.read("spec: {containers: []}"); err == nil {
 		t.Error("a manifest without a command is accepted")
