@@ -39,9 +39,16 @@ outputs:
 runs:
   using: composite
   steps:
+    # setup-go changes PATH and GOTOOLCHAIN for the rest of the caller's job, so it runs only if the job has no Go at all.
+    - name: look for Go
+      id: go
+      shell: bash
+      run: command -v go || echo "missing=true" >>"$GITHUB_OUTPUT"
     - uses: actions/setup-go@v6
+      if: ${{ steps.go.outputs.missing == 'true' }}
       with:
-        go-version-file: ${{ github.action_path }}/go.mod
+        go-version: "1.26"
+        check-latest: true
         cache: false
     # GitHub hashes only files in the caller's workspace, and the action is outside it.
     - name: compute cache keys
@@ -51,23 +58,24 @@ runs:
         SUITES: ${{ inputs.suites }}
         ARGUMENTS: ${{ inputs.args }}
       run: |
+        version=$(cd / && GOTOOLCHAIN=local go env GOVERSION)
         cd "$GITHUB_ACTION_PATH"
         {
-          echo "go=$(go env GOVERSION)-$(git hash-object --stdin <go.sum)"
+          echo "go=$(echo "$version" | cat - go.mod go.sum | git hash-object --stdin)"
           echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum internal/lab/programs/*.go | git hash-object --stdin)"
-          echo "modules=$(go env GOMODCACHE)"
-          echo "builds=$(go env GOCACHE)"
         } >>"$GITHUB_OUTPUT"
     - name: cache Go modules and builds
       uses: actions/cache@v4
       with:
-        path: |
-          ${{ steps.cache.outputs.modules }}
-          ${{ steps.cache.outputs.builds }}
+        path: ${{ runner.temp }}/conformance-go
         key: conformance-go-${{ runner.os }}-${{ runner.arch }}-${{ steps.cache.outputs.go }}
+    # Go 1.21 and later download the toolchain that go.mod asks for. The caller's Go settings and caches are left alone.
     - name: build conformance
       shell: bash
-      run: make -C "$GITHUB_ACTION_PATH" build
+      run: |
+        export GOTOOLCHAIN=auto GOWORK=off GOFLAGS=-modcacherw GOMODCACHE="$RUNNER_TEMP/conformance-go/modules" GOCACHE="$RUNNER_TEMP/conformance-go/builds"
+        unset GOROOT GOOS GOARCH
+        make -C "$GITHUB_ACTION_PATH" build
     - name: prepare the runner
       if: ${{ runner.os == 'Linux' }}
       shell: bash

@@ -8,6 +8,7 @@ for range in $SERVICE_CIDRS; do arguments+=(--service-cidr "$range"); done
 if [ -n "$KUBERNETES_VERSION" ]; then arguments+=(--kubernetes-version "$KUBERNETES_VERSION"); fi
 : "${QUICK:=false}"
 if [ "$QUICK" != false ]; then arguments+=(--quick="$QUICK"); fi
+if [ "$TIER" = lab ]; then export GOTOOLCHAIN=auto; fi # the lab may build Kubernetes, whatever Go the job has
 set -f # a glob is for conformance, not for the shell
 # shellcheck disable=SC2206 # the input is split on purpose
 arguments+=($ARGUMENTS)

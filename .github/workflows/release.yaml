@@ -18,7 +18,8 @@ jobs:
           fetch-depth: 0 # the version is the tag
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make release
       - run: gh release create "$GITHUB_REF_NAME" --generate-notes dist/*

@@ -117,6 +117,28 @@ func TestActionDoesNotAskGitHubToHashItsFiles(t *testing.T) {
 	}
 }
 
+// Given go.mod, setup-go installs the oldest release that it allows and forbids newer ones, which other modules here need.
+func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
+	minor := regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(fileText(t, "../../go.mod"))[1]
+	latest := regexp.MustCompile(`go-version: "` + regexp.QuoteMeta(minor) + `"\s+check-latest: true`)
+	paths, err := filepath.Glob("../../.github/workflows/*.yaml")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("workflows %v, error %v", paths, err)
+	}
+	for _, path := range append(paths, "../../action.yml") {
+		if text := fileText(t, path); len(latest.FindAllString(text, -1)) != strings.Count(text, "uses: actions/setup-go") {
+			t.Errorf("%s: every setup-go step needs %s", path, latest)
+		}
+	}
+}
+
+func TestActionKeepsTheGoOfItsCaller(t *testing.T) {
+	text := fileText(t, "../../action.yml")
+	if regexp.MustCompile(`uses: actions/setup-go\S+\s+with:|GITHUB_ENV|GITHUB_PATH`).MatchString(text) {
+		t.Error("a step changes the environment of the caller's job unconditionally")
+	}
+}
+
 func TestActionMajorTagStartsNoRelease(t *testing.T) {
 	filter := regexp.MustCompile(`tags: \["(.*)"\]`).FindStringSubmatch(fileText(t, "../../.github/workflows/release.yaml"))
 	if filter == nil {
