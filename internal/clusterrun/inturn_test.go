@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // turns is what inTurn works on: clusters that are numbers.
@@ -58,7 +60,7 @@ func (s *turns) remove(ctx context.Context, _ int) {
 func TestInTurnJudgesAllInOrderAndLeavesNone(t *testing.T) {
 	for _, alive := range []int{1, 2, 3} {
 		s := &turns{fails: 2}
-		inTurn(t.Context(), 5, alive, s.create, s.judge, s.remove)
+		inTurn(t.Context(), newSchedule(make([]work, 5), alive, 1), s.create, s.judge, s.remove)
 		if !slices.Equal(s.judged, []int{0, 1, 3, 4}) || !slices.Equal(s.failed, []int{2}) {
 			t.Errorf("judged %v, failed %v", s.judged, s.failed)
 		}
@@ -82,7 +84,7 @@ func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
 			<-second // this would wait for ever if the next one came later
 		}
 	}
-	inTurn(t.Context(), 2, 2, create, s.judge, s.remove)
+	inTurn(t.Context(), newSchedule(make([]work, 2), 2, 1), create, s.judge, s.remove)
 	if !slices.Equal(s.judged, []int{0, 1}) {
 		t.Errorf("judged %v", s.judged)
 	}
@@ -96,7 +98,7 @@ func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 			cancel()
 		}
 	}}
-	inTurn(ctx, 4, 2, s.create, s.judge, s.remove)
+	inTurn(ctx, newSchedule(make([]work, 4), 2, 1), s.create, s.judge, s.remove)
 	if s.alive != 0 || s.created == 4 {
 		t.Errorf("%d are left of %d", s.alive, s.created)
 	}
@@ -112,11 +114,36 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 			close(second)
 		}
 	}}
-	inTurn(t.Context(), 2, 2, s.create, s.judge, func(ctx context.Context, i int) {
+	inTurn(t.Context(), newSchedule(make([]work, 2), 2, 1), s.create, s.judge, func(ctx context.Context, i int) {
 		<-second // this would wait for ever if judging waited for the removal
 		s.remove(ctx, i)
 	})
 	if s.alive != 0 {
 		t.Errorf("%d are left", s.alive)
+	}
+}
+
+// TestScheduleOverlapsWhatTheCoresAllow has the shape of the default matrix: a long cluster, three short ones, and the
+// longest one with traffic. Creating one takes 10 s of virtual time.
+func TestScheduleOverlapsWhatTheCoresAllow(t *testing.T) {
+	planned := []work{{seconds: 500}, {seconds: 50}, {seconds: 50}, {seconds: 50}, {seconds: 1000, traffic: true}}
+	for _, c := range []struct{ alive, cores, want int }{
+		{1, 16, 1700}, // one after the other
+		{2, 1, 1660},  // only creation overlaps
+		{2, 2, 1510},  // the short ones beside the long one, and traffic alone
+		{2, 4, 1010},  // all others beside traffic
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			inTurn(t.Context(), newSchedule(planned, c.alive, c.cores), func(context.Context, int) (int, error) {
+				time.Sleep(10 * time.Second)
+				return 0, nil
+			}, func(_ context.Context, i, _ int, _ error) {
+				time.Sleep(time.Duration(planned[i].seconds) * time.Second)
+			}, func(context.Context, int) {})
+			if got := int(time.Since(start).Seconds()); got != c.want {
+				t.Errorf("%d clusters at once on %d cores: %d s, want %d", c.alive, c.cores, got, c.want)
+			}
+		})
 	}
 }

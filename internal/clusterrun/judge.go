@@ -32,11 +32,11 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
 		return report.Undecided(r.Checks, "no cluster: "+err.Error())
 	}
-	fmt.Fprintf(r.Out, "\ncluster %s with Service CIDR %s", c.Name, r.cidrs[i])
+	heading := fmt.Sprintf("cluster %s with Service CIDR %s", c.Name, r.cidrs[i])
 	if c.took > 0 {
-		fmt.Fprintf(r.Out, ", ready after %.0f s", c.took.Seconds())
+		heading += fmt.Sprintf(", ready after %.0f s", c.took.Seconds())
 	}
-	fmt.Fprintln(r.Out)
+	r.outputOf(i).introduce(heading)
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
 	if r.onKind { // even a cluster that carries no test traffic runs a DNS server

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -44,15 +45,24 @@ func Kind(ctx context.Context, o Options, clusters []kindcluster.Options, most i
 	workers := make([]int, len(clusters))
 	r.single = map[int]bool{}
 	for i, c := range clusters {
-		workers[i], r.single[i] = c.Workers+c.Spares, c.Workers+c.Spares == 0
+		workers[i], r.single[i] = c.Workers+c.Spares, !CarriesTraffic(clusters, i)
 	}
 	available, _ := memory.Available() // 0 if it is not known
 	fit, why := fitting(min(most, len(clusters)), workers, available)
 	if why != "" {
 		fmt.Fprintln(o.Out, why)
 	}
-	r.most = fit
+	r.most, r.cores = fit, runtime.GOMAXPROCS(0)
 	return r, nil
+}
+
+// CarriesTraffic reports whether checks may send traffic on the i-th cluster. Those with workers carry it. If none has
+// any, the first dual-stack cluster does, or else the first.
+func CarriesTraffic(clusters []kindcluster.Options, i int) bool {
+	if slices.ContainsFunc(clusters, func(o kindcluster.Options) bool { return o.Workers > 0 }) {
+		return clusters[i].Workers > 0
+	}
+	return i == max(0, slices.IndexFunc(clusters, func(o kindcluster.Options) bool { return len(o.ServiceCIDRs) > 1 }))
 }
 
 // Shares are the checks that run on the i-th cluster. All run on the first one, which has the API servers of checks that need others. On a further one
@@ -62,14 +72,17 @@ func Shares(clusters []kindcluster.Options, i int) []check.Sharing {
 		return nil
 	}
 	here := clusters[i]
-	before := func(had func(o *kindcluster.Options) bool) bool {
-		return slices.ContainsFunc(clusters[:i], func(o kindcluster.Options) bool { return had(&o) })
+	var traffic, dualStackTraffic bool // on an earlier cluster
+	for k := range i {
+		if CarriesTraffic(clusters, k) {
+			traffic, dualStackTraffic = true, dualStackTraffic || len(clusters[k].ServiceCIDRs) > 1
+		}
 	}
 	all := []check.Sharing{check.OwnRange}
-	if len(here.ServiceCIDRs) > 1 && !before(func(o *kindcluster.Options) bool { return len(o.ServiceCIDRs) > 1 && o.Workers > 0 }) {
+	if len(here.ServiceCIDRs) > 1 && !dualStackTraffic {
 		all = append(all, check.BothFamilies)
 	}
-	if here.Workers > 0 && !before(func(o *kindcluster.Options) bool { return o.Workers > 0 }) {
+	if CarriesTraffic(clusters, i) && !traffic {
 		all = append(all, check.WithNodes)
 	}
 	return all

@@ -27,6 +27,10 @@ func TestFurtherClustersDecideWhatNoneBeforeThemCould(t *testing.T) {
 			[]kindcluster.Options{cluster(2, four), cluster(2, four), cluster(2, four, six)},
 			[][]check.Sharing{nil, {check.OwnRange}, {check.OwnRange, check.BothFamilies}},
 		},
+		"no workers at all": {
+			[]kindcluster.Options{cluster(0, four), cluster(0, four, six), cluster(0, six, four)},
+			[][]check.Sharing{nil, {check.OwnRange, check.BothFamilies, check.WithNodes}, {check.OwnRange}},
+		},
 		"both families at first": {
 			[]kindcluster.Options{cluster(2, four, six), cluster(2, four)},
 			[][]check.Sharing{nil, {check.OwnRange}},

@@ -1,6 +1,9 @@
 package clusterrun
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // What a node of a kind cluster takes, in bytes. These are bounds above what was seen of one that runs pods of checks
 // (830 MiB and 490 MiB).
@@ -9,7 +12,7 @@ const (
 	workerMemory       = 600 << 20
 )
 
-// fitting is how many clusters there may be at a time, given the number of workers of each in order of creation. It is
+// fitting is how many clusters there may be at a time, given the number of workers of each. It is
 // the number that is asked for, unless the memory would not hold them. One is always tried. available is 0 if it is not
 // known. why is for people, and empty if none is left out.
 func fitting(asked int, workers []int, available int64) (alive int, why string) {
@@ -24,14 +27,10 @@ func fitting(asked int, workers []int, available int64) (alive int, why string) 
 		alive, asked, float64(available)/(1<<30), float64(peakMemory(workers, asked))/(1<<30))
 }
 
-// peakMemory is the most that any n consecutive clusters need.
+// peakMemory is the most that any n clusters need.
 func peakMemory(workers []int, n int) (peak int64) {
-	for i := range workers {
-		var need int64
-		for _, w := range workers[i:min(i+n, len(workers))] {
-			need += controlPlaneMemory + int64(w)*workerMemory
-		}
-		peak = max(peak, need)
+	for _, w := range slices.Sorted(slices.Values(workers))[max(0, len(workers)-n):] {
+		peak += controlPlaneMemory + int64(w)*workerMemory
 	}
 	return peak
 }

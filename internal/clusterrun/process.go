@@ -3,7 +3,6 @@ package clusterrun
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -28,6 +27,9 @@ const (
 // judged is what is known of the i-th cluster before it exists.
 func (r *Run) judged(i int) Judged {
 	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage}
+	if r.single[i] { // its node lacks the image
+		j.AgentImage = ""
+	}
 	if r.shares != nil {
 		j.Sharing, j.Elsewhere = r.shares(i), slices.Delete(slices.Clone(r.cidrs), i, i+1)
 	}
@@ -48,7 +50,7 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 	arguments := r.Arguments(judged)
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var said bytes.Buffer
-	stdout := &recordFilter{out: r.Out, record: r.progress.record}
+	stdout := &recordFilter{out: r.outputOf(i), record: func(step record) { r.progress.record(i, step) }}
 	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &said)
 	ownGroup(cmd) // or a Ctrl-C would reach it twice
 	cmd.Env = append(os.Environ(), FollowsVariable+"=1")
@@ -79,12 +81,17 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 	}
 	why := explained(ended, said.String())
 	if code != report.ExitUsage && ctx.Err() == nil {
-		r.broken = errors.Join(r.broken, fmt.Errorf("judging %s: %w", r.cidrs[i], why))
+		r.broke(fmt.Errorf("judging %s: %w", r.cidrs[i], why))
 	}
 	if err == nil {
 		return result, nil
 	}
 	return nil, why
+}
+
+// outputOf returns the writer for what is said about the i-th cluster while it is tested.
+func (r *Run) outputOf(i int) aboveProgress {
+	return aboveProgress{r.progress, r.progress.out, fmt.Sprintf("cluster %s, continued:", r.clusterName(i))}
 }
 
 // explained is why a process ended that could not judge. It is its exit code, the signal that killed it or why it could

@@ -20,6 +20,7 @@ type work struct {
 	checks  int
 	seconds float64            // expected for all of them
 	each    map[string]float64 // expected for one run, by the name of the check
+	traffic bool               // some of them send traffic
 }
 
 const (
@@ -38,20 +39,21 @@ type progress struct {
 	now      func() time.Time
 	start    time.Time
 
-	mu       sync.Mutex
-	left     []work
-	current  int       // the cluster that is being tested or waited for
-	since    time.Time // when its tests began; zero while it is waited for
-	running  map[string]time.Time
-	done     int
-	outcomes map[string]int
-	// spent is the time that earlier clusters were tested for, and expected the time that all finished checks were to take.
+	mu           sync.Mutex
+	left         []work
+	begun, ended int                          // clusters
+	since        time.Time                    // from when on some cluster has been under test; zero while none is
+	running      map[int]map[string]time.Time // by cluster and check
+	section      string                       // the heading of the cluster that has written last
+	done         int
+	outcomes     map[string]int
+	// spent is the time that clusters were tested for before since, and expected the time that all finished checks were to take.
 	spent, expected float64
 	drawn, midLine  bool
 }
 
 func newProgress(out io.Writer, terminal bool, planned []work, now func() time.Time) *progress {
-	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[string]time.Time{}, outcomes: map[string]int{}}
+	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]map[string]time.Time{}, outcomes: map[string]int{}}
 }
 
 // show displays the progress until the returned function is called.
@@ -80,33 +82,38 @@ func (p *progress) show() (hide func()) {
 	}
 }
 
-// begin notes that the tests of the next cluster begin.
-func (p *progress) begin() {
+// begin notes that the tests of the i-th cluster begin.
+func (p *progress) begin(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.since = p.now()
+	if p.begun == p.ended {
+		p.since = p.now()
+	}
+	p.begun, p.running[i] = p.begun+1, map[string]time.Time{}
 }
 
 // end notes that they have ended, with or without all results.
-func (p *progress) end() {
+func (p *progress) end(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.spent += p.now().Sub(p.since).Seconds()
-	p.current, p.since = p.current+1, time.Time{}
-	clear(p.running)
+	if p.ended++; p.begun == p.ended {
+		p.spent, p.since = p.spent+p.now().Sub(p.since).Seconds(), time.Time{}
+	}
+	p.left[i] = work{}
+	delete(p.running, i)
 }
 
-// record notes a step on the current cluster.
-func (p *progress) record(r record) {
+// record notes a step on the i-th cluster.
+func (p *progress) record(i int, r record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch w := &p.left[p.current]; {
+	switch w := &p.left[i]; {
 	case r.Planned > 0:
 		w.checks = r.Planned
 	case r.Started != "":
-		p.running[r.Started] = p.now()
+		p.running[i][r.Started] = p.now()
 	case r.Stopped != "":
-		delete(p.running, r.Stopped)
+		delete(p.running[i], r.Stopped)
 	case r.Check != "":
 		p.done++
 		w.checks, w.seconds = max(0, w.checks-1), max(0, w.seconds-w.each[r.Check])
@@ -126,12 +133,12 @@ const known = "known"
 // timeLeft scales the expected time of the remaining checks by the pace so far.
 func (p *progress) timeLeft() time.Duration {
 	var checks float64
-	for _, w := range p.left[p.current:] {
+	for _, w := range p.left {
 		checks += w.seconds
 	}
-	spent, clusters := p.spent, len(p.left)-p.current
+	spent, clusters := p.spent, len(p.left)-p.begun
 	if !p.since.IsZero() {
-		spent, clusters = spent+p.now().Sub(p.since).Seconds(), clusters-1
+		spent += p.now().Sub(p.since).Seconds()
 	}
 	seconds := checks*(spent+priorSeconds)/(p.expected+priorSeconds) + float64(clusters*clusterSeconds)
 	return time.Duration(seconds * float64(time.Second))
@@ -139,12 +146,12 @@ func (p *progress) timeLeft() time.Duration {
 
 func (p *progress) line() string {
 	total := p.done
-	for _, w := range p.left[p.current:] {
+	for _, w := range p.left {
 		total += w.checks
 	}
 	text := fmt.Sprintf("%d/%d checks", p.done, total)
 	if len(p.left) > 1 {
-		text = fmt.Sprintf("cluster %d/%d, %s", min(p.current+1, len(p.left)), len(p.left), text)
+		text = fmt.Sprintf("cluster %d/%d, %s", min(max(p.begun, p.ended+1), len(p.left)), len(p.left), text)
 	}
 	for _, outcome := range []string{string(check.NonConformant), known, string(check.Unknown)} {
 		if n := p.outcomes[outcome]; n > 0 {
@@ -152,16 +159,20 @@ func (p *progress) line() string {
 		}
 	}
 	text += ", " + p.now().Sub(p.start).Round(time.Second).String()
-	if p.current == len(p.left) {
+	if p.ended == len(p.left) {
 		return text + "; cleaning up"
 	}
 	text += fmt.Sprintf(", about %.0f min left", max(1, math.Round(p.timeLeft().Minutes())))
+	running := map[string]time.Time{}
+	for _, checks := range p.running {
+		maps.Copy(running, checks)
+	}
 	switch {
 	case p.since.IsZero():
 		text += "; waiting for the cluster"
-	case len(p.running) > 0:
-		oldest := slices.MinFunc(slices.Sorted(maps.Keys(p.running)), func(a, b string) int { return p.running[a].Compare(p.running[b]) })
-		text += fmt.Sprintf("; running for %.0f s: %s", p.now().Sub(p.running[oldest]).Seconds(), oldest)
+	case len(running) > 0:
+		oldest := slices.MinFunc(slices.Sorted(maps.Keys(running)), func(a, b string) int { return running[a].Compare(running[b]) })
+		text += fmt.Sprintf("; running for %.0f s: %s", p.now().Sub(running[oldest]).Seconds(), oldest)
 	}
 	return text
 }
@@ -196,11 +207,22 @@ func (p *progress) erase() {
 }
 
 // above returns a writer whose output appears above the progress line.
-func (p *progress) above(w io.Writer) io.Writer { return aboveProgress{p, w} }
+func (p *progress) above(w io.Writer) io.Writer { return aboveProgress{p: p, w: w} }
 
 type aboveProgress struct {
 	p *progress
 	w io.Writer
+	// section, if set, is written before output that follows that of another cluster.
+	section string
+}
+
+// introduce starts the section with a heading of its own.
+func (a aboveProgress) introduce(heading string) {
+	a.p.mu.Lock()
+	defer a.p.mu.Unlock()
+	a.p.erase()
+	a.p.section = a.section
+	fmt.Fprintf(a.w, "\n%s\n", heading)
 }
 
 func (a aboveProgress) Write(b []byte) (int, error) {
@@ -208,6 +230,10 @@ func (a aboveProgress) Write(b []byte) (int, error) {
 	defer a.p.mu.Unlock()
 	if len(b) > 0 {
 		a.p.erase()
+		if a.section != "" && a.section != a.p.section {
+			a.p.section = a.section
+			fmt.Fprintf(a.w, "\n%s\n", a.section)
+		}
 		a.p.midLine = b[len(b)-1] != '\n'
 	}
 	return a.w.Write(b)

@@ -17,8 +17,9 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
 	each := map[string]float64{"a": 120, "b": 120}
-	p := newProgress(&out, false, []work{{2, 240, each}, {3, 360, each}}, func() time.Time { return now })
-	child := Relay{Out: &recordFilter{out: p.above(&out), record: p.record}}
+	p := newProgress(&out, false, []work{{2, 240, each, false}, {3, 360, each, false}}, func() time.Time { return now })
+	cluster := 0
+	child := Relay{Out: &recordFilter{out: p.above(&out), record: func(r record) { p.record(cluster, r) }}}
 	expect := func(want string) {
 		t.Helper()
 		if p.draw(); out.String() != want+"\n" {
@@ -33,20 +34,21 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	}
 	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
 
-	p.begin()
+	p.begin(0)
 	child.Event(check.Event{Check: "a"})
 	now = now.Add(6 * time.Minute) // with the prior, half the expected pace
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
 	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 6m0s, about 17 min left; running for 360 s: a")
 
-	p.end() // without a result for a
-	p.begin()
+	p.end(0) // without a result for a
+	cluster = 1
+	p.begin(1)
 	child.Planned(2)
 	finish("a", check.NotJudged)
 	expect("cluster 2/2, 2/3 checks, 1 non-conformant, 6m0s, about 8 min left")
 
-	p.end()
+	p.end(1)
 	expect("cluster 2/2, 2/2 checks, 1 non-conformant, 6m0s; cleaning up")
 }
 
@@ -54,8 +56,8 @@ func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
 	p := newProgress(&out, true, []work{{checks: 1}}, func() time.Time { return now })
-	p.begin()
-	p.record(record{Started: strings.Repeat("é", 100)})
+	p.begin(0)
+	p.record(0, record{Started: strings.Repeat("é", 100)})
 	p.draw()
 	fmt.Fprint(p.above(&out), "half")
 	p.draw()
@@ -63,6 +65,26 @@ func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 	parts := strings.Split(out.String(), "\r\x1b[K")
 	if len(parts) != 3 || len([]rune(parts[1])) != 79 || parts[2] != "half a line\n" {
 		t.Errorf("the terminal got %q", parts)
+	}
+}
+
+func TestOutputOfConcurrentClustersSaysWhoseItIs(t *testing.T) {
+	var out strings.Builder
+	r := &Run{id: "x", progress: newProgress(&out, false, make([]work, 2), time.Now)}
+	r.outputOf(0).introduce("first")
+	fmt.Fprintln(r.outputOf(0), "a")
+	r.outputOf(1).introduce("second")
+	fmt.Fprintln(r.outputOf(0), "b")
+	fmt.Fprintln(r.outputOf(0), "c")
+	if want := "\nfirst\na\n\nsecond\n\ncluster conformance-x-1, continued:\nb\nc\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestOnlyClustersThatCarryTrafficGetTheAgentImage(t *testing.T) {
+	r := &Run{cidrs: []string{"a", "b"}, single: map[int]bool{0: true}, Options: Options{AgentImage: "agent"}}
+	if first, second := r.judged(0).AgentImage, r.judged(1).AgentImage; first != "" || second != "agent" {
+		t.Errorf("images %q and %q", first, second)
 	}
 }
 

@@ -60,9 +60,11 @@ type recordFilter struct {
 // Write never fails: the child must be able to finish even if nobody reads the parent's output.
 func (f *recordFilter) Write(b []byte) (int, error) {
 	f.pending = append(f.pending, b...)
+	var text []byte // passed on at once, so that the output of another child cannot split a message
 	for {
 		line, rest, whole := bytes.Cut(f.pending, []byte("\n"))
 		if !whole {
+			_, _ = f.out.Write(text)
 			return len(b), nil
 		}
 		f.pending = rest
@@ -70,7 +72,7 @@ func (f *recordFilter) Write(b []byte) (int, error) {
 		if data, marked := bytes.CutPrefix(line, []byte(recordMark)); marked && json.Unmarshal(data, &step) == nil {
 			f.record(step)
 		} else {
-			fmt.Fprintf(f.out, "%s\n", line)
+			text = append(append(text, line...), '\n')
 		}
 	}
 }

@@ -86,9 +86,10 @@ type Run struct {
 	ask    bool     // the only cluster has a range of its own, which is asked for
 	folder *scratch.Folder
 	most   int // clusters at a time
+	cores  int // that the clusters under test share
 	create func(ctx context.Context, i int) (*made, error)
 	shares func(i int) []check.Sharing // nil if every cluster is judged by all checks
-	single map[int]bool                // the clusters that have only one node, and so carry no traffic
+	single map[int]bool                // the single-node clusters that leave traffic to another
 	kept   bool                        // nothing is removed: the clusters are not the run's
 	onKind bool                        // nodes are containers of kind
 	agent  agent                       // of clusters of kind
@@ -96,7 +97,7 @@ type Run struct {
 	later  []func()                    // what an interrupted run does once it has reported
 	broken error                       // of processes that judged
 
-	laterMu  sync.Mutex
+	mu       sync.Mutex // guards later and broken
 	progress *progress
 }
 
@@ -112,7 +113,7 @@ func open(o Options, serviceCIDRs ...string) (*Run, error) {
 	if err != nil {
 		return nil, &BrokenError{err}
 	}
-	return &Run{Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), folder: folder, most: 1, end: func() {}}, nil
+	return &Run{Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), folder: folder, most: 1, cores: 1, end: func() {}}, nil
 }
 
 // Judge makes, judges and removes all clusters, and merges their reports. Of run it takes what the clusters cannot know. There is a report unless its known deviations could
@@ -121,7 +122,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	parts := make([]report.Part, len(r.cidrs))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	r.progress = newProgress(r.Out, r.Terminal, r.work(), time.Now)
+	planned := r.work()
+	turns := newSchedule(planned, r.most, r.cores)
+	r.progress = newProgress(r.Out, r.Terminal, planned, time.Now)
 	r.Out, r.Err = r.progress.above(r.Out), r.progress.above(r.Err)
 	hide := r.progress.show()
 	create := func(ctx context.Context, i int) (*made, error) {
@@ -130,10 +133,10 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		}
 		return r.create(ctx, i)
 	}
-	inTurn(ctx, len(parts), r.most, create, func(ctx context.Context, i int, c *made, err error) {
-		r.progress.begin()
+	inTurn(ctx, turns, create, func(ctx context.Context, i int, c *made, err error) {
+		r.progress.begin(i)
 		result := r.judge(ctx, i, c, err)
-		r.progress.end()
+		r.progress.end(i)
 		parts[i] = report.Part{ServiceCIDR: r.cidrs[i], Report: result}
 		if r.FailFast && result.Verdict == check.NonConformant {
 			stop()
@@ -167,6 +170,7 @@ func (r *Run) work() []work {
 		for _, d := range r.Planned(r.judged(i)) {
 			w.checks += d.Runs
 			if !d.Traffic || !r.single[i] {
+				w.traffic = w.traffic || d.Traffic && d.Runs > 0
 				w.each[d.Name] = r.Seconds(&d)
 				w.seconds += float64(d.Runs) * w.each[d.Name]
 			}
@@ -232,9 +236,16 @@ func (r *Run) atEnd(ctx context.Context, f func()) {
 		f()
 		return
 	}
-	r.laterMu.Lock()
-	defer r.laterMu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.later = append(r.later, f)
+}
+
+// broke notes a failure of the harness.
+func (r *Run) broke(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.broken = errors.Join(r.broken, err)
 }
 
 // remove deletes a cluster, or says where a kept one is reached.

@@ -2,7 +2,6 @@ package clusterrun
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,7 +38,7 @@ func (r *Run) startOutside(ctx context.Context, c *made) (file string, remove fu
 		err = os.WriteFile(file, text, 0o600)
 	}
 	if err != nil {
-		r.broken = errors.Join(r.broken, fmt.Errorf("write the external agent file for cluster %s: %w", c.Name, err))
+		r.broke(fmt.Errorf("write the external agent file for cluster %s: %w", c.Name, err))
 		return "", remove
 	}
 	return file, remove
