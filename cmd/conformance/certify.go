@@ -104,6 +104,9 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 			return harness("%w", err)
 		}
 	}
+	if err := f.kind.addToBundle(out, dir); err != nil {
+		return harness("%w", err)
+	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{
 		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: spec.Digest(), Reproduce: commandLine(f.Arguments),
 	}, key)

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -78,6 +79,12 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 		clusters, err := f.kind.clusters(f)
 		if err != nil || len(clusters) != 1 {
 			t.Fatalf("%s: %d clusters, error %v", path, len(clusters), err)
+		}
+		if o := clusters[0]; o.Base != nil {
+			if !slices.Equal(o.Images(), []string{"node:1"}) {
+				t.Errorf("%s: images %q", path, o.Images())
+			}
+			continue
 		}
 		file, err := kindcluster.ReadFile(path)
 		if err != nil {

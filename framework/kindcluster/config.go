@@ -1,16 +1,18 @@
 package kindcluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/kindconfig"
 )
 
 // Options say what a cluster looks like: one control plane and some workers.
@@ -40,12 +42,15 @@ type Options struct {
 	// Isolated keeps traffic, including upstream DNS queries of pods, inside the cluster from its creation on. Nodes can still pull images. With
 	// SetUp, whose pods may need the network, it covers only Service, pod and test addresses.
 	Isolated bool
+	// Base is the user's own configuration, see FromConfig. The cluster keeps its nodes and everything that the other options do not set.
+	// Workers must then be one less than its nodes.
+	Base *v1alpha4.Cluster
 }
 
 // NoProxy is the ProxyMode of a cluster without kube-proxy.
 const NoProxy = "none"
 
-// Zones are given to the workers in turn; the control plane is in the first one.
+// Zones are given to the workers in turn; the control plane is in the first one, or in the second beside a single worker.
 var Zones = []string{"zone-a", "zone-b"}
 
 // kind's own ranges of pods, by family.
@@ -96,11 +101,16 @@ scheduler:
   extraArgs: {leader-elect: "false"}
 `
 
-func (o *Options) kubeadmPatches() []string {
-	if o.Lasting {
-		return []string{fewKubeletStats, noLeaderElection}
+// kubeadmPatches are our patches for c. They come first, so that those of c prevail.
+func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
+	patches := []string{fewKubeletStats}
+	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {
+		patches = append(patches, noLeaderElection)
 	}
-	return []string{fewKubeletStats, noLeaderElection, etcdInMemory}
+	if !o.Lasting && clusterPatches(c).Value(kindconfig.ClusterConfiguration, "etcd", "external") == nil {
+		patches = append(patches, etcdInMemory)
+	}
+	return patches
 }
 
 // Validate finds what no cluster can be made with. The errors speak of the flags of `conformance run`.
@@ -125,6 +135,9 @@ func (o *Options) Validate() error {
 	if o.Workers < 0 || o.Workers > maxWorkers {
 		return fmt.Errorf("--workers %d: must be between 0 and %d", o.Workers, maxWorkers)
 	}
+	if o.Base != nil {
+		return o.validateBase()
+	}
 	return nil
 }
 
@@ -132,56 +145,41 @@ func (o *Options) podCIDRs() []netip.Prefix {
 	if len(o.PodCIDRs) > 0 {
 		return o.PodCIDRs
 	}
+	choices := o.basePodCIDRs()
+	if len(choices) > 0 && o.Base.Networking.ServiceSubnet == spec.ServiceCIDRs(o.ServiceCIDRs).String() {
+		return choices
+	}
+	choices = append(choices, podCIDR4, podCIDR6)
 	var pods []netip.Prefix
 	for _, s := range o.ServiceCIDRs { // in the same order: the first family is the primary one of pods too
-		if s.Addr().Is4() {
-			pods = append(pods, podCIDR4)
-		} else {
-			pods = append(pods, podCIDR6)
-		}
+		pods = append(pods, choices[slices.IndexFunc(choices, func(p netip.Prefix) bool { return p.Addr().Is4() == s.Addr().Is4() })])
 	}
 	return pods
 }
 
-// config is the cluster in kind's form.
+// config is the cluster in kind's form. Every node gets the mounts.
 func (o *Options) config(mounts ...v1alpha4.Mount) ([]byte, error) {
-	family := v1alpha4.IPv4Family
-	switch {
-	case len(o.ServiceCIDRs) == 2:
-		family = v1alpha4.DualStackFamily
-	case !o.ServiceCIDRs[0].Addr().Is4():
-		family = v1alpha4.IPv6Family
+	c := o.base()
+	c.TypeMeta, c.Name = kindconfig.TypeMeta, o.Name
+	n := &c.Networking
+	if services := spec.ServiceCIDRs(o.ServiceCIDRs); n.ServiceSubnet != services.String() {
+		n.IPFamily, n.ServiceSubnet = kindconfig.Family(services), services.String()
 	}
-	c := v1alpha4.Cluster{
-		TypeMeta: v1alpha4.TypeMeta{Kind: "Cluster", APIVersion: "kind.x-k8s.io/v1alpha4"},
-		Name:     o.Name,
-		Networking: v1alpha4.Networking{
-			IPFamily: family, ServiceSubnet: spec.ServiceCIDRs(o.ServiceCIDRs).String(), PodSubnet: spec.ServiceCIDRs(o.podCIDRs()).String(), KubeProxyMode: v1alpha4.ProxyMode(o.ProxyMode), DisableDefaultCNI: o.NoNetwork,
-			// kind listens on [::1] for IPv6 clusters, which a machine need not have.
-			APIServerAddress: "127.0.0.1",
-		},
-		KubeadmConfigPatches:    o.kubeadmPatches(),
-		ContainerdConfigPatches: []string{fewContainerdStats},
-		Nodes:                   []v1alpha4.Node{o.node(v1alpha4.ControlPlaneRole, 0)},
+	n.PodSubnet, n.KubeProxyMode, n.DisableDefaultCNI = spec.ServiceCIDRs(o.podCIDRs()).String(), v1alpha4.ProxyMode(o.ProxyMode), o.NoNetwork
+	n.APIServerAddress = cmp.Or(n.APIServerAddress, "127.0.0.1") // kind listens on [::1] for IPv6 clusters, which a machine need not have
+	if o.Isolated && o.SetUp == "" && n.DNSSearch == nil {
+		n.DNSSearch = &[]string{} // the host's search domains would turn lookups of cluster names into upstream queries
 	}
-	for i := range o.Workers {
-		c.Nodes = append(c.Nodes, o.node(v1alpha4.WorkerRole, i))
+	firstSpare, spare := len(c.Nodes), spareNode(c)
+	for range o.Spares {
+		c.Nodes = append(c.Nodes, *spare.DeepCopy())
 	}
-	for i := range o.Spares {
-		n := o.node(v1alpha4.WorkerRole, i)
-		n.Labels[candidate.SpareLabel] = "true"
-		n.KubeadmConfigPatches = []string{unscheduled}
-		c.Nodes = append(c.Nodes, n)
-	}
+	labelNodes(c, firstSpare)
+	pinNetworking(c)
 	for i := range c.Nodes {
-		c.Nodes[i].ExtraMounts = mounts
+		c.Nodes[i].ExtraMounts = append(c.Nodes[i].ExtraMounts, mounts...)
 	}
-	if o.Isolated && o.SetUp == "" {
-		c.Networking.DNSSearch = &[]string{} // the host's search domains would turn lookups of cluster names into upstream queries
-	}
+	c.KubeadmConfigPatches = append(o.kubeadmPatches(c), c.KubeadmConfigPatches...)
+	c.ContainerdConfigPatches = slices.Insert(c.ContainerdConfigPatches, 0, fewContainerdStats)
 	return yaml.Marshal(c)
-}
-
-func (o *Options) node(role v1alpha4.NodeRole, i int) v1alpha4.Node {
-	return v1alpha4.Node{Role: role, Image: o.NodeImage, Labels: map[string]string{corev1.LabelTopologyZone: Zones[i%len(Zones)]}}
 }

@@ -55,6 +55,11 @@ func ReadFile(path string) (c File, err error) {
 	if err != nil {
 		return c, fmt.Errorf("read the cluster file: %w", err)
 	}
+	return ParseFile(path, data)
+}
+
+// ParseFile is ReadFile for the content of a file.
+func ParseFile(path string, data []byte) (c File, err error) {
 	if err := yamlfile.Unmarshal(path, data, &c); err != nil {
 		return c, err
 	}

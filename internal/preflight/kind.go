@@ -27,8 +27,8 @@ import (
 const engineTimeout = 30 * time.Second
 
 // Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only the engine.
-// It reports a Problem only if failure is certain, so a run may refuse to start on one.
-func Kind(ctx context.Context, clusters []kindcluster.Options) []Finding {
+// trafficChecks is the number of checks that will start pods. It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
+func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks int) []Finding {
 	const name = "container engine"
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
@@ -43,12 +43,13 @@ func Kind(ctx context.Context, clusters []kindcluster.Options) []Finding {
 	if info.OS == "windows" {
 		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
 	}
-	host := kindHost{Info: info, engine: engine, query: func(args ...string) (string, error) { return engine.Run(ctx, args...) }}
+	host := kindHost{Info: info, engine: engine, trafficChecks: trafficChecks, query: func(args ...string) (string, error) { return engine.Run(ctx, args...) }}
 	if info.SharesKernel() {
 		host.root = os.DirFS("/")
 		host.available, _ = memory.Available() // 0 if unknown
 	}
-	return append([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}}, host.check(clusters)...)
+	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
+		host.check(clusters), kindConfigs(ctx, clusters, host.root != nil))
 }
 
 // kindHost is the machine that runs the node containers.
@@ -58,6 +59,8 @@ type kindHost struct {
 	query     func(args ...string) (string, error)
 	root      fs.FS // nil if the engine runs on another kernel
 	available int64 // memory in bytes; 0 if unknown
+
+	trafficChecks int
 }
 
 func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
@@ -68,7 +71,7 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 	workers, ipv6 := 0, false
 	for _, c := range clusters {
 		modes = append(modes, cmp.Or(c.ProxyMode, candidate.DefaultProxyMode))
-		images = append(images, cmp.Or(c.NodeImage, defaults.Image))
+		images = append(images, c.Images()...)
 		workers = max(workers, c.Workers+c.Spares)
 		ipv6 = ipv6 || slices.ContainsFunc(c.ServiceCIDRs, func(p netip.Prefix) bool { return p.Addr().Is6() })
 	}
@@ -79,6 +82,7 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 		findings = append(findings, h.ipv6())
 	}
 	findings = append(findings, h.inotify(1+workers), h.memory(workers))
+	slices.Sort(images)
 	for _, image := range slices.Compact(images) {
 		findings = append(findings, h.image(image))
 	}
@@ -151,12 +155,30 @@ func (h *kindHost) inotify(nodes int) Finding {
 		return Finding{name, "not checked: the limits of the engine's kernel are not readable", "", OK}
 	}
 	detail := fmt.Sprintf("max_user_instances=%d, max_user_watches=%d", instances, watches)
-	if instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode {
+	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
+		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
+	switch need := h.inotifyInstances(nodes); {
+	case instances < need:
+		return Finding{name, fmt.Sprintf("%s: a %d-node cluster and its pods need about %d instances", detail, nodes, need), fix, Problem}
+	case instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode:
 		return Finding{name, detail, "", OK}
 	}
-	return Finding{name, fmt.Sprintf(`%s: on a %d-node cluster, nodes or pods may fail with "too many open files"`, detail, nodes),
-		fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
-			max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode)), Warning}
+	return Finding{name, fmt.Sprintf(`%s: on a %d-node cluster, nodes or pods may fail with "too many open files"`, detail, nodes), fix, Warning}
+}
+
+// inotifyInstances estimates what a cluster cannot do without. On cgroup v2, containerd holds an instance for every
+// container and sandbox, to notice when it runs out of memory. kube-proxy exits if it gets none.
+func (h *kindHost) inotifyInstances(nodes int) int {
+	const (
+		daemonsPerNode                 = 6 // of systemd, containerd and the kubelet
+		systemPods, systemPodsPerNode  = 7, 2
+		testPodsPerCheck, mostTestPods = 8, 80
+	)
+	need := nodes * daemonsPerNode
+	if !h.CgroupV1 {
+		need += 2 * (systemPods + nodes*systemPodsPerNode + min(h.trafficChecks*testPodsPerCheck, mostTestPods))
+	}
+	return need
 }
 
 func (h *kindHost) memory(workers int) Finding {

@@ -25,14 +25,20 @@ func TestKindHostFindings(t *testing.T) {
 		severity Severity
 		want     string
 	}{
-		"healthy":            {func(*environment) {}, OK, ""},
-		"virtual machine":    {func(e *environment) { e.host.root, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
-		"no IPVS":            {func(e *environment) { e.cluster.ProxyMode = "ipvs" }, Problem, "CONFIG_IP_VS"},
-		"old kernel":         {func(e *environment) { e.host.Kernel = "5.4.0-1-generic" }, Problem, "5.13"},
-		"no IPv6":            {func(e *environment) { delete(e.files, ipv6) }, Problem, "ipv6.disable"},
-		"IPv4-only network":  {func(e *environment) { e.answers["network"] = "false" }, Problem, "docker network rm"},
-		"few instances":      {func(e *environment) { e.files[instances] = file("128") }, Warning, "max_user_instances=1024"},
-		"few instances, 1":   {func(e *environment) { e.files[instances], e.cluster.Workers = file("128"), 0 }, OK, ""},
+		"healthy":           {func(*environment) {}, OK, ""},
+		"virtual machine":   {func(e *environment) { e.host.root, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
+		"no IPVS":           {func(e *environment) { e.cluster.ProxyMode = "ipvs" }, Problem, "CONFIG_IP_VS"},
+		"old kernel":        {func(e *environment) { e.host.Kernel = "5.4.0-1-generic" }, Problem, "5.13"},
+		"no IPv6":           {func(e *environment) { delete(e.files, ipv6) }, Problem, "ipv6.disable"},
+		"IPv4-only network": {func(e *environment) { e.answers["network"] = "false" }, Problem, "docker network rm"},
+		"few instances":     {func(e *environment) { e.files[instances] = file("128") }, Warning, "max_user_instances=1024"},
+		"few instances, 1":  {func(e *environment) { e.files[instances], e.cluster.Workers = file("128"), 0 }, OK, ""},
+		"stock Ubuntu":      {func(e *environment) { e.files[instances], e.host.trafficChecks = file("128"), 400 }, Problem, "sudo sysctl fs.inotify.max_user_instances=1024"},
+		"stock, one check":  {func(e *environment) { e.files[instances], e.host.trafficChecks = file("128"), 1 }, Warning, "may fail"},
+		"stock, cgroup v1": {func(e *environment) {
+			e.files[instances], e.host.trafficChecks, e.host.CgroupV1, e.cluster.NodeImage = file("128"), 400, true, "node:v1.34.0"
+		}, Warning, "may fail"},
+		"prepared runner":    {func(e *environment) { e.host.trafficChecks = 400 }, OK, ""},
 		"few watches":        {func(e *environment) { e.files[watches] = file("8192") }, Warning, "max_user_watches=524288"},
 		"little memory":      {func(e *environment) { e.host.available = 2 << 30 }, Warning, "2.0 GiB available"},
 		"cgroup v1":          {func(e *environment) { e.host.CgroupV1 = true }, Warning, "cgroup v2"},

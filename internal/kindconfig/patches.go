@@ -1,0 +1,122 @@
+package kindconfig
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/version"
+	"sigs.k8s.io/kind/pkg/apis/config/defaults"
+	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
+	"sigs.k8s.io/yaml"
+)
+
+// Kinds of the documents that kubeadm patches apply to.
+const (
+	ClusterConfiguration   = "ClusterConfiguration"
+	InitConfiguration      = "InitConfiguration"
+	JoinConfiguration      = "JoinConfiguration"
+	KubeProxyConfiguration = "KubeProxyConfiguration"
+)
+
+// Patches are the kubeadm merge patches of one node.
+type Patches struct {
+	// Registration is the kind of document that registers the node: the first control plane inits, and all others join.
+	Registration string
+	// Ignored describes the patches that kind skips without a word, because they name another version of kubeadm's API.
+	Ignored []string
+
+	applied []map[string]any // in the order of application
+}
+
+// PatchesOf returns the patches of n, which points into c.Nodes.
+func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
+	p := Patches{Registration: JoinConfiguration}
+	if i := slices.IndexFunc(c.Nodes, func(n v1alpha4.Node) bool { return n.Role == v1alpha4.ControlPlaneRole }); i >= 0 && n == &c.Nodes[i] {
+		p.Registration = InitConfiguration
+	}
+	const group = "kubeadm.k8s.io/"
+	current := group + "v1beta4"
+	if Version(n.Image).LessThan(version.MajorMinor(1, 36)) {
+		current = group + "v1beta3"
+	}
+	for _, stream := range slices.Concat(c.KubeadmConfigPatches, n.KubeadmConfigPatches) {
+		for i, text := range strings.Split(stream, "\n---") { // as kind splits it
+			if i > 0 {
+				_, text, _ = strings.Cut(text, "\n")
+			}
+			var patch map[string]any
+			if err := yaml.Unmarshal([]byte(text), &patch); err != nil {
+				return p, fmt.Errorf("kubeadmConfigPatches: a patch is not a YAML mapping: %w", err)
+			}
+			if api, _ := patch["apiVersion"].(string); strings.HasPrefix(api, group) && api != current {
+				p.Ignored = append(p.Ignored, fmt.Sprintf("the %v patch for %s, because the node uses %s", patch["kind"], api, current))
+			} else {
+				p.applied = append(p.applied, patch)
+			}
+		}
+	}
+	return p, nil
+}
+
+// Version is the Kubernetes version that the tag of a node image names, or else that of kind's default image.
+func Version(image string) *version.Version {
+	name, _, _ := strings.Cut(image, "@")
+	if v, err := version.ParseGeneric(name[strings.LastIndex(name, ":")+1:]); err == nil && v.Major() == 1 {
+		return v
+	}
+	return Version(defaults.Image)
+}
+
+// Value returns what the last patch that sets it puts at a path in a kind of document, or nil. The path leads through
+// extraArgs in both of their forms, a map and a list of names and values.
+func (p Patches) Value(kind string, path ...string) any {
+	for _, patch := range slices.Backward(p.applied) {
+		if patch["kind"] != kind {
+			continue
+		}
+		var value any = patch
+		for _, key := range path {
+			value = child(value, key)
+		}
+		if value != nil {
+			return value
+		}
+	}
+	return nil
+}
+
+func child(parent any, key string) any {
+	switch parent := parent.(type) {
+	case map[string]any:
+		return parent[key]
+	case []any:
+		for _, item := range parent {
+			if argument, ok := item.(map[string]any); ok && argument["name"] == key {
+				return argument["value"]
+			}
+		}
+	}
+	return nil
+}
+
+// Text is Value for a string.
+func (p Patches) Text(kind string, path ...string) string {
+	text, _ := p.Value(kind, path...).(string)
+	return text
+}
+
+// NodeLabels returns the kubelet's --node-labels if a patch sets it. It then replaces the labels field of the node.
+func (p Patches) NodeLabels() string {
+	return p.Text(p.Registration, "nodeRegistration", "kubeletExtraArgs", "node-labels")
+}
+
+// Tainted reports whether a patch registers the node with a taint that keeps pods away.
+func (p Patches) Tainted() bool {
+	taints, _ := p.Value(p.Registration, "nodeRegistration", "taints").([]any)
+	flag := p.Text(p.Registration, "nodeRegistration", "kubeletExtraArgs", "register-with-taints")
+	return strings.Contains(flag, ":No") || slices.ContainsFunc(taints, func(t any) bool {
+		effect := child(t, "effect")
+		return effect == "NoSchedule" || effect == "NoExecute"
+	})
+}
