@@ -101,6 +101,7 @@ func (f *runFlags) optionTable() options.Table {
 		}.For(local, onLab, onReference),
 		options.Table{
 			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
+			{Name: "lacking", Value: &f.reference.lacks, Help: lackingHelp},
 			{Name: "without", Value: &f.reference.without, Hint: "use --feature to list what another implementation supports", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
 		}.For(local|uncertified, onReference),
 		options.Table{

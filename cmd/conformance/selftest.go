@@ -16,11 +16,13 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/owned"
 	"github.com/service-conformance/conformance/internal/selftest"
 )
 
 type selftestFlags struct {
+	lacking   []string
 	faults    []string
 	without   []string
 	reportDir string
@@ -56,6 +58,7 @@ The self-test fails if:
 	}
 	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to inject (default all)")
 	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable (default all, or none with --fault)")
+	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
@@ -140,7 +143,10 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 
 // options say what the flags ask for: everything, unless they name faults or features.
 func (f *selftestFlags) options() (*selftest.Options, error) {
-	o := &selftest.Options{All: len(f.faults) == 0 && len(f.without) == 0, Without: f.without, Quick: f.quick, Complete: f.complete, Parallel: f.parallel}
+	if err := checkLacking(f.lacking); err != nil {
+		return nil, err
+	}
+	o := &selftest.Options{All: len(f.faults)+len(f.without)+len(f.lacking) == 0, Lacks: spec.Lacking(f.lacking), Without: f.without, Quick: f.quick, Complete: f.complete, Parallel: f.parallel}
 	o.Selected = o.All && !f.complete // to record takes longer than to try a few faults against everything
 	if o.All {
 		o.Faults, o.Without = fault.All(), absent.Names()

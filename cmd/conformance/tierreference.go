@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"runtime"
+	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference"
@@ -17,11 +18,15 @@ import (
 type referenceTier struct {
 	faults  []string
 	without []string
+	lacks   []string
 }
 
 func (t *referenceTier) validate(*runFlags) error {
 	if _, err := absent.Parse(t.without...); err != nil {
 		return usage("--without: %w", err)
+	}
+	if err := checkLacking(t.lacks); err != nil {
+		return err
 	}
 	_, err := namedFaults(t.faults)
 	return err
@@ -29,6 +34,17 @@ func (t *referenceTier) validate(*runFlags) error {
 
 func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
 	return []preflight.Finding{checksFinding(p, nil), finding("creates", "only reports", nil)}, nil
+}
+
+const lackingHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client"
+
+func checkLacking(names []string) error {
+	for _, name := range names {
+		if !slices.Contains(spec.DataPlaneCapabilities, spec.Capability(name)) {
+			return usage("--lacking: unknown capability %q; choose from %v", name, spec.DataPlaneCapabilities)
+		}
+	}
+	return nil
 }
 
 // namedFaults are those that --fault names. An empty one is wrong usage: a script whose list is empty would judge without any, or try all.
@@ -56,7 +72,7 @@ func (t *referenceTier) features() []string {
 const checksPerProcess = 100
 
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
-	recipe := referenceRecipe{Faults: t.faults, Without: t.without, Seed: uint64(p.Seed), Version: f.version}
+	recipe := referenceRecipe{Faults: t.faults, Without: t.without, Lacks: t.lacks, Seed: uint64(p.Seed), Version: f.version}
 	c, err := recipe.build()
 	if err != nil {
 		return nil, err
@@ -71,9 +87,9 @@ func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Pl
 
 // referenceRecipe is what each process of a run builds its reference from.
 type referenceRecipe struct {
-	Faults, Without []string
-	Seed            uint64
-	Version         string
+	Faults, Without, Lacks []string
+	Seed                   uint64
+	Version                string
 }
 
 func (r referenceRecipe) build() (candidate.Candidate, error) {
@@ -86,7 +102,7 @@ func (r referenceRecipe) build() (candidate.Candidate, error) {
 	if err != nil {
 		return nil, usage("--without: %w", err)
 	}
-	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Seed: r.Seed, Version: r.Version})
+	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Lacks: spec.Lacking(r.Lacks), Seed: r.Seed, Version: r.Version})
 	if err != nil {
 		return nil, usage("start the reference: %w", err)
 	}

@@ -44,6 +44,10 @@ type Description struct {
 	Tier string `json:"tier"`
 	// Capabilities are what checks may ask for.
 	Capabilities []spec.Capability `json:"capabilities"`
+	// Lacks are those of spec.DataPlaneCapabilities that its data plane does not have.
+	Lacks []spec.Capability `json:"lacks,omitempty"`
+	// ExternalClientIPs are the addresses that the nodes see an external client at if it cannot reach pods, one per IP family.
+	ExternalClientIPs []netip.Addr `json:"externalClientIPs,omitempty"`
 	// Declarations say what the implementation does where the specification leaves room, see spec.Declarables.
 	Declarations map[spec.Declarable]string `json:"declarations,omitempty"`
 	// LoadBalancer is what the implementation's own load balancer needs on a Service.
@@ -109,7 +113,12 @@ func (i Implementation) String() string {
 }
 
 // Has reports whether the candidate offers the capability.
-func (d *Description) Has(c spec.Capability) bool { return slices.Contains(d.Capabilities, c) }
+func (d *Description) Has(c spec.Capability) bool {
+	if slices.Contains(spec.DataPlaneCapabilities, c) {
+		return slices.Contains(d.Capabilities, spec.DataPlane) && !slices.Contains(d.Lacks, c)
+	}
+	return slices.Contains(d.Capabilities, c)
+}
 
 // Request says which control plane a check needs.
 type Request struct {

@@ -58,7 +58,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 			To(gomega.BeTrue(), "a Service owns %s, which was released and reallocated", ip)
 	})
 	if unmet != "" {
-		failLater(unmet, spec.AllocFreedStaysFree)
+		failLater(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet})
 	}
 }
 

@@ -301,33 +301,6 @@ func (n *Network) hairpins(a netip.Addr) bool {
 	return served == "every-address" || served == "cluster-ip" && virtual
 }
 
-// WithinClaims returns the cases that can be judged by what the candidate claims and declares. A check of which nothing is left does not apply.
-func (n *Network) WithinClaims(cases ...Case) []Case {
-	ginkgo.GinkgoHelper()
-	judged, _ := n.withinClaims(cases)
-	return judged
-}
-
-// withinClaims is WithinClaims with the places of what is left among all cases.
-func (n *Network) withinClaims(cases []Case) (judged []Case, places []int) {
-	ginkgo.GinkgoHelper()
-	var beyond []string
-	for i := range cases {
-		if f := n.beyondClaims(&cases[i]); f == "" {
-			judged, places = append(judged, cases[i]), append(places, i)
-		} else if !slices.Contains(beyond, f) {
-			beyond = append(beyond, f)
-		}
-	}
-	if len(judged) == 0 && len(beyond) > 0 {
-		ginkgo.Skip(notClaimed(beyond...))
-	}
-	if left := len(cases) - len(judged); left > 0 {
-		Record("skipped", "%d of %d cases, because they require %s", left, len(cases), strings.Join(beyond, ", "))
-	}
-	return judged, places
-}
-
 // Watcher is the client itself, or a pod on its node where the host network is not served. It shows whether a node has
 // followed a change.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {

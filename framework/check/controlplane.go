@@ -68,6 +68,9 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 		further: what.FurtherServiceCIDRs, random: seeded(d.Name + cidr),
 		journal: &journal{}, serial: &atomic.Int64{},
 	}
+	if !d.Traffic {
+		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} })
+	}
 	if inUse(what) {
 		config.Wrap(cp.guard)
 	}

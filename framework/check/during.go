@@ -31,6 +31,10 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	if n.virtual || probe.Protocol != corev1.ProtocolTCP || probe.Connection != "" { // nothing is repeated
 		return n.series(ctx, n.Send, probe, change)
 	}
+	probe = n.sendable([]candidate.Probe{probe})[0]
+	if n.isDirect(probe.From) { // it has no route to a pod, so a repeated first packet cannot be blamed on the proxy
+		return n.series(ctx, n.Send, probe, change)
+	}
 	control := candidate.Probe{From: probe.From, To: n.ownAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
 	var outcomes []candidate.Outcome
 	controls := n.series(ctx, n.send, control, func() {

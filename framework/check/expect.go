@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Case is one cell of a matrix of clients and destinations: what is sent, and what is demanded of the outcomes.
@@ -37,6 +38,9 @@ type Case struct {
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
 	Unconnected bool
+	// Essential and Decides say what the case means for the requirements of the check; see Essential and About.
+	Essential bool
+	Decides   spec.ID
 }
 
 func (c *Case) probe() candidate.Probe {
@@ -75,27 +79,48 @@ func (n *Network) ExpectNow(ctx context.Context, what string, cases ...Case) [][
 	return n.ExpectWithin(ctx, what, 0, cases...)
 }
 
-// ExpectWithin is Expect with a bound of its own. Cases that need what the candidate does not claim are left out; they have no outcomes.
+// ExpectWithin is Expect with a bound of its own. A case has no outcomes if it is left out: it needs what the candidate
+// does not claim or the environment lacks, or it has failed another requirement than those of the assertion.
 func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Duration, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	judged, places := n.withinClaims(cases)
-	outcomes := make([][]candidate.Outcome, len(cases))
-	for k, os := range n.expect(ctx, what, within, judged) {
-		outcomes[places[k]] = os
+	s, all := n.choose(cases), make([][]candidate.Outcome, len(cases))
+	if n.account(&s); len(s.cases) == 0 && len(cases) > 0 {
+		return all
 	}
-	return outcomes
+	within = Bounded(n.Patiently(within))
+	outcomes, failed, held := n.await(ctx, what, within, s.cases)
+	n.noteProbes(what, within, cases, failed, outcomes)
+	var elsewhere []int
+	if failed != nil {
+		elsewhere = n.fail(ctx, what, within, held, failed, outcomes)
+	}
+	rest := selection{left: s.left}
+	for k, c := range s.cases {
+		if slices.Contains(elsewhere, k) {
+			rest.left = append(rest.left, leftOut{Case: &c})
+			continue
+		}
+		all[s.places[k]], rest.cases = outcomes[k], append(rest.cases, c)
+		n.credit(&c, outcomes[k])
+	}
+	if len(elsewhere) > 0 {
+		n.account(&rest)
+	}
+	return all
 }
 
-// expect is ExpectWithin of cases that can all be judged.
-func (n *Network) expect(ctx context.Context, what string, within time.Duration, cases []Case) [][]candidate.Outcome {
-	ginkgo.GinkgoHelper()
-	within = Bounded(n.Patiently(within))
-	outcomes, failed, held := n.await(ctx, what, within, cases)
-	n.noteProbes(what, within, cases, failed, outcomes)
-	if failed != nil {
-		n.fail(ctx, what, within, held, failed, outcomes)
+// credit records that a case has held.
+func (n *Network) credit(c *Case, outcomes []candidate.Outcome) {
+	if slices.ContainsFunc(outcomes, answeredByPod) && !n.isPod(c.To) && !n.isBroken(c) {
+		n.learn(c, true)
 	}
-	return outcomes
+	switch {
+	case c.Decides != "":
+		note(func(l *ledger) { l.decided = append(l.decided, c.Decides) })
+	case !c.Aside:
+		Asserted()
+		endSetUp()
+	}
 }
 
 // await sends the cases until they all hold or the time is up. In the second case, it also returns them as they were
@@ -274,6 +299,7 @@ func record(what string, took time.Duration) {
 // Send sends probes, all at a time, and returns the outcomes of each. A prober that is broken makes the check unknown.
 func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
+	probes = n.sendable(probes)
 	record := n.shots.sending()
 	outcomes := n.send(ctx, probes...)
 	record(probes, outcomes)
@@ -361,9 +387,13 @@ func (n *Network) controlWay(ctx context.Context, unanswered []Case) {
 
 func (n *Network) controlClients(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
+	n.controlDirect(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isDirect(c.From) }))
 	var probes []candidate.Probe
 	var pods []candidate.PodName // that are to answer, by the index of the probe
 	for _, c := range cases {
+		if n.isDirect(c.From) {
+			continue
+		}
 		protocol := c.probe().Protocol
 		if protocol == corev1.ProtocolSCTP { // few pods answer it
 			protocol = corev1.ProtocolTCP
@@ -395,10 +425,7 @@ func (n *Network) controlClients(ctx context.Context, cases []Case) {
 // controlAddress is where a pod answers controls, in the family of the address that they are for.
 func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	ginkgo.GinkgoHelper()
-	family := corev1.IPv4Protocol
-	if like.Is6() {
-		family = corev1.IPv6Protocol
-	}
+	family := familyOf(like)
 	a := AddressOf(pod.Addresses, family)
 	if !a.IsValid() {
 		Abort("cannot test direct connectivity: pod %s has no %s address", pod.Name, family)
@@ -419,6 +446,8 @@ func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [
 			continue
 		case !slices.ContainsFunc(outcomes[i], byStranger):
 			return // this one is unmet whoever answers elsewhere
+		case n.isDirect(c.From): // which controlDirect has seen to be refused
+			continue
 		}
 		controls := []netip.Addr{nobody(&n.what, c.To.Addr())}
 		if free := freeBeside(c.To.Addr(), n.AddressesInUse(ctx, netip.PrefixFrom(c.To.Addr(), 0))); free.IsValid() {
@@ -471,22 +500,31 @@ func (n *Network) controlPod(ctx context.Context, from candidate.Client, protoco
 	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.elsewhere(from)})
 }
 
-// fail ends the check as non-conformant, with the table as its message and what the nodes know as evidence.
-func (n *Network) fail(ctx context.Context, what string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) {
+// fail handles the cases of an assertion that do not hold. If each counts against another requirement, it returns their
+// indexes and the check goes on. Otherwise it ends the check, with the table as its message and what the nodes know as evidence.
+func (n *Network) fail(ctx context.Context, what string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) (elsewhere []int) {
 	ginkgo.GinkgoHelper()
 	n.PodsLive(ctx)
-	var unmet []netip.AddrPort
+	var failed []int
+	var destinations []netip.AddrPort
 	for i, c := range cases {
 		if !c.Want.Met(outcomes[i]) {
-			unmet = append(unmet, c.To)
+			failed, destinations = append(failed, i), append(destinations, c.To)
 		}
 	}
-	n.Diagnose(ctx, unmet...)
-	if current != nil {
-		current.unmetUses = n.unmetUses(cases, outcomes)
-		current.seen = casesSeen(cases, outcomes)
+	n.Diagnose(ctx, destinations...)
+	unexplained := n.blamePaths(ctx, cases, outcomes, failed)
+	table, seen := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes)
+	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
+		if current != nil {
+			current.unmetUses, current.seen = n.unmetUses(cases, outcomes), seen
+		}
+		ginkgo.Fail(table)
 	}
-	ginkgo.Fail(tableOf(what, within, held, cases, outcomes))
+	for _, i := range unexplained {
+		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOf(&cases[i]), cases: seen})
+	}
+	return failed
 }
 
 // Diagnose records as evidence what the nodes know of what a demand is unmet for: of two destinations at most.

@@ -41,9 +41,12 @@ const triesApart = 20
 
 // noted remembers the virtual IP of a Service.
 func (n *Network) noted(svc *corev1.Service) *corev1.Service {
+	ginkgo.GinkgoHelper()
+	n.needNodesFor(svc)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.exposed[svc.Spec.ClusterIP] = true
+	n.notePolicy(svc)
 	return svc
 }
 
@@ -64,7 +67,7 @@ func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Servi
 // Change applies a JSON merge patch to the Service and returns it as stored. The check is unknown if the server does not accept it.
 func (n *Network) Change(ctx context.Context, name, patch string) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	n.shots.changing()
+	n.changing()
 	svc := n.noted(n.patch(ctx, n.Path(name), n.patchWithLoadBalancerSettings(ctx, name, patch)))
 	n.belong(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
 	return svc
@@ -114,6 +117,7 @@ func (n *Network) LetGo(ctx context.Context, name string) {
 // end sends what may be the end of a Service: one that is gone when the server is asked again has come to it.
 func (n *Network) end(ctx context.Context, method, name, contentType string, body []byte) {
 	ginkgo.GinkgoHelper()
+	endSetUp()
 	if a, again := n.insist(ctx, method, n.Path(name), contentType, body); !again || a.Code != http.StatusNotFound {
 		arranged(a)
 	}

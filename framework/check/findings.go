@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -50,7 +49,7 @@ func NeedClaimed(ids ...spec.ID) {
 
 // Observation is the result of one case.
 type Observation struct {
-	// Outcomes is nil if the case needs something that the implementation does not claim.
+	// Outcomes is nil if the case needs something that the implementation does not claim, or the environment lacks.
 	Outcomes []candidate.Outcome
 	// Failure is a table with the expected and observed result, or empty if the case holds.
 	Failure string
@@ -96,17 +95,12 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 
 func (n *Network) observe(cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
 	ginkgo.GinkgoHelper()
-	var claimed []Case
-	var indexes []int
-	for i := range cases {
-		if n.beyondClaims(&cases[i]) == "" {
-			claimed, indexes = append(claimed, cases[i]), append(indexes, i)
-		}
-	}
+	s := n.choose(cases)
 	observations := make([]Observation, len(cases))
-	if len(claimed) > 0 {
-		outcomes, failure := send(claimed)
-		for k, i := range indexes {
+	if len(s.cases) > 0 {
+		Asserted()
+		outcomes, failure := send(s.cases)
+		for k, i := range s.places {
 			observations[i] = Observation{outcomes[k], failure(k)}
 		}
 	}
@@ -121,37 +115,43 @@ type Finding struct {
 	Uses []string
 	// Commands reproduce it.
 	Commands []string
+
+	cases []CaseSeen
 }
 
 // FailWith fails the check with findings, whose requirements it need not have declared. othersMet says whether the
 // declared requirements that no finding names were seen to hold. Otherwise they are undecided.
 func FailWith(othersMet bool, findings ...Finding) {
 	ginkgo.GinkgoHelper()
-	var messages []string
-	var violated []spec.ID
-	for _, f := range findings {
-		messages, violated = append(messages, string(f.Requirement)+" is broken, "+f.Message), append(violated, f.Requirement)
+	if current == nil {
+		ginkgo.Fail(findingsText(findings))
 	}
-	if current != nil {
-		current.findings, current.deciding = findings, violated
-		if othersMet {
-			current.met = current.declared.Requirements
-		}
+	current.findings, current.diagnosed = append(current.findings, findings...), true
+	if !othersMet {
+		current.blocked = current.declared.Requirements
 	}
-	ginkgo.Fail(strings.Join(messages, "\n\n"))
+	current.finish()
 }
 
-func (r *running) addFindings() {
-	if len(r.findings) == 0 {
-		return
+func findingsText(findings []Finding) string {
+	var messages []string
+	for _, f := range findings {
+		messages = append(messages, string(f.Requirement)+" is broken, "+f.Message)
 	}
-	failure := r.result.Failure
-	failure.Diagnosed, failure.Uses, failure.Reproduce = true, nil, nil
-	failure.Offending, failure.Transcript = nil, obstructed("the check finds the cause by comparing many generated scenarios")
+	return strings.Join(messages, "\n\n")
+}
+
+// describeFindings fills in a failure that consists of findings.
+func (r *running) describeFindings(failure *Failure) {
+	var commands []string
+	failure.Uses = nil
 	for _, f := range r.findings {
-		if !slices.Contains(r.result.Requirements, f.Requirement) {
-			r.result.Requirements = append(slices.Clip(r.result.Requirements), f.Requirement)
+		failure.Cases, commands = append(failure.Cases, f.cases...), append(commands, f.Commands...)
+		if r.diagnosed || f.cases != nil {
+			failure.Uses = append(failure.Uses, f.Uses)
 		}
-		failure.Uses, failure.Reproduce = append(failure.Uses, f.Uses), append(failure.Reproduce, f.Commands...)
+	}
+	if failure.Cases = failure.Cases[:min(len(failure.Cases), tableRows)]; r.diagnosed {
+		failure.Reproduce = commands
 	}
 }

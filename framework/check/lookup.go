@@ -173,6 +173,8 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 			said = n.resolve(ctx, lookups)
 			if allAnswered(lookups, said) {
 				n.controlDNS(ctx, lookups, said)
+				Asserted()
+				endSetUp()
 				record(what, first)
 				return said
 			}

@@ -31,19 +31,21 @@ type Network struct {
 	// patience multiplies every bound on time.
 	patience int
 
-	mu        sync.Mutex
-	pods      []candidate.Pod            // that answer
-	nodes     []candidate.Node           // of the check's own
-	ownNodes  int                        // how many these may be
-	lent      map[candidate.PodName]bool // those of them that are not the check's own
-	addresses []netip.Addr               // of ExternalAddress
-	steady    map[string]candidate.Pod   // for controls of During, by node
-	saidOf    map[route]string           // what clients are told of addresses that nobody has
-	exposed   map[string]bool            // virtual IPs that Services of the check have had
-	senders   map[candidate.PodName]bool // pods of the check that are there to send from
-	ending    map[candidate.PodName]bool // pods that the check has told to terminate
-	features  map[netip.Addr]string      // by which Services of the check have addresses
-	shots     *recorder                  // of a check with a timeline
+	mu            sync.Mutex
+	pods          []candidate.Pod            // that answer
+	nodes         []candidate.Node           // of the check's own
+	ownNodes      int                        // how many these may be
+	lent          map[candidate.PodName]bool // those of them that are not the check's own
+	addresses     []netip.Addr               // of ExternalAddress
+	steady        map[string]candidate.Pod   // for controls of During, by node
+	saidOf        map[route]string           // what clients are told of addresses that nobody has
+	exposed       map[string]bool            // virtual IPs that Services of the check have had
+	senders       map[candidate.PodName]bool // pods of the check that are there to send from
+	ending        map[candidate.PodName]bool // pods that the check has told to terminate
+	features      map[netip.Addr]string      // by which Services of the check have addresses
+	clusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
+	works         map[path]bool              // whether each path that the check has tried works
+	shots         *recorder                  // of a check with a timeline
 }
 
 // BackendPort is the port that backends answer on unless the check says otherwise.
@@ -60,6 +62,12 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Desc
 		addresses: slices.Clone(plane.ExternalAddresses()), lent: map[candidate.PodName]bool{}, exposed: map[string]bool{}, saidOf: map[route]string{}, steady: map[string]candidate.Pod{},
 		senders: map[candidate.PodName]bool{}, ending: map[candidate.PodName]bool{},
 	}
+}
+
+// changing says that the check begins a change.
+func (n *Network) changing() {
+	endSetUp()
+	n.shots.changing()
 }
 
 // Plane is the data plane itself.
@@ -88,12 +96,6 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	do()
 	mustOffer(own.StartControllers(ctx), "start the endpoint controllers")
 }
-
-// Nodes are the shared nodes: at least three.
-func (n *Network) Nodes() []candidate.Node { return n.plane.Nodes() }
-
-// Node is the name of a shared node.
-func (n *Network) Node(i int) string { return n.plane.Nodes()[i].Name }
 
 // Declared is what the implementation declares of itself; empty if it does not.
 func (n *Network) Declared(d spec.Declarable) string { return n.what.Declarations[d] }
@@ -218,7 +220,7 @@ func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	if pod.AnyName && ending {
 		Abort("the check sets the readiness of terminating pod %s, which may come from the shared pool; start the pod with an explicit name", pod.PodName)
 	}
-	n.shots.changing()
+	n.changing()
 	n.noteReadiness(pod, ready)
 	mustOffer(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
 }
@@ -249,7 +251,7 @@ func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 	n.mu.Lock()
 	n.ending[pod.PodName] = true
 	n.mu.Unlock()
-	n.shots.changing()
+	n.changing()
 	n.notePod(transcript.Terminate, pod)
 	mustOffer(n.plane.Terminate(ctx, pod.PodName), "terminate pod %s", pod.PodName)
 }
@@ -258,7 +260,7 @@ func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forget(pod)
-	n.shots.changing()
+	n.changing()
 	n.notePod(transcript.Kill, pod)
 	mustOffer(n.plane.Kill(ctx, pod.PodName), "kill pod %s", pod.PodName)
 }
@@ -267,7 +269,7 @@ func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 func (n *Network) Remove(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forget(pod)
-	n.shots.changing()
+	n.changing()
 	n.notePod(transcript.Remove, pod)
 	mustOffer(n.plane.Remove(ctx, pod.PodName), "remove pod %s", pod.PodName)
 }
@@ -379,7 +381,7 @@ func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 // UpdateSlice replaces a hand-made EndpointSlice.
 func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
-	n.shots.changing()
+	n.changing()
 	updated, err := candidate.Update(ctx, n.slicesOf(s), s)
 	Must(err)
 	return updated
@@ -388,7 +390,7 @@ func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 // DeleteSlice deletes an EndpointSlice.
 func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	n.shots.changing()
+	n.changing()
 	Must(candidate.Delete(ctx, n.slicesOf(s), s.Name, metav1.DeleteOptions{}))
 }
 

@@ -80,6 +80,9 @@ type route struct {
 // silence if no error does.
 func (n *Network) saidOfNobody(ctx context.Context, c *Case) string {
 	ginkgo.GinkgoHelper()
+	if n.isDirect(c.From) { // it sends to no address that the suite made up
+		return silence
+	}
 	key := route{c.From, c.To.Addr().Is6()}
 	n.mu.Lock()
 	said, known := n.saidOf[key]

@@ -49,6 +49,9 @@ var byCapability = map[spec.Capability]string{
 	spec.VirtualClock:          "an implementation with a virtual clock",
 	spec.SCTP:                  "--tier lab, on a kernel with SCTP",
 	spec.LoadBalancer:          ByOutside,
+	spec.TwoNodes:              "a cluster with two schedulable nodes",
+	spec.ExternalClient:        "a machine that can reach the node ports, or " + ByOutside,
+	spec.RoutedClient:          ByOutside,
 	spec.ClusterDNS:            "a cluster with DNS",
 	spec.Kubelet:               "--tier kind or cluster",
 }
@@ -110,6 +113,9 @@ func needed(what *candidate.Description, d *Declaration) {
 		DoesNotBind("%s does not offer the capability %s", what.Implementation, missing[i])
 	}
 	for _, n := range missing {
+		if o, ok := omissionOf[n]; ok {
+			LeaveUnjudged(o.TestedBy, "%s", o.Reason)
+		}
 		LeaveUnjudged(byCapability[n], "%s does not offer the capability %s", what.Implementation, n)
 	}
 	if len(d.ServiceCIDRs) > 0 && len(setup.ServiceCIDRs) == 0 && !what.Has(spec.ChosenServiceCIDR) {

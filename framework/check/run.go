@@ -62,6 +62,7 @@ func HasRun() bool { return hasRun }
 func Configure(s Setup) { configure([]Setup{s}) }
 
 func configure(runs []Setup) {
+	countAssertions()
 	inTurn = slices.Clone(runs)
 	for i := range inTurn {
 		s := &inTurn[i]
@@ -89,12 +90,12 @@ type running struct {
 	transient bool   // what set unknown may pass
 	unjudged  bool   // set when the check ends as not judged, and not as not applicable
 	ctx       context.Context
-	deciding  []spec.ID // what the demands that are being made are about, see Deciding
-	met       []spec.ID // what demands were about that have been met
-	findings  []Finding // see FailWith
-	unmet     *unmet    // what the check fails with if it fails with nothing else
-	cp        *ControlPlane
-	declared  *Declaration
+	ledger
+	failedInSetUp bool // its body ended before its first change
+	finished      bool // the check has made all its assertions
+	diagnosed     bool // see FailWith
+	cp            *ControlPlane
+	declared      *Declaration
 	// unmetUses are the features that the unmet cases of a demand use, one list for each kind of case.
 	unmetUses [][]string
 	// seen are the cases of an unmet demand.
@@ -184,6 +185,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
 	}
 	defer cp.journal.end()
+	note(func(l *ledger) { l.pastSetUp = false })                                           // preparing the control plane is no change of the check
+	defer note(func(l *ledger) { current.failedInSetUp = !l.pastSetUp && !l.usedDeciding }) // before the cleanup deletes anything
 	if d.Traffic {
 		net := newNetwork(cp, plane, what)
 		net.ownNodes = d.nodesOfItsOwn()
@@ -196,7 +199,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	} else {
 		body.(Body)(ctx, cp)
 	}
-	current.failLate()
+	current.finish()
 }
 
 // ended reports whether the run has.
@@ -305,48 +308,6 @@ func Must(err error) {
 	Abort("%v", err)
 }
 
-// Deciding makes demands that are about some of the check's requirements only. If one is not met, those are violated; the
-// requirements of earlier demands are met, those of later ones undecided. A check that decides several requirements by one
-// costly observation uses it, so that a red verdict names what is wrong and nothing else. Demands outside of it are about all
-// requirements of the check. Not for use in Concurrently.
-func Deciding(demands func(), ids ...spec.ID) {
-	ginkgo.GinkgoHelper()
-	if current == nil {
-		demands()
-		return
-	}
-	outer := current.deciding
-	current.deciding = ids
-	demands() // a demand that is not met does not return
-	current.deciding, current.met = outer, append(current.met, ids...)
-}
-
-// unmet is a demand that was not met, and which requirements it is about.
-type unmet struct {
-	message string
-	ids     []spec.ID
-}
-
-// failLater has the check go on though a demand was not met: it is about requirements that Aside has bound, and the others are still to be decided.
-func failLater(message string, ids ...spec.ID) {
-	ginkgo.GinkgoHelper()
-	if current == nil {
-		ginkgo.Fail(message)
-	}
-	if current.unmet == nil {
-		current.unmet = &unmet{message, ids}
-	}
-}
-
-// failLate fails a check that has met all other demands.
-func (r *running) failLate() {
-	if r.unmet == nil {
-		return
-	}
-	r.deciding, r.met = r.unmet.ids, r.declared.Requirements
-	ginkgo.Fail(r.unmet.message)
-}
-
 // Record adds an observation to the evidence of the running check.
 func Record(name, format string, args ...any) {
 	if current != nil {
@@ -371,7 +332,14 @@ func judge(report ginkgo.SpecReport) {
 	case current.withheld.Load() != nil:
 		r.Verdict, r.Reason, r.JudgedBy = NotJudged, withheldBecause(*current.withheld.Load()), byDisposable
 	case report.State == types.SpecStatePassed:
-		r.Verdict = Conformant
+		current.credit()
+	case report.State == types.SpecStateSkipped && len(current.findings) > 0: // what it had found stands
+		current.finished, current.blocked, current.gaps = true, nil, nil
+		for _, id := range r.Requirements {
+			current.gaps = append(current.gaps, Gap{Requirement: id, Reason: report.Failure.Message, TestedBy: r.JudgedBy})
+		}
+		r.JudgedBy = ""
+		current.fail(findingsText(current.findings), r.Location)
 	case report.State == types.SpecStateSkipped:
 		r.Verdict, r.Reason = NotApplicable, report.Failure.Message
 		if current.unjudged {
@@ -393,22 +361,10 @@ func judge(report ginkgo.SpecReport) {
 		current.transient = true
 		r.Evidence = append(r.Evidence, Evidence{Name: "not met", Value: plainMessage(report.Failure.Message)})
 	default:
-		r.Verdict = NonConformant
-		r.Failure = &Failure{Message: plainMessage(report.Failure.Message), Location: location(report.Failure.Location)}
-		r.Failure.Violated, r.Failure.Uses, r.Failure.Cases = current.deciding, current.unmetUses, current.seen
-		if aside := current.declared.aside; len(current.deciding) == 0 && len(aside) > 0 {
-			r.Failure.Undecided = aside
-			r.Failure.Violated = slices.DeleteFunc(slices.Clone(r.Requirements), func(id spec.ID) bool { return slices.Contains(aside, id) })
-		}
-		if len(current.deciding) > 0 {
-			r.Failure.Undecided = slices.DeleteFunc(slices.Clone(r.Requirements), func(id spec.ID) bool {
-				return slices.Contains(current.deciding, id) || slices.Contains(current.met, id)
-			})
-		}
-		if current.cp != nil {
-			current.cp.describeFailure(r.Failure, current.declared, r.ServiceCIDR)
-		}
-		current.addFindings()
+		current.fail(plainMessage(report.Failure.Message), location(report.Failure.Location))
+	}
+	if r.Verdict != NotApplicable {
+		r.Omitted = current.omitted
 	}
 	if t, shots := current.shots.timeline(); t != nil && r.Verdict != NotApplicable && r.Verdict != NotJudged {
 		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.words(shots), Timeline: t})
@@ -418,6 +374,16 @@ func judge(report ginkgo.SpecReport) {
 	}
 	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: r.Verdict == Unknown && r.Reason != Interrupted && current.transient})
 	current = nil
+}
+
+// fail makes the check non-conformant.
+func (r *running) fail(message, location string) {
+	f := &Failure{Message: message, Location: location, Uses: r.unmetUses, Cases: r.seen}
+	r.result.Verdict, r.result.Failure = NonConformant, f
+	if r.cp != nil {
+		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
+	}
+	r.blame(f)
 }
 
 // Interrupted is the reason of a verdict that an interruption left unknown.
@@ -497,9 +463,8 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 			}
 		}
 	}
-	if current != nil {
-		current.result.Convergence = append(current.result.Convergence, Convergence{What: what, Seconds: watch.elapsed().Seconds()})
-	}
+	Asserted()
+	record(what, watch.elapsed())
 	return ""
 }
 

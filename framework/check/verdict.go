@@ -44,6 +44,10 @@ type Result struct {
 	Verdict      Verdict   `json:"verdict"`
 	// Uses are optional features that the check used and none of its requirements is about.
 	Uses []string `json:"uses,omitempty"`
+	// Untested are those of the requirements that the check did not test, although it tested others.
+	Untested []Gap `json:"untested,omitempty"`
+	// Omitted are the paths whose cases the check left out.
+	Omitted []Omission `json:"omitted,omitempty"`
 	// Requests are the last requests of the check, as kubectl commands, if the run asked for them (Setup.Requests). They stay in this process.
 	Requests []string `json:"-"`
 	Reason   string   `json:"reason,omitempty"` // why the verdict is unknown, not judged or not applicable
@@ -57,6 +61,29 @@ type Result struct {
 	Location       string        `json:"location"`       // file:line of the check
 }
 
+// Omission is a kind of case that the environment does not allow, such as those of an external client.
+type Omission struct {
+	Path   string `json:"path"`
+	Reason string `json:"reason"`
+	// TestedBy is what would test it, such as "--outside".
+	TestedBy string `json:"testedBy,omitempty"`
+}
+
+// Gap is a requirement that a check did not test: no assertion about it ran, or its essential cases were left out.
+type Gap struct {
+	Requirement spec.ID `json:"requirement"`
+	Reason      string  `json:"reason"`
+	TestedBy    string  `json:"testedBy,omitempty"`
+}
+
+// Gap returns why the check did not test one of its requirements although it tested others, or nil.
+func (r *Result) Gap(id spec.ID) *Gap {
+	if i := slices.IndexFunc(r.Untested, func(g Gap) bool { return g.Requirement == id }); i >= 0 {
+		return &r.Untested[i]
+	}
+	return nil
+}
+
 // Failure says why a verdict is non-conformant.
 type Failure struct {
 	// Violated are the requirements that the unmet demand is about; empty stands for all of the check.
@@ -64,6 +91,9 @@ type Failure struct {
 	// Diagnosed means that the check worked out Violated from what it observed (see FailWith). Each of them is a
 	// separate failure, and the result's Requirements include them even if the check does not declare them.
 	Diagnosed bool `json:"diagnosed,omitempty"`
+	// SetUp means that the check failed before the change that it is about. The first of Violated is the requirement
+	// behind its set-up (spec.Requirement.SetUp), unless the report finds another cause.
+	SetUp bool `json:"setUp,omitempty"`
 	// Undecided are requirements whose demands the check did not come to.
 	Undecided []spec.ID `json:"undecided,omitempty"`
 	// Uses are the optional features that the unmet cases of a demand on traffic use, one list for each kind of case.
@@ -95,6 +125,8 @@ type CaseSeen struct {
 // VerdictOn is what the result says of one of its requirements.
 func (r *Result) VerdictOn(id spec.ID) Verdict {
 	switch f := r.Failure; {
+	case r.Gap(id) != nil && (f != nil || r.Verdict == Conformant):
+		return NotJudged
 	case f == nil || len(f.Violated) == 0 || slices.Contains(f.Violated, id):
 		return r.Verdict
 	case slices.Contains(f.Undecided, id):

@@ -67,7 +67,7 @@ var (
 
 	missForgotten = rulebook.Rule(registry, "dns-miss-forgotten", func(time.Duration) bool { return true }, spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames)
 
-	flowsToldApart = rulebook.Rule(registry, "packet-of-one-port-told-apart", func() bool { return true }, spec.ProxyRedirectTransparent)
+	flowsToldApart = rulebook.Rule(registry, "packet-of-one-port-told-apart", func() bool { return true }, spec.ProxySourcePortShared)
 
 	rangesForNFTables = rulebook.Rule(registry, "proxy-nftables-all-ranges", (*apiserver.Server).ServiceRanges, spec.ProxyNftablesUnallocatedRangeAdded)
 )

@@ -219,7 +219,7 @@ var packetFaults = []wrong{
 	{rulebook.Fault("ended-connection-remembered", "A connection that reuses a client source port goes to the previous connection's endpoint, even if it was removed.",
 		spec.ProxyEndpointRemoved), func(b *book) { endedForgotten.In(b).Off() }},
 	{rulebook.Fault("flows-of-one-port-confused", "If a client uses one source port for several addresses with the same endpoint, only the first connection succeeds.",
-		spec.ProxyRedirectTransparent), func(b *book) { flowsToldApart.In(b).Off() }},
+		spec.ProxySourcePortShared), func(b *book) { flowsToldApart.In(b).Off() }},
 	{rulebook.Fault("dns-reverse-remembered", "A PTR record keeps its first name after the cluster IP is reassigned to another Service.",
 		spec.ProxyDNSReverse), func(b *book) {
 		reverseForgotten.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })

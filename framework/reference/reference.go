@@ -32,6 +32,8 @@ type Options struct {
 	Faults Faults
 	// Absent are the features that it is without.
 	Absent absent.Set
+	// Lacks makes checks treat it as a cluster without these spec.DataPlaneCapabilities.
+	Lacks []spec.Capability
 	// Version is the Kubernetes version that it follows, such as "v1.37.1"; empty is apiserver.DefaultVersion.
 	Version string
 	// NewAllocator replaces the allocator of the ranges; nil is the reference's own.
@@ -119,6 +121,7 @@ func (r *Reference) Describe() candidate.Description {
 		DataPlane:      candidate.Implementation{Name: Implementation, Version: r.options.Version},
 		Tier:           "reference",
 		Capabilities:   slices.Clone(r.capabilities),
+		Lacks:          r.options.Lacks,
 		Declarations: map[spec.Declarable]string{
 			spec.AffinityScope: "port", spec.AffinityTimer: "refreshed", spec.AffinityTimeout: "settable", spec.UDPFlows: "follow",
 			spec.NodelessEndpoints: "remote", spec.ProxyHealth: "port-10256", spec.NoEndpoints: "reject", spec.InternalLocalWithoutEndpoints: "drop",

@@ -237,7 +237,8 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 func (x *Expectation) covers(r *check.Result, c *candidate.Description) bool {
 	bound := x.names(r.Requirements, r.Check, c)
 	if r.Verdict == check.NonConformant {
-		bound = bound && r.Violates(x.Requirement)
+		// An entry for the check also covers a failure of its set-up.
+		bound = bound && (r.Violates(x.Requirement) || r.Failure != nil && r.Failure.SetUp)
 	}
 	return bound
 }

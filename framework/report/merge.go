@@ -89,6 +89,11 @@ func Described(parts []Part) candidate.Description {
 			d.DataPlane, d.ProxyMode, d.Declarations = what.DataPlane, what.ProxyMode, what.Declarations
 			d.Surroundings, d.Witnesses = what.Surroundings, what.Witnesses
 		}
+		if what.Has(spec.DataPlane) && !d.Has(spec.DataPlane) {
+			d.Lacks, d.ExternalClientIPs = what.Lacks, what.ExternalClientIPs
+		} else {
+			d.Lacks = slices.DeleteFunc(slices.Clone(d.Lacks), what.Has)
+		}
 		for _, c := range what.Capabilities {
 			if !slices.Contains(d.Capabilities, c) {
 				d.Capabilities = append(slices.Clip(d.Capabilities), c)

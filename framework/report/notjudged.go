@@ -87,6 +87,10 @@ func (r *Report) NotJudged() (all []Unjudged) {
 				u.Why, u.By = c.Reason, c.JudgedBy
 				break
 			}
+			if gap := c.Gap(v.ID); gap != nil {
+				u.Why, u.By = gap.Reason, gap.TestedBy
+				break
+			}
 			if c.endedAtKnownDeviation() {
 				u.Why = "its check stopped earlier at a known deviation: " + c.Check
 			}

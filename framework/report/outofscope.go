@@ -18,6 +18,7 @@ const (
 	OtherNodePortRange  Exemption = "node-port-range" // or about another node port range
 	OtherIPFamilies     Exemption = "ip-families"     // it needs dual-stack on a single-stack cluster, or the reverse
 	ThirdNode           Exemption = "three-nodes"
+	RoutedClient        Exemption = "routed-client"   // an external client with routes through the nodes
 	ComponentControl    Exemption = "control"         // of API servers, controllers, nodes, Pod status or the proxy's process
 	AfterKnownDeviation Exemption = "known-deviation" // it stopped where it also stops on Kubernetes
 )
@@ -26,7 +27,7 @@ const (
 var exemptWithout = map[spec.Capability]Exemption{
 	spec.ChosenServiceCIDR: OtherServiceCIDR, spec.SmallServiceCIDR: OtherServiceCIDR,
 	spec.DualStack: OtherIPFamilies, spec.SingleStack: OtherIPFamilies,
-	spec.ThreeNodes: ThirdNode,
+	spec.ThreeNodes: ThirdNode, spec.RoutedClient: RoutedClient, spec.OutsideBackends: RoutedClient,
 
 	spec.RestartControlPlane: ComponentControl, spec.SeveralAPIServers: ComponentControl,
 	spec.RestartControllers: ComponentControl, spec.ServiceCIDRController: ComponentControl,

@@ -247,14 +247,19 @@ func (run *Run) excuse(result check.Result) (c CheckVerdict, by []int) {
 		}
 	}
 	// One known deviation must not hide another failure of the same check.
-	if f := result.Failure; f != nil && f.Diagnosed && slices.ContainsFunc(f.Violated, func(id spec.ID) bool { return !excused[id] }) {
+	if f := result.Failure; f != nil && f.Diagnosed && !(f.SetUp && len(f.Violated) == 1) && slices.ContainsFunc(f.Violated, func(id spec.ID) bool { return !excused[id] }) {
 		c.KnownDeviation = nil
 	}
 	return c, by
 }
 
 func (r *Report) judge(catalogue *spec.Catalogue) {
-	byID := map[spec.ID]*RequirementVerdict{}
+	byID, passed := map[spec.ID]*RequirementVerdict{}, map[spec.ID]bool{}
+	for i := range r.Checks {
+		for _, id := range r.Checks[i].Requirements {
+			passed[id] = passed[id] || r.Checks[i].VerdictOn(id) == check.Conformant
+		}
+	}
 	unexcused := check.NotApplicable // the worst verdict of a MUST requirement, known deviations left aside
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -270,6 +275,9 @@ func (r *Report) judge(catalogue *spec.Catalogue) {
 			}
 			v.Checks++
 			on := c.VerdictOn(id)
+			if r.Revision >= scoped && passed[id] && c.onlyPathsLost(catalogue, id) {
+				on = check.NotJudged
+			}
 			if on == check.NotJudged {
 				v.NotJudged++
 			}

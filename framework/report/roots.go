@@ -62,7 +62,9 @@ type place struct {
 
 // reds are the requirements that are not met where no expectation excuses it.
 type reds struct {
-	c            *spec.Catalogue
+	c *spec.Catalogue
+	// revision is that of the report, whose rules apply.
+	revision     int
 	red, decided map[place]bool
 	anywhere     map[spec.ID]bool
 	ofFeature    map[string][]violation
@@ -71,8 +73,8 @@ type reds struct {
 	standing map[string][]spec.ID
 }
 
-func newReds(c *spec.Catalogue) *reds {
-	return &reds{c, map[place]bool{}, map[place]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
+func newReds(c *spec.Catalogue, revision int) *reds {
+	return &reds{c, revision, map[place]bool{}, map[place]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
 }
 
 // note takes note of what a check found.
@@ -129,7 +131,7 @@ func (d *reds) weight(id spec.ID) int {
 // tell whether its own is. As no requirement builds on itself, one that is not met always stays, so that blocking never
 // makes a run look better. A known deviation neither blocks nor is blocked: it has its own explanation.
 func (r *Report) block(c *spec.Catalogue) {
-	reds := newReds(c)
+	reds := newReds(c, r.Revision)
 	for i := range r.Checks {
 		reds.note(&r.Checks[i])
 	}
@@ -183,7 +185,7 @@ func (r *Report) deepen() {
 
 func (d *reds) block(x *CheckVerdict) {
 	failed := x.Verdict == check.NonConformant || x.Verdict == check.Unknown && x.Reason != check.Interrupted
-	if len(d.anywhere) == 0 || !failed || x.KnownDeviation != nil {
+	if len(d.anywhere) == 0 && !d.selfEvident(x) || !failed || x.KnownDeviation != nil {
 		return
 	}
 	left := false // something that nothing blocks
@@ -193,30 +195,11 @@ func (d *reds) block(x *CheckVerdict) {
 		if on != check.NonConformant && on != check.Unknown {
 			continue
 		}
-		by := d.roots(place{id, x.ServiceCIDR})
-		if x.Failure != nil && on == check.Unknown { // the check ended before it came to this requirement
-			for _, v := range x.Failure.Violated {
-				at := place{v, x.ServiceCIDR}
-				if d.weight(v) < d.weight(id) || !d.at(at) {
-					continue
-				}
-				if deeper := d.roots(at); len(deeper) > 0 {
-					by = append(by, deeper...)
-				} else {
-					by = append(by, v)
-				}
-			}
-			slices.Sort(by)
-			by = slices.Compact(by)
-		}
-		if len(by) == 0 {
-			by = d.featureRoots(x, place{id, x.ServiceCIDR})
-		}
-		if len(by) == 0 {
+		if by := d.blockers(x, id, on); len(by) > 0 {
+			blockedBy[id] = by
+		} else {
 			left = true
-			continue
 		}
-		blockedBy[id] = by
 	}
 	if len(blockedBy) > 0 {
 		x.BlockedBy = blockedBy
@@ -224,6 +207,53 @@ func (d *reds) block(x *CheckVerdict) {
 			x.Verdict = check.Blocked
 		}
 	}
+}
+
+// selfEvident reports whether a check has itself shown what keeps it from its undecided requirements.
+func (d *reds) selfEvident(x *CheckVerdict) bool {
+	return d.revision >= scoped && x.Failure != nil && x.Failure.Diagnosed
+}
+
+// blockers returns the failed requirements that explain why a check failed one of its own, or left it unknown.
+func (d *reds) blockers(x *CheckVerdict, id spec.ID, on check.Verdict) []spec.ID {
+	at := place{id, x.ServiceCIDR}
+	by := d.roots(at)
+	switch f := x.Failure; {
+	case f == nil:
+	case on == check.Unknown: // the check ended before it came to this requirement
+		for _, v := range f.Violated {
+			deeper := d.roots(place{v, x.ServiceCIDR})
+			if d.selfEvident(x) {
+				deeper = d.blockers(x, v, check.NonConformant)
+			}
+			if d.weight(v) < d.weight(id) || !d.at(place{v, x.ServiceCIDR}) && !d.selfEvident(x) {
+				continue
+			}
+			if by = append(by, deeper...); len(deeper) == 0 {
+				by = append(by, v)
+			}
+		}
+	case f.SetUp && id == f.Violated[0]: // the set-up relies on all that the check's own requirements build on
+		for _, own := range f.Undecided {
+			by = append(by, d.roots(place{own, x.ServiceCIDR})...)
+		}
+		by = slices.DeleteFunc(by, func(root spec.ID) bool { return root == id })
+	}
+	if len(by) == 0 {
+		return d.featureRoots(x, at)
+	}
+	slices.Sort(by)
+	return slices.Compact(by)
+}
+
+// onlyPathsLost reports whether all that blocks a requirement in a check belongs to other, optional features. The check
+// then says nothing about the requirement, and takes nothing from what other checks have shown.
+func (c *CheckVerdict) onlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
+	own := catalogue.Get(id)
+	return own != nil && len(c.BlockedBy[id]) > 0 && !slices.ContainsFunc(c.BlockedBy[id], func(root spec.ID) bool {
+		q := catalogue.Get(root)
+		return q == nil || !spec.IsOptional(q.Feature) || q.Feature == own.Feature
+	})
 }
 
 // Live judges results one by one while a run goes on. It cannot know yet what is blocked by a requirement whose check
@@ -234,7 +264,7 @@ type Live struct {
 }
 
 // NewLive begins to judge a run.
-func NewLive(run Run) *Live { return &Live{&run, newReds(spec.Default())} }
+func NewLive(run Run) *Live { return &Live{&run, newReds(spec.Default(), scoped)} }
 
 // Judge returns the verdict of a check as far as it is known now.
 func (l *Live) Judge(result check.Result) *CheckVerdict {

@@ -117,6 +117,11 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	for _, p := range c.build(buildings) {
 		problems = append(problems, fmt.Errorf("%s: %w", dir, p))
 	}
+	for _, r := range c.Requirements {
+		if r.SetUp != "" && (c.Get(r.SetUp) == nil || c.Get(r.SetUp).SetUp != "") {
+			problems = append(problems, fmt.Errorf("%s: %s: setUp must name a requirement that has no setUp itself, not %q", origin[r.ID], r.ID, r.SetUp))
+		}
+	}
 	for i, d := range c.Documents {
 		if !slices.Contains(Bases, d.Basis) || d.AsOf == "" {
 			problems = append(problems, fmt.Errorf("%s: document %s needs a basis (one of %v) and asOf", dir, d.ID, Bases))

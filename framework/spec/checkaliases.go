@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,31 +22,34 @@ var checkAliases = sync.OnceValue(func() (aliases map[ID]map[string]string) {
 })
 
 // CheckName returns the name that identifies a check in reports and expectation files. It is "ID: title", unless the
-// check was released under another text, which stays its name.
+// check was released under another text, or for another requirement, which stays its name.
 func CheckName(id ID, title string) string {
 	if released, ok := checkAliases()[id][title]; ok {
 		title = released
+		if first, _, moved := strings.Cut(released, ": "); moved && idPattern.MatchString(first) {
+			return released
+		}
 	}
 	return string(id) + ": " + title
 }
 
-// CheckTitle returns the current title of the check with a name.
-func CheckTitle(name string) string {
-	id, text, _ := strings.Cut(name, ": ")
-	for title, released := range checkAliases()[ID(id)] {
-		if released == text {
-			return title
+var titledChecks = sync.OnceValue(func() map[string]string {
+	titled := map[string]string{}
+	for id, titles := range checkAliases() {
+		for title := range titles {
+			titled[CheckName(id, title)] = string(id) + ": " + title
 		}
 	}
-	return text
-}
+	return titled
+})
 
-// TitledCheck returns the name of a check with its current title: "ID: title".
-func TitledCheck(name string) string {
-	if id, _, ok := strings.Cut(name, ": "); ok {
-		return id + ": " + CheckTitle(name)
-	}
-	return name
+// TitledCheck returns "ID: title" for the check with a name.
+func TitledCheck(name string) string { return cmp.Or(titledChecks()[name], name) }
+
+// CheckTitle returns the title of the check with a name.
+func CheckTitle(name string) string {
+	_, title, _ := strings.Cut(TitledCheck(name), ": ")
+	return title
 }
 
 // MatchesCheck reports whether a glob matches the name or the title of a check.

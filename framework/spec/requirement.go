@@ -3,6 +3,8 @@
 // IDs are generated Go constants (ids.go), so that a check of an unknown requirement does not compile.
 package spec
 
+import "slices"
+
 // ID names a requirement, for example "alloc-upper-band-first". IDs never change their meaning: a
 // requirement that is withdrawn takes its ID with it.
 type ID string
@@ -79,12 +81,31 @@ const (
 	Kubelet               Capability = "kubelet" // pods run in real containers with environment and probes
 )
 
+// The capabilities that a data plane has unless its candidate says that it lacks them, as does ThreeNodes.
+const (
+	TwoNodes       Capability = "two-nodes"       // at least two nodes can run test pods
+	ExternalClient Capability = "external-client" // a client outside the cluster reaches the node ports
+	RoutedClient   Capability = "routed-client"   // it has many source IPs, and routes any destination through a chosen node
+)
+
+// DataPlaneCapabilities are those that come with DataPlane unless a candidate says otherwise.
+var DataPlaneCapabilities = []Capability{TwoNodes, ThreeNodes, ExternalClient, RoutedClient}
+
+// Lacking returns the DataPlaneCapabilities that are missing if those with these names are.
+func Lacking(names []string) []Capability {
+	implied := map[Capability]Capability{ThreeNodes: TwoNodes, RoutedClient: ExternalClient}
+	return slices.DeleteFunc(slices.Clone(DataPlaneCapabilities), func(c Capability) bool {
+		return !slices.Contains(names, string(c)) && !slices.Contains(names, string(implied[c]))
+	})
+}
+
 // Capabilities lists every known capability, for validation.
 var Capabilities = []Capability{
 	ChosenServiceCIDR, ExhaustibleRange, DualStack, SingleStack, ServiceCIDRAPI, ManageServiceCIDRs, ServiceCIDRController, RestartControlPlane,
 	SeveralAPIServers, SmallServiceCIDR, ThreeNodes,
 	EndpointControllers, RestartControllers, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
+	TwoNodes, ExternalClient, RoutedClient,
 }
 
 // DeviationClass says why an implementation deviates from a requirement.
@@ -144,6 +165,9 @@ type Requirement struct {
 	Needs []Capability `json:"needs,omitempty"`
 	// Unchecked is the reason why no check decides the requirement; empty when at least one check does.
 	Unchecked string `json:"unchecked,omitempty"`
+	// SetUp is set on a requirement about an update or a deletion. A check of it that fails before it has changed
+	// anything counts against this other requirement, which is behind the creation, and leaves its own blocked.
+	SetUp ID `json:"setUp,omitempty"`
 	// BuildsOn are the requirements that its checks build on; builds-on.yaml says so for many at a time.
 	BuildsOn []Foundation `json:"buildsOn,omitempty"`
 	// Notes record decisions: how the sentence is read where documents and components disagree.

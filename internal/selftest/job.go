@@ -4,6 +4,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // job is one reference that is judged. A worker is told jobs as JSON.
@@ -14,6 +15,8 @@ type job struct {
 	Without []string `json:"without,omitempty"`
 	// Features are those that it claims; empty claims all.
 	Features []string `json:"features,omitempty"`
+	// Lacks are the capabilities that its data plane is without.
+	Lacks []spec.Capability `json:"lacks,omitempty"`
 	// Slow includes slow checks.
 	Slow bool `json:"slow,omitempty"`
 	// Only are the names of the checks that judge it; nil are all.

@@ -22,6 +22,8 @@ type Options struct {
 	Faults []*fault.Fault
 	// Without are the features that the reference is started without, one at a time, as --without names them.
 	Without []string
+	// Lacks runs the checks as on a cluster without these spec.DataPlaneCapabilities, to see which faults it misses.
+	Lacks []spec.Capability
 	// All says that nothing was left out. A check that never fails, and a low precision, are then findings.
 	All bool
 	// Selected tries each fault against the checks that it can change (fault.Reach). The others find what they find without it.
@@ -97,10 +99,10 @@ func (s *session) judgeSound(ctx context.Context) error {
 	var jobs []*weighed
 	if s.recordsReach() {
 		for i, names := range dealt(s.runsOf(func(d *check.Declaration) bool { return true }), 2*s.Parallel) {
-			jobs = append(jobs, &weighed{job: job{Label: fmt.Sprintf("baseline, part %d", i+1), Only: names, Record: true}, weight: 1})
+			jobs = append(jobs, &weighed{job: job{Label: fmt.Sprintf("baseline, part %d", i+1), Lacks: s.Lacks, Only: names, Record: true}, weight: 1})
 		}
 	} else {
-		jobs = []*weighed{{job: job{Label: "sound"}}}
+		jobs = []*weighed{{job: job{Label: "sound", Lacks: s.Lacks}}}
 	}
 	sound, reach, problem := finding{}, []reach{}, ""
 	for _, j := range jobs {
@@ -159,7 +161,7 @@ func dealt(names []string, hands int) [][]string {
 
 // faultJob is the job that tries a fault.
 func (s *session) faultJob(card *Card, x *fault.Fault) *weighed {
-	j := &weighed{job: job{Label: "fault " + x.Name, Faults: []string{x.Name}, Slow: x.Slow}}
+	j := &weighed{job: job{Label: "fault " + x.Name, Faults: []string{x.Name}, Lacks: s.Lacks, Slow: x.Slow}}
 	if s.Selected && !s.reached.everywhere[x] {
 		j.Only = s.runsOf(func(d *check.Declaration) bool { return s.slowFor(x, d) })
 		for name := range s.reached.checks[x] {

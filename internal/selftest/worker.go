@@ -71,7 +71,7 @@ func (w *worker) prepare(i int, j *job) (*runner.Turn, error) {
 		work.reach = fault.NewReach()
 		faults = faults.RecordedBy(work.reach)
 	}
-	if work.candidate, err = reference.New(reference.Options{Faults: faults, Absent: without, Apart: true, Seed: seed}); err != nil {
+	if work.candidate, err = reference.New(reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Apart: true, Seed: seed}); err != nil {
 		return nil, err
 	}
 	w.jobs = append(w.jobs, work)

@@ -172,11 +172,11 @@ func (f *fill) followBands(places ...spec.ID) {
 	f.beSound()
 	if places := append(slices.Clone(places), spec.AllocBandOffsetFormula); f.isDivided() { // in the right order, so what may be wrong is the place
 		check.Deciding(func() { f.beUpperFirst(); f.beLowerAfterUpper() }, places...)
-		check.Deciding(func() {}, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // are met where the place is right
+		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // are met where the place is right
 	} else {
 		check.Deciding(f.beUpperFirst, spec.AllocUpperBandFirst)
 		check.Deciding(f.beLowerAfterUpper, spec.AllocLowerBandAfterUpper)
-		check.Deciding(func() {}, places...)
+		check.Shown(places...)
 	}
 	check.Deciding(func() { f.beCompleteIn(check.Lower) }, spec.AllocLowerBandAfterUpper)
 }

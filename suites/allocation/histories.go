@@ -100,6 +100,7 @@ func (s *story) decide(h *history.History) {
 		s.recordObjects(unexplained.Register)
 		ginkgo.Fail(tellUnexplained(unexplained) + s.tellHolders(unexplained))
 	}
+	check.Asserted()
 	if len(undecided) > 0 {
 		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), storyDecided)
 	}

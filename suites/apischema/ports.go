@@ -29,6 +29,7 @@ func acceptedUnlike(ctx context.Context, cp *check.ControlPlane, option, control
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("tried"), option))
 	if a.Accepted() {
+		check.Asserted()
 		return a.Service
 	}
 	if c := cp.Create(ctx, check.Service(cp.Name("control"), control)); !c.Accepted() || sound != nil && !sound(c.Service) {

@@ -34,6 +34,19 @@ func crowd(gateway string) []candidate.Client {
 	return clients
 }
 
+// stickyClients are clients of a node port of the first node, each with an address of its own. They are the crowd, or
+// else pods and the one external client that there may be.
+func stickyClients(ctx context.Context, net *check.Network) []candidate.Client {
+	ginkgo.GinkgoHelper()
+	switch {
+	case net.Has(spec.RoutedClient):
+		return crowd(net.Node(0))
+	case net.Has(spec.ExternalClient):
+		return append(clientPods(ctx, net), check.Outside(net.Node(0)))
+	}
+	return clientPods(ctx, net)
+}
+
 // fromEach sends from each of the clients to one destination.
 func fromEach(clients []candidate.Client, to netip.AddrPort, protocol corev1.Protocol) []check.Case {
 	cases := make([]check.Case, len(clients))
@@ -87,8 +100,12 @@ func followed(ctx context.Context, net *check.Network, gateway int, pod candidat
 	ginkgo.GinkgoHelper()
 	marker := net.Expose(ctx, exposed(net.Name("marker"), withoutSelector(), onNodePorts()))
 	net.CreateSlice(ctx, net.Slice(marker, pod))
+	from := check.Outside(net.Node(gateway))
+	if !net.Has(spec.ExternalClient) {
+		from = net.ClientPod(ctx, net.Node(gateway))
+	}
 	net.Expect(ctx, "an unrelated Service is created",
-		check.Case{From: check.Outside(net.Node(gateway)), To: onNode(net, gateway, marker), Want: check.AnsweredBy(pod), Aside: true})
+		check.Case{From: from, To: onNode(net, gateway, marker), Want: check.AnsweredBy(pod), Aside: true})
 }
 
 // stickyService exposes a sticky Service of type NodePort whose endpoints are the pods, in a hand-made slice that is returned too.
@@ -116,7 +133,10 @@ var _ = ginkgo.Describe("session affinity", func() {
 					check.Case{From: from, To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolUDP, Want: want})
 			}
 			for i := range 3 {
-				from := candidate.Client{Gateway: net.Node(i), Address: i}
+				from := check.Outside(net.Node(i))
+				if net.Has(spec.RoutedClient) {
+					from.Address = i
+				}
 				cases = append(cases,
 					check.Case{From: from, To: onNode(net, i, svc), Want: want},
 					check.Case{From: from, To: onNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
@@ -128,7 +148,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc, list := stickyService(ctx, net, "app", pods...)
-			cases := fromEach(crowd(net.Node(0)), onNode(net, 0, svc), corev1.ProtocolTCP)
+			cases := fromEach(stickyClients(ctx, net), onNode(net, 0, svc), corev1.ProtocolTCP)
 			settle(ctx, net, "the Service is created", cases, pods...)
 			list()
 			net.Expect(ctx, "its endpoints are removed", check.Case{From: check.Outside(net.Node(0)), To: onNode(net, 0, svc), Want: check.NotBy(pods...)})
@@ -143,7 +163,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1), net.Node(2))
 			first := net.Expose(ctx, exposed("one", sticky(), onNodePorts()))
 			second := net.Expose(ctx, exposed("two", sticky(), onNodePorts()))
-			clients := crowd(net.Node(0))
+			clients := stickyClients(ctx, net)
 			toFirst, toSecond := fromEach(clients, onNode(net, 0, first), corev1.ProtocolTCP), fromEach(clients, onNode(net, 0, second), corev1.ProtocolTCP)
 			atFirst := settle(ctx, net, "the first Service is created", toFirst, one...)
 			atSecond := settle(ctx, net, "the second Service is created", toSecond, two...)
@@ -156,7 +176,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			ports := check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("b", corev1.ProtocolTCP, 81, check.BackendPort))
 			svc := net.Expose(ctx, check.Service("app", ports, sticky(), onNodePorts()))
-			clients := crowd(net.Node(0))
+			clients := stickyClients(ctx, net)
 			a := fromEach(clients, onNode(net, 0, svc), corev1.ProtocolTCP)
 			b := fromEach(clients, onNodePort(net, 0, svc, 1), corev1.ProtocolTCP)
 			atA := settle(ctx, net, "the Service is created", a, pods...)
@@ -172,7 +192,9 @@ var _ = ginkgo.Describe("session affinity", func() {
 			case "service":
 				Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
 			case "port":
-				Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
+				if len(clients) >= check.TrialsUntil(1-1/float64(len(pods))) { // fewer may all choose the same pod twice
+					Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
+				}
 			}
 		})
 
@@ -181,7 +203,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), withoutSelector(), onNodePorts()))
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
-			cases := fromEach(crowd(net.Node(0)), onNode(net, 0, svc), corev1.ProtocolTCP)
+			cases := fromEach(stickyClients(ctx, net), onNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := settle(ctx, net, "the Service is created", cases, pods...)
 			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"},"annotations":{"example.com/changed":"yes"}}}`)
 			followed(ctx, net, 0, pods[0])
@@ -249,7 +271,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, 1), Protocol: corev1.ProtocolUDP, Want: each})
 		})
 
-	check.It(spec.ProxyAffinityClientsIndependent, "does not pin all client IPs to the same pod with sessionAffinity ClientIP", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientsIndependent, "does not pin all client IPs to the same pod with sessionAffinity ClientIP", check.KeepsTimeline(), check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc, _ := stickyService(ctx, net, "app", pods...) // at no time has it fewer endpoints
@@ -259,7 +281,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 					to = onNodePort(net, 0, svc, 1)
 				}
 				used := map[candidate.PodName]int{}
-				for _, pod := range settle(ctx, net, "the Service is created, "+string(protocol), fromEach(crowd(net.Node(0)), to, protocol), pods...) {
+				for _, pod := range settle(ctx, net, "the Service is created, "+string(protocol), fromEach(stickyClients(ctx, net), to, protocol), pods...) {
 					used[pod]++
 				}
 				check.Record("clients per pod, "+string(protocol), "%v", used)
@@ -295,7 +317,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(0), net.Node(1), net.Node(2))
 			svc, endpoints := stickyService(ctx, net, "app", pods[:2]...)
-			cases := fromEach(crowd(net.Node(0)), onNode(net, 0, svc), corev1.ProtocolTCP)
+			cases := fromEach(stickyClients(ctx, net), onNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := settle(ctx, net, "the Service is created", cases, pods[:2]...)
 			endpoints(pods...)
 			followed(ctx, net, 0, pods[0])
@@ -307,7 +329,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 // pod settle at the others; the rest stays.
 func loseBackend(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, what string, lose func(pod candidate.Pod, left []candidate.Pod)) {
 	ginkgo.GinkgoHelper()
-	clients := crowd(net.Node(0))
+	clients := stickyClients(ctx, net)
 	chosen := settle(ctx, net, "the Service is created", fromEach(clients, onNode(net, 0, svc), corev1.ProtocolTCP), pods...)
 	// The first pod also serves what tells that nodes are settled: one that is lost to every Service is another.
 	lost := chosen[max(slices.IndexFunc(chosen, func(pod candidate.PodName) bool { return pod != pods[0].PodName }), 0)]

@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -37,23 +36,51 @@ func stickyTime(seconds int32) check.ServiceOption {
 
 // visitors are clients that have not connected yet, and what each met when it last did.
 type visitors struct {
-	net     *check.Network
-	clients []candidate.Client
-	to      netip.AddrPort
-	met     []candidate.Outcome // by each client
+	net *check.Network
+	// paths have a client and a destination. Each has a session of its own.
+	paths    []check.Case
+	services []string
+	met      []candidate.Outcome // by each client
 	// backwards is the order in which they come next.
 	backwards bool
 }
 
-// newVisitors exposes a sticky Service and returns clients of it, all by the same node.
+// sessionsPerPod is how many Services each of three client pods uses where there is no crowd of external clients.
+const sessionsPerPod = (candidate.ClientAddresses - scouts) / 3
+
+// newVisitors exposes a Service with session affinity, and returns many external clients of one of its node ports. If
+// there are not that many, the sessions are those of three pods with several such Services.
 func newVisitors(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *visitors {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, name, net.Node(0), net.Node(1), net.Node(2))
-	svc := net.Expose(ctx, exposed(name, append(options, sticky(), withoutSelector(), onNodePorts())...))
-	net.CreateSlice(ctx, net.Slice(svc, pods...))
-	clients, to := crowd(net.Node(0)), onNode(net, 0, svc)
-	settle(ctx, net, "the Service is created", fromEach(clients[:scouts], to, corev1.ProtocolTCP), pods...)
-	return &visitors{net: net, clients: clients[scouts:], to: to}
+	v := &visitors{net: net}
+	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
+		svc := net.Expose(ctx, exposed(name, slices.Concat(options, more, []check.ServiceOption{sticky(), withoutSelector()})...))
+		net.CreateSlice(ctx, net.Slice(svc, pods...))
+		v.services = append(v.services, name)
+		return svc
+	}
+	var first []check.Case
+	if net.Has(spec.RoutedClient) {
+		all := fromEach(crowd(net.Node(0)), onNode(net, 0, expose(name, onNodePorts())), corev1.ProtocolTCP)
+		first, v.paths = all[:scouts], all[scouts:]
+	} else {
+		early, late := clientPods(ctx, net), clientPods(ctx, net)
+		for range sessionsPerPod {
+			to := check.ServiceAddress(expose(net.Name(name)), exposedPort)
+			first, v.paths = append(first, fromEach(early, to, corev1.ProtocolTCP)...), append(v.paths, fromEach(late, to, corev1.ProtocolTCP)...)
+		}
+	}
+	settle(ctx, net, "the Service is created", first, pods...)
+	return v
+}
+
+// setTimeout updates timeoutSeconds.
+func (v *visitors) setTimeout(ctx context.Context, timeout time.Duration) {
+	ginkgo.GinkgoHelper()
+	for _, name := range v.services {
+		v.net.Change(ctx, name, fmt.Sprintf(`{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`, timeout.Seconds()))
+	}
 }
 
 // connect lets every client connect once, and returns what it met the last time and what it met now. They come in
@@ -61,9 +88,9 @@ func newVisitors(ctx context.Context, net *check.Network, name string, options .
 // as if it remembered or forgot them.
 func (v *visitors) connect(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
-	probes := make([]candidate.Probe, len(v.clients))
-	for i, c := range v.clients {
-		probes[i] = candidate.Probe{From: c, To: v.to, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
+	probes := make([]candidate.Probe, len(v.paths))
+	for i, c := range v.paths {
+		probes[i] = candidate.Probe{From: c.From, To: c.To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
 	}
 	if v.backwards {
 		slices.Reverse(probes)
@@ -75,8 +102,8 @@ func (v *visitors) connect(ctx context.Context) (before, now []candidate.Outcome
 	v.backwards = !v.backwards
 	before, v.met = v.met, nil
 	for i, os := range outcomes {
-		c := v.clients[i]
-		Expect(os[0].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c, c.Address, v.to)
+		c := v.paths[i]
+		Expect(os[0].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
 		v.met = append(v.met, os[0])
 	}
 	return before, v.met
@@ -168,10 +195,13 @@ func onAnyMachine(try func(sticky time.Duration) bool) {
 	}
 }
 
-// settableTimeout skips the check unless the sticky time is declared to be that of the Service.
+// settableTimeout skips the check if the implementation declares that it ignores timeoutSeconds. Without a
+// declaration, the field works as documented.
 func settableTimeout(net *check.Network) {
 	ginkgo.GinkgoHelper()
-	asDeclared(net, spec.AffinityTimeout, "settable")
+	if net.Declared(spec.AffinityTimeout) != "" {
+		asDeclared(net, spec.AffinityTimeout, "settable")
+	}
 }
 
 func stickyName(sticky time.Duration) string { return fmt.Sprintf("app-%d", int(sticky/time.Second)) }
@@ -241,11 +271,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 
 	check.It(spec.ProxyAffinityTimeout, "expires session affinity with a timeoutSeconds of 1 and keeps it with one of 86400", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
 			const day = 24 * time.Hour
-			short, long := newVisitors(ctx, net, "short", stickyTime(1)), newVisitors(ctx, net, "long", stickyTime(int32(day/time.Second)))
-			short.lose(ctx, 2*time.Second, time.Second)
-			if !net.Has(spec.VirtualClock) {
+			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // even then, a session outlasts a short pause
+			long := newVisitors(ctx, net, "long", stickyTime(int32(day/time.Second)))
+			if !fixed {
+				newVisitors(ctx, net, "short", stickyTime(1)).lose(ctx, 2*time.Second, time.Second)
+			}
+			if fixed || !net.Has(spec.VirtualClock) {
 				long.keep(ctx, time.Second, day)
 				return
 			}
@@ -258,9 +290,8 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			settableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
 			shortened, lengthened := newVisitors(ctx, net, "shortened", stickyTime(3600)), newVisitors(ctx, net, "lengthened", stickyTime(1))
-			const patch = `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`
-			net.Change(ctx, "shortened", fmt.Sprintf(patch, short.Seconds()))
-			net.Change(ctx, "lengthened", fmt.Sprintf(patch, long.Seconds()))
+			shortened.setTimeout(ctx, short)
+			lengthened.setTimeout(ctx, long)
 			settled(ctx, net, net.Backends(ctx, "marker", net.Node(1))[0], hosts(net)...)
 			lengthened.keep(ctx, between, long)
 			shortened.lose(ctx, between, short)

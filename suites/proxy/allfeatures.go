@@ -77,7 +77,7 @@ func expectEach(ctx context.Context, net *check.Network, what string, demands ma
 }
 
 var _ = ginkgo.Describe("a Service that uses all features", func() {
-	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once",
+	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once", check.Needs(spec.ThreeNodes, spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			local, _, all := lopsided(ctx, net, "app")
 			pods := clientPods(ctx, net)
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			destinations := net.WithinClaims(connections(arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(pods...)))...)
 			net.Expect(ctx, "the Service is created", destinations...)
 			for _, c := range destinations {
-				v := visitors{net: net, clients: crowd(net.Node(0))[scouts:], to: c.To}
+				v := visitors{net: net, paths: fromEach(crowd(net.Node(0))[scouts:], c.To, corev1.ProtocolTCP)}
 				v.lose(ctx, 2*time.Second, time.Second)
 			}
 		})

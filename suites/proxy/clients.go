@@ -28,6 +28,11 @@ func backendsAndClients(ctx context.Context, net *check.Network, app string, nod
 	return pods, clients
 }
 
+// nodeCount is how many of the first three nodes differ.
+func nodeCount(net *check.Network) int {
+	return len(slices.Compact([]string{net.Node(0), net.Node(1), net.Node(2)}))
+}
+
 // hosts are the first three nodes themselves.
 func hosts(net *check.Network) []candidate.Client {
 	return []candidate.Client{check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2))}
@@ -41,14 +46,8 @@ func outsiders(net *check.Network) []candidate.Client {
 	return []candidate.Client{check.Outside(net.Node(0)), check.Outside(net.Node(1)), check.Outside(net.Node(2))}
 }
 
-// arriving is a client whose traffic to the i-th node comes from elsewhere. It is outside of the cluster or, where no
-// client is, in the host network of another node, which policies for external traffic may govern or not.
-func arriving(net *check.Network, i int) candidate.Client {
-	if len(net.Plane().ExternalAddresses()) > 0 {
-		return check.Outside(net.Node(i))
-	}
-	return check.Host(net.Node(2 - i/2)) // the third, or for that the second
-}
+// arriving is an external client of the i-th node.
+func arriving(net *check.Network, i int) candidate.Client { return check.Outside(net.Node(i)) }
 
 // eachWay are calls from each of the clients to the address, by TCP and by UDP.
 func eachWay(to netip.AddrPort, want check.Want, clients ...candidate.Client) []check.Case {

@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyRedirectTransparent, "replies from the right cluster IP when a client uses one source port for two Services",
+	check.It(spec.ProxySourcePortShared, "serves a client that uses one source port for two Services with the same endpoint",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			one, two := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("two", selecting("app")))

@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyDualStackPolicies, "applies Local traffic policies to each IP family of a dual-stack Service separately", check.DualStack(),
+	check.It(spec.ProxyDualStackPolicies, "applies Local traffic policies to each IP family of a dual-stack Service separately", check.Needs(spec.ThreeNodes), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), onNodePorts(), internalLocal, externalLocal)

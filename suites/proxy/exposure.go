@@ -40,7 +40,7 @@ func onNodePorts() check.ServiceOption { return check.OfType(corev1.ServiceTypeN
 // balanced makes the type LoadBalancer, of a class that nobody implements: the status is the check's, and no load balancer is made.
 func balanced() check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
-		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new("service-conformance/none")
+		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(check.NoLoadBalancerClass)
 	})
 }
 
@@ -180,18 +180,7 @@ func inTurn(i int) corev1.Protocol {
 // sees it there.
 func ownAddress(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod) netip.Addr {
 	ginkgo.GinkgoHelper()
-	return ownAddressOf(ctx, net, client, pod, net.PrimaryFamily())
-}
-
-// ownAddressOf is ownAddress for any IP family.
-func ownAddressOf(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) netip.Addr {
-	ginkgo.GinkgoHelper()
-	to := netip.AddrPortFrom(check.AddressOf(pod.Addresses, family), check.BackendPort)
-	o := net.Send(ctx, candidate.Probe{From: client, To: to, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]
-	if o.Result != candidate.Answered {
-		check.Abort("the client (%s) cannot reach pod %s at %s: %s", client, pod.Name, to, o.Result)
-	}
-	return o.Source.Addr().Unmap()
+	return net.SourceIP(ctx, client, pod, net.PrimaryFamily())
 }
 
 // asDeclared ends the check unless the implementation declares the value: what it may decide is judged by what it says of it.

@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 
 	check.It(spec.ProxyExternalLocalDrops, "serves no external traffic on a node without local endpoints with externalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
+			first, all := lopsidedWithEmptyNode(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
 			none := net.NoEndpoints(net.Declared(spec.ExternalLocalWithoutEndpoints))
 			net.Expect(ctx, "the Service is created", append(
@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 
 	check.It(spec.ProxyExternalLocalSilent, "silently drops external traffic on a node without endpoints with externalTrafficPolicy Local", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			first, _, _ := lopsided(ctx, net, "app")
+			first, _ := lopsidedWithEmptyNode(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
 			net.Expect(ctx, "the Service is created", append(
 				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
@@ -132,10 +132,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			each := check.AnsweredByEach(all...)
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)), // the policy is in force
-				calls(clients[0], addresses, each),
-				calls(clients[2], addresses, each),
-				calls(check.Host(net.Node(1)), addresses, each),
-				calls(check.Host(net.Node(2)), addresses, each))...)
+				check.Essential(toOutside(addresses, each, clients[0], clients[2], check.Host(net.Node(1)), check.Host(net.Node(2)))...))...)
 		})
 })
 
@@ -162,7 +159,7 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 
 	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), net.Node(2))
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), apartFromSecond(net))
 			ready, unready, alone, far := pods[0], pods[1], pods[2], pods[3]
 			net.SetReady(ctx, unready, false)
 			net.SetReady(ctx, alone, false)
@@ -171,6 +168,9 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 			local := net.Expose(ctx, exposed("local", selecting("app"), onNodePorts(), internalLocal, externalLocal))
 			both := check.AnsweredByEach(ready, far)
 			here := onlyBy(len(pods), ready)
+			if far.Node == ready.Node {
+				here = exactlyBy(len(pods), ready, far)
+			}
 			net.Expect(ctx, "backends become unready", slices.Concat(
 				clusterIPCalls(cluster, both, clients[:2]...),
 				arrivals(net, 0, cluster, nil, both), arrivals(net, 1, cluster, nil, both),
@@ -184,3 +184,11 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				clusterIPCalls(local, onlyBy(len(pods), alone), clients[1]), arrivals(net, 1, local, nil, onlyBy(len(pods), alone)))...)
 		})
 })
+
+// apartFromSecond is the third node or, if there are only two, the first.
+func apartFromSecond(net *check.Network) string {
+	if net.Has(spec.ThreeNodes) {
+		return net.Node(2)
+	}
+	return net.Node(0)
+}

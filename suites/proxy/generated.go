@@ -141,10 +141,13 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 	if st.held > 0 {
 		return
 	}
-	if len(st.env.Externals) == 0 {
-		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client")
-	}
 	check.NeedClaimed(missing...)
+	if !st.net.Has(spec.ThreeNodes) {
+		check.LeaveUnjudged("a cluster with three schedulable nodes", "the scenarios need three nodes")
+	}
+	if len(st.env.Externals) == 0 || !st.net.Has(spec.RoutedClient) {
+		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client with routes through the nodes")
+	}
 	if st.withoutZones {
 		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
 	}

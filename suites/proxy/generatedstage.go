@@ -43,8 +43,14 @@ func newStage(net *check.Network) *stage {
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
 	}
-	st.withoutZones = slices.ContainsFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
+	st.withoutZones = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
 	return st
+}
+
+// aboutLocality are the requirements whose outcomes the oracle derives from three distinct nodes.
+var aboutLocality = []spec.ID{
+	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops,
+	spec.ProxyTerminatingLocalUsed, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyEndpointWithoutNodeRemote,
 }
 
 // supports reports whether scenarios can rely on the requirements.
@@ -60,7 +66,7 @@ func (st *stage) supports(ids ...spec.ID) bool {
 			case spec.FeatureTrafficDistribution:
 				ok = ok && !st.withoutZones
 			}
-			st.supported[id] = ok
+			st.supported[id] = ok && (st.net.Has(spec.ThreeNodes) || !slices.Contains(aboutLocality, id))
 		}
 		if !st.supported[id] {
 			return false
@@ -93,7 +99,7 @@ func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 	st.env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {
 		if s := (source{client, family}); !addresses[s].IsValid() {
 			node := max(0, slices.IndexFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Name == client.Gateway }))
-			addresses[s] = ownAddressOf(ctx, st.net, client, st.env.Backends[node], family)
+			addresses[s] = st.net.SourceIP(ctx, client, st.env.Backends[node], family)
 		}
 		return addresses[source{client, family}]
 	}

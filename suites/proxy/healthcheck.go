@@ -63,7 +63,7 @@ func tellsHealth(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
 }
 
 var _ = ginkgo.Describe("the health check node port", func() {
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort only while the node has ready endpoints, and 503 otherwise",
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort only while the node has ready endpoints, and 503 otherwise", check.Needs(spec.ThreeNodes),
 		func(ctx context.Context, net *check.Network) {
 			_, second, _ := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 				healthAt(net, 0, one, health(1)), healthAt(net, 1, one, health(0)), healthAt(net, 0, two, health(0)), healthAt(net, 1, two, health(1)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports",
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports", check.Needs(spec.ThreeNodes),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", withoutSelector(), balanced(), externalLocal,
@@ -126,10 +126,14 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		func(ctx context.Context, net *check.Network) {
 			first, _, _ := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
-			net.Expect(ctx, "the Service is created",
-				healthAt(net, 0, svc, healthContent(svc, 2)), healthAt(net, 1, svc, healthContent(svc, 1)), healthAt(net, 2, svc, healthContent(svc, 0)))
+			contents := func(local ...int) (cases []check.Case) {
+				for i := range nodeCount(net) {
+					cases = append(cases, healthAt(net, i, svc, healthContent(svc, local[i])))
+				}
+				return cases
+			}
+			net.Expect(ctx, "the Service is created", contents(2, 1, 0)...)
 			net.SetReady(ctx, first[0], false)
-			net.Expect(ctx, "one of two endpoints of a node becomes unready",
-				healthAt(net, 0, svc, healthContent(svc, 1)), healthAt(net, 1, svc, healthContent(svc, 1)), healthAt(net, 2, svc, healthContent(svc, 0)))
+			net.Expect(ctx, "one of two endpoints of a node becomes unready", contents(1, 1, 0)...)
 		})
 })

@@ -46,7 +46,7 @@ func ofAnother(a *candidate.HTTPAnswer, svc *corev1.Service) bool {
 // healthOfAll is the health check of the Service at every node: served, with so many local endpoints, or not at all.
 func healthOfAll(net *check.Network, svc *corev1.Service, served bool, local ...int) (cases []check.Case) {
 	ginkgo.GinkgoHelper()
-	for i, n := range local {
+	for i, n := range local[:min(len(local), nodeCount(net))] {
 		want := health(n)
 		if !served {
 			want = noHealth(svc)
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notWell(svc)), asked(1, notWell(svc)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Also(spec.ProxyHealthCheckPortCloses),
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Needs(spec.ThreeNodes), check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := lopsided(ctx, net, "app")
 			first := net.Expose(ctx, exposed("first", selecting("app"), balanced(), externalLocal))

@@ -18,6 +18,18 @@ func lopsided(ctx context.Context, net *check.Network, app string) (first, secon
 	return all[:2], all[2:], all
 }
 
+// lopsidedWithEmptyNode is lopsided for checks in which the third node must have no backend. With only two nodes, the
+// second takes its place, and has none.
+func lopsidedWithEmptyNode(ctx context.Context, net *check.Network, app string) (first, all []candidate.Pod) {
+	ginkgo.GinkgoHelper()
+	if net.Has(spec.ThreeNodes) {
+		first, _, all = lopsided(ctx, net, app)
+		return first, all
+	}
+	all = net.Backends(ctx, app, net.Node(0), net.Node(0))
+	return all, all
+}
+
 // clientPods starts a pod on each of the first three nodes to send from.
 func clientPods(ctx context.Context, net *check.Network) []candidate.Client {
 	ginkgo.GinkgoHelper()
@@ -71,7 +83,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 
 	check.It(spec.ProxyInternalLocalDrops, "serves no cluster IP traffic on a node without local endpoints with internalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
+			first, all := lopsidedWithEmptyNode(ctx, net, "app")
 			clients := clientPods(ctx, net)
 			svc := net.Expose(ctx, exposed("app", internalLocal))
 			none := net.NoEndpoints(net.Declared(spec.InternalLocalWithoutEndpoints))
@@ -94,8 +106,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			each := check.AnsweredByEach(all...)
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0]), // the policy is in force
-				arrivals(net, 0, svc, addresses, each),
-				arrivals(net, 2, svc, addresses, each),
+				check.Essential(append(arrivals(net, 0, svc, addresses, each), arrivals(net, 2, svc, addresses, each)...)...),
 				calls(clients[2], addresses, each),
 				[]check.Case{{From: clients[2], To: onNode(net, 0, svc), Want: each}})...)
 		})

@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 	check.It(spec.ProxyIPVSSchedulerSed, "chooses the endpoint with the shortest expected delay with the IPVS scheduler sed", prefersIdle("sed"))
 	check.It(spec.ProxyIPVSSchedulerNq, "chooses an idle endpoint, or else the least loaded one, with the IPVS scheduler nq", prefersIdle("nq"))
 
-	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh",
+	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			node, client, pods, svc := scheduled(ctx, net, "dh")
 			clients := append(crowd(node.Name)[:4], client, net.ClientPod(ctx, node.Name))

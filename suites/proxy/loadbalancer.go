@@ -175,7 +175,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			check.Deciding(func() { net.Expect(ctx, "a load balancer IP with ipMode VIP is set", served...) }, spec.ProxyLoadBalancerIPModeVIP)
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeProxy, a...)
 			check.Deciding(func() {
-				net.Expect(ctx, "ipMode becomes Proxy", append(outside(notBy(all...)), calls(client, a, notBy(all...))...)...)
+				net.Expect(ctx, "ipMode becomes Proxy", append(check.Essential(outside(notBy(all...))...), calls(client, a, notBy(all...))...)...)
 			}, spec.ProxyLoadBalancerIPModeProxy)
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeVIP, a...)
 			check.Deciding(func() { net.Expect(ctx, "ipMode becomes VIP", served...) }, spec.ProxyLoadBalancerIPModeVIP)

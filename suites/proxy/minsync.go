@@ -44,7 +44,10 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String(), SyncPeriod: farAway})
 			s := newSwitching(ctx, net, "app", node.Name)
 			var gaps []time.Duration
-			check.Deciding(func() { gaps = s.pace(ctx, node.Name, 2, period+check.ConvergenceBound) }, spec.ProxySyncMinPeriodDelay)
+			check.Deciding(func() {
+				gaps = s.pace(ctx, node.Name, 2, period+check.ConvergenceBound)
+				Expect(gaps).To(HaveLen(2), "intervals between changes that took effect in time")
+			}, spec.ProxySyncMinPeriodDelay)
 			check.Deciding(func() {
 				Expect(slices.Min(gaps)).To(BeNumerically(">=", period), "upper bound on the interval between the syncs of two changes; minSyncPeriod is %s", period)
 			}, spec.ProxySyncMinPeriod)

@@ -197,7 +197,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				announce(ctx, net, svc, addresses...)
 			}
 			check.Deciding(func() {
-				net.Expect(ctx, "the Service is created", healthAt(net, 0, svc, health(2)), healthAt(net, 1, svc, health(1)), healthAt(net, 2, svc, health(0)))
+				net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1, 0)...)
 				check.Concurrently(2, func(i int) { net.Terminate(ctx, pods[i]) })
 				net.Expect(ctx, "all pods on a node start terminating", healthAt(net, 0, svc, health(0)), healthAt(net, 1, svc, health(1)))
 			}, spec.ProxyTerminatingHealthCheckFails)

@@ -30,7 +30,8 @@ func hostBackend(ctx context.Context, net *check.Network, app, node string) (can
 func hostBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
 	ginkgo.GinkgoHelper()
 	number := firstHostPort + net.Rand().IntN(hostPorts)
-	return listeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}, HostNetwork: true}, []int{number}, net.Node(0), net.Node(1), net.Node(2)), number
+	nodes := []string{net.Node(0), net.Node(1), net.Node(2)}
+	return listeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}, HostNetwork: true}, []int{number}, nodes[:nodeCount(net)]...), number
 }
 
 // programsAnswer are calls of pods to the programs of hostBackends at the address of each node.

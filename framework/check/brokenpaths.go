@@ -1,0 +1,193 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// A case can fail because the behavior under test is wrong, or because its path does not work at all, such as external
+// IPs from the host network. A plain Service tells the two apart. If that fails on the same path, the failure counts
+// against the requirement of the path, and the check goes on without it.
+
+// path is a kind of case.
+type path struct {
+	client   string // "pod", "host" or "external"
+	feature  string // of the destination; empty for a cluster IP
+	protocol corev1.Protocol
+}
+
+func (n *Network) pathOf(c *Case) path {
+	p := path{client: "pod", protocol: c.probe().Protocol}
+	if c.From.Node != "" {
+		p.client = "host"
+	} else if c.From.Pod.Name == "" {
+		p.client = "external"
+	}
+	if features := n.featuresOf(&Case{To: c.To, Path: c.Path}); len(features) > 0 {
+		p.feature = features[0]
+	}
+	return p
+}
+
+// requirement is the one that says that the path works.
+func (p path) requirement() spec.ID {
+	switch {
+	case p.feature == spec.FeatureNodePort:
+		return spec.ProxyNodePortReachable
+	case p.feature == spec.FeatureExternalIPs:
+		return spec.ProxyExternalIPReachable
+	case p.feature == spec.FeatureLoadBalancer && p.client == "external":
+		return spec.ProxyLoadBalancerReachable
+	case p.feature == spec.FeatureLoadBalancer:
+		return spec.ProxyLoadBalancerFromCluster
+	}
+	return spec.ProxyUDPForwarded
+}
+
+// learn records whether the path of a case works.
+func (n *Network) learn(c *Case, works bool) {
+	p := n.pathOf(c)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.works == nil {
+		n.works = map[path]bool{}
+	}
+	n.works[p] = works
+}
+
+func (n *Network) known(c *Case) (works, known bool) {
+	p := n.pathOf(c)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	works, known = n.works[p]
+	return works, known
+}
+
+func (n *Network) isBroken(c *Case) bool {
+	works, known := n.known(c)
+	return known && !works && !n.isPod(c.To)
+}
+
+func answeredByPod(o candidate.Outcome) bool {
+	return o.Result == candidate.Answered && o.Pod.Name != ""
+}
+
+// suspect reports whether a plain Service could explain the failure of a case. Its path uses an optional feature, has
+// not worked in this check, and is served by a proxy that the check leaves alone.
+func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
+	p := n.pathOf(c)
+	_, known := n.known(c)
+	switch {
+	case known, c.Want.Silent, c.From.Balanced, n.isPod(c.To), slices.ContainsFunc(outcomes, answeredByPod):
+		return false
+	case current == nil, n.ownNodes > 0, familyOf(c.To.Addr()) != n.PrimaryFamily(), p.protocol == corev1.ProtocolSCTP:
+		return false
+	case p.feature == spec.FeatureNodePort:
+		return n.nodeWith(c.To.Addr()) != ""
+	}
+	return p.feature != "" || p.protocol == corev1.ProtocolUDP
+}
+
+// blamePaths tries the paths of the failed cases with a plain Service. It records a finding for each that is broken, and
+// returns the indexes of the cases that remain unexplained.
+func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
+	ginkgo.GinkgoHelper()
+	if slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
+		return failed // the check ends in any case
+	}
+	defer n.journal.aside()()
+	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(0)})
+	client, services := n.ClientPod(ctx, n.Node(0)), map[string]plainService{}
+	var plain, base []Case
+	for _, i := range failed {
+		c := &cases[i]
+		p := n.pathOf(c)
+		if _, ok := services[p.feature]; !ok {
+			services[p.feature] = n.exposePlain(ctx, p.feature, pod)
+			base = append(base, Case{Aside: true, From: client, To: ServiceAddress(services[p.feature].Service, plainPort), Want: AnsweredBy(pod)})
+		}
+		plain = append(plain, Case{Aside: true, From: c.From, To: services[p.feature].like(c, p), Protocol: p.protocol, Want: AnsweredBy(pod)})
+	}
+	const what = "a plain Service is created"
+	bound := Bounded(n.Patiently(ConvergenceBound))
+	if _, unmet, _ := n.await(ctx, what, bound, base); unmet != nil {
+		return failed // not even its cluster IP works
+	}
+	datagrams := base[0]
+	datagrams.Protocol = corev1.ProtocolUDP
+	if claimed(spec.FeatureUDP) {
+		plain = append(plain, datagrams)
+	}
+	// The first node has programmed the Service, and await gives the others more time if they are behind.
+	seen, unmet, held := n.await(ctx, what, bound/4, plain)
+	if unmet == nil {
+		return failed
+	}
+	udpBroken := len(unmet) > len(failed) && !unmet[len(failed)].Want.Met(seen[len(failed)])
+	var unexplained []int
+	for k, i := range failed {
+		p := n.pathOf(&cases[i])
+		id := p.requirement()
+		if udpBroken && p.protocol == corev1.ProtocolUDP {
+			id = spec.ProxyUDPForwarded
+		}
+		if slices.ContainsFunc(seen[k], answeredByPod) || slices.Contains(current.declared.Requirements, id) || !n.CanTest(id) {
+			unexplained = append(unexplained, i)
+			continue
+		}
+		n.learn(&cases[i], false)
+		failLater(Finding{Requirement: id, Message: tableOf(what, bound/4, held, unmet, seen), Uses: n.featuresOf(&cases[i]), cases: casesSeen(unmet, seen)})
+	}
+	return unexplained
+}
+
+// plainService has one backend, and nothing but the address that a feature adds.
+type plainService struct {
+	*corev1.Service
+	external netip.Addr
+}
+
+func (n *Network) exposePlain(ctx context.Context, feature string, pod candidate.Pod) (s plainService) {
+	ginkgo.GinkgoHelper()
+	svc := Service(n.Name("plain"), WithPorts(Port("tcp", corev1.ProtocolTCP, plainPort, BackendPort), Port("udp", corev1.ProtocolUDP, plainPort, BackendPort)))
+	svc.Spec.Selector = nil
+	switch feature {
+	case spec.FeatureNodePort:
+		svc.Spec.Type = corev1.ServiceTypeNodePort
+	case spec.FeatureExternalIPs:
+		s.external = n.ExternalAddress()
+		svc.Spec.ExternalIPs = []string{s.external.String()}
+	case spec.FeatureLoadBalancer:
+		s.external = n.ExternalAddress()
+		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
+	}
+	s.Service = n.Expose(ctx, svc)
+	n.CreateSlice(ctx, n.Slice(s.Service, pod))
+	if feature == spec.FeatureLoadBalancer {
+		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.external))
+	}
+	return s
+}
+
+// NoLoadBalancerClass is a loadBalancerClass that nothing implements, so that a check can write the status itself.
+const NoLoadBalancerClass = "service-conformance/none"
+
+// like returns the destination of the Service that corresponds to that of a case.
+func (s plainService) like(c *Case, p path) netip.AddrPort {
+	switch p.feature {
+	case "":
+		return ServiceAddress(s.Service, plainPort)
+	case spec.FeatureNodePort:
+		port := s.Spec.Ports[slices.IndexFunc(s.Spec.Ports, func(q corev1.ServicePort) bool { return q.Protocol == p.protocol })]
+		return netip.AddrPortFrom(c.To.Addr(), uint16(port.NodePort))
+	}
+	return netip.AddrPortFrom(s.external, plainPort)
+}

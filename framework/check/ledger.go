@@ -1,0 +1,175 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// ledger records what the running check has shown about each of its requirements. A requirement passes only if an
+// assertion about it ran, and none of its essential cases was left out.
+type ledger struct {
+	mu sync.Mutex
+	// deciding are the requirements that the current assertions are about; empty outside of Deciding.
+	deciding []spec.ID
+	// assertions counts those made in the current block, or outside of any.
+	assertions int
+	// usedDeciding is set once a block has begun, and decided has the requirements of those that passed.
+	usedDeciding bool
+	decided      []spec.ID
+	// gaps are requirements whose essential cases could not run, and blocked those whose essential cases need something
+	// that is broken.
+	gaps    []Gap
+	blocked []spec.ID
+	omitted []Omission
+	// findings are failures after which the check went on.
+	findings []Finding
+	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
+	pastSetUp bool
+}
+
+// note changes the ledger of the running check, if there is one.
+func note(change func(l *ledger)) {
+	if r := current; r != nil {
+		r.ledger.mu.Lock()
+		defer r.ledger.mu.Unlock()
+		change(&r.ledger)
+	}
+}
+
+// Asserted counts an assertion that a check makes without Gomega, by calling ginkgo.Fail if it does not hold.
+func Asserted() { note(func(l *ledger) { l.assertions++ }) }
+
+func endSetUp() { note(func(l *ledger) { l.pastSetUp = true }) }
+
+// Deciding makes assertions that are about some of the check's requirements only. If one fails, those are violated and
+// the check ends: the requirements of earlier blocks are met, and those of later ones undecided. A failure outside of
+// Deciding counts against all requirements but those of Aside.
+//
+// In a check that uses Deciding, a requirement passes only by a block that asserted something, or, if the check has an
+// Aside, by an assertion outside. The others are reported as not tested. Not for use in Concurrently.
+func Deciding(demands func(), ids ...spec.ID) {
+	ginkgo.GinkgoHelper()
+	var outer []spec.ID
+	var before int
+	note(func(l *ledger) {
+		outer, before = l.deciding, l.assertions
+		l.deciding, l.assertions, l.usedDeciding = ids, 0, true
+	})
+	demands() // does not return after a failure
+	note(func(l *ledger) {
+		if l.assertions > 0 || !current.declared.builtIn() {
+			l.decided = append(l.decided, ids...)
+		}
+		if len(outer) > 0 { // a block within another one speaks for both
+			before += l.assertions
+		}
+		l.deciding, l.assertions = outer, before
+	})
+}
+
+// Shown credits requirements that the assertions of another block have shown as well.
+func Shown(ids ...spec.ID) { Deciding(Asserted, ids...) }
+
+// builtIn reports whether the check is in one of this module's suites. Others may fail in ways that cannot be counted.
+func (d *Declaration) builtIn() bool { return strings.HasPrefix(d.Location, "suites/") }
+
+// subject returns the requirements that the current assertions are about.
+func (r *running) subject() []spec.ID {
+	if len(r.deciding) > 0 {
+		return r.deciding
+	}
+	return slices.DeleteFunc(slices.Clone(r.declared.Requirements), func(id spec.ID) bool { return slices.Contains(r.declared.aside, id) })
+}
+
+// reached reports whether a check that ran to its end made an assertion about a requirement.
+func (r *running) reached(id spec.ID) bool {
+	d := r.declared
+	return slices.Contains(r.decided, id) || !d.builtIn() ||
+		r.assertions > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
+}
+
+func (l *ledger) hasGap(id spec.ID) bool {
+	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
+}
+
+// lose records that the essential cases of the current assertions could not run, for the reason of an omission or, if
+// that is nil, because of a finding. It ends the check if no requirement is left to test.
+func lose(why *Omission) {
+	ginkgo.GinkgoHelper()
+	r, left := current, true
+	note(func(l *ledger) {
+		for _, id := range r.subject() {
+			if why == nil {
+				l.blocked = append(l.blocked, id)
+			} else if !l.hasGap(id) {
+				l.gaps = append(l.gaps, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy})
+			}
+		}
+		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.hasGap(id) && !slices.Contains(l.blocked, id) })
+	})
+	switch {
+	case left:
+	case len(r.findings) > 0:
+		r.finish()
+	default:
+		LeaveUnjudged(why.TestedBy, "%s", why.Reason)
+	}
+}
+
+// omit records that the running check leaves out a path.
+func omit(o Omission) {
+	note(func(l *ledger) {
+		if !slices.Contains(l.omitted, o) {
+			l.omitted = append(l.omitted, o)
+		}
+	})
+}
+
+// failLater records a failure of one requirement, and lets the check go on with the others.
+func failLater(f Finding) {
+	ginkgo.GinkgoHelper()
+	if current == nil {
+		ginkgo.Fail(f.Message)
+	}
+	note(func(l *ledger) {
+		if !slices.ContainsFunc(l.findings, func(g Finding) bool { return g.Requirement == f.Requirement }) {
+			l.findings = append(l.findings, f)
+		}
+	})
+}
+
+// finish is the end of a check whose assertions have all been made. It fails the check if there are findings.
+func (r *running) finish() {
+	ginkgo.GinkgoHelper()
+	if r.finished = true; len(r.findings) > 0 {
+		ginkgo.Fail(findingsText(r.findings))
+	}
+}
+
+// countingGomega counts the assertions that checks make with Gomega's package-level functions.
+type countingGomega struct{ gomega.Gomega }
+
+func countAssertions() {
+	if _, done := gomega.Default.(countingGomega); !done {
+		gomega.Default = countingGomega{gomega.Default}
+	}
+}
+
+// Inner lets Gomega configure the instance that is wrapped.
+func (g countingGomega) Inner() gomega.Gomega { return g.Gomega }
+
+func (g countingGomega) Expect(actual any, extra ...any) gomega.Assertion {
+	Asserted()
+	return g.Gomega.Expect(actual, extra...)
+}
+
+func (g countingGomega) ExpectWithOffset(offset int, actual any, extra ...any) gomega.Assertion {
+	Asserted()
+	return g.Gomega.ExpectWithOffset(offset, actual, extra...)
+}
