@@ -46,7 +46,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 	const name = "canary"
 	selector := map[string]string{"app": name}
 	if _, err := c.sharedAgent(ctx, "/"+name, candidate.Pod{
-		PodName: candidate.PodName{Name: name}, Node: c.nodes[1].Name, Labels: selector,
+		PodName: candidate.PodName{Name: name}, Node: c.nodes[min(1, len(c.nodes)-1)].Name, Labels: selector,
 		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: canaryTargetPort}},
 	}); err != nil {
 		return nil, err

@@ -43,7 +43,7 @@ type Options struct {
 	Pods PodOptions
 	// Metadata are labels and annotations for the objects of the run.
 	Metadata candidate.Metadata
-	// Outside is an agent outside of the cluster; nil is a cluster without clients there.
+	// Outside is an agent outside of the cluster; with nil, FindExternalClient can make this machine the external client.
 	Outside *Outside
 	// AllowDisruptive lets checks do what others who use the cluster could feel.
 	AllowDisruptive bool
@@ -103,14 +103,16 @@ type Cluster struct {
 	hasPullSecrets sync.Map    // names of namespaces
 	assignsUsers   atomic.Bool // admission chooses the user ID of pods
 
-	runID, token string
-	leases       atomic.Int64
-	turn         turn
-	hostPort     atomic.Int64 // counts the ports of agents in host networks
-	external     candidate.ExternalAddresses
-	hosts        hosts
-	backends     backends
-	spares       *spares // nil where there are none
+	runID, token      string
+	leases            atomic.Int64
+	turn              turn
+	hostPort          atomic.Int64 // counts the ports of agents in host networks
+	external          candidate.ExternalAddresses
+	offersExternalIPs bool
+	direct            directClient
+	hosts             hosts
+	backends          backends
+	spares            *spares // nil where there are none
 }
 
 // patience is more than that of a lab: the nodes have other work, and containers take their time.
@@ -215,8 +217,9 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	if c.options.Controllers != nil {
 		c.description.Capabilities = append(c.description.Capabilities, spec.RestartControllers)
 	}
+	c.describePaths(list)
 	if c.options.Outside != nil {
-		c.description.Capabilities = append(c.description.Capabilities, spec.LoadBalancer, spec.OutsideBackends)
+		c.description.Capabilities = append(c.description.Capabilities, spec.OutsideBackends)
 		if c.options.Links != nil {
 			c.description.Capabilities = append(c.description.Capabilities, spec.NarrowLinks)
 		}

@@ -17,9 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/traffic"
 )
 
-// nodesNeeded is how many nodes checks of traffic need: one with endpoints, one with others, one without any.
+// nodesNeeded is how many nodes it takes to run every traffic check: one with endpoints, one with others, one without any.
 const nodesNeeded = 3
 
 // withoutDataPlane tells why the cluster offers no data plane; nil if it does.
@@ -29,8 +30,8 @@ func (c *Cluster) withoutDataPlane() error {
 		return c.noTestPods
 	case c.image() == "":
 		return candidate.UnavailableHere("--agent-image", "no image is set for the test pods; push one with `conformance image push`")
-	case len(c.nodes) < nodesNeeded:
-		return candidate.UnavailableHere(fmt.Sprintf("a cluster of %d nodes", nodesNeeded), "the cluster has %d ready, schedulable nodes, but traffic checks need %d", len(c.nodes), nodesNeeded)
+	case len(c.nodes) == 0:
+		return candidate.UnavailableHere("a cluster with schedulable nodes, or --toleration", "the cluster has no ready node that can run test pods")
 	}
 	return nil
 }
@@ -67,7 +68,8 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 			return nil, err
 		}
 	}
-	if c.options.Outside != nil {
+	d.direct.Ports = &c.direct.ports
+	if c.offersExternalIPs {
 		d.addresses = c.external.Take()
 	}
 	return d, nil
@@ -81,7 +83,8 @@ type dataPlane struct {
 	namespace string // that was lent; empty if none was
 	pods      candidate.LeasedPods[*pod]
 	stopped   stoppedProxies
-	lent      *lentNodes // nil if none were
+	direct    traffic.Prober // sends from this machine
+	lent      *lentNodes     // nil if none were
 
 	controllersStopped atomic.Bool
 }
@@ -94,7 +97,7 @@ func (d *dataPlane) LentNamespace() string { return d.namespace }
 // Nodes implements candidate.DataPlane.
 func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.cluster.nodes) }
 
-// ExternalAddresses implements candidate.DataPlane: none where there is no client outside of the cluster.
+// ExternalAddresses implements candidate.DataPlane: none if the cluster uses their networks itself.
 func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
 
 // Pass implements candidate.DataPlane.
@@ -144,6 +147,9 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 }
 
 func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch []candidate.Probe) ([][]candidate.Outcome, error) {
+	if (from.Gateway != "" || from.Balanced) && d.cluster.options.Outside == nil {
+		return d.sendDirect(ctx, batch)
+	}
 	client, err := d.client(ctx, from)
 	if err != nil {
 		return nil, err
@@ -230,6 +236,7 @@ func conditions(ready, serving, terminating *bool) string {
 // Release implements candidate.ControlPlane: it removes the pods of the lease, and takes back those that were lent.
 func (d *dataPlane) Release() {
 	defer d.controlPlane.Release()
+	d.direct.Close()
 	d.startStopped()
 	starting, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()

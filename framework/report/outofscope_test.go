@@ -25,18 +25,20 @@ func TestWhatIsOutOfScope(t *testing.T) {
 	needs := func(all ...spec.Capability) catalogues.Check { return catalogues.Check{Needs: all} }
 	fixed := catalogues.Check{ServiceCIDRs: []string{ownCIDR, "10.96.0.0/27"}, FixedCIDRs: true}
 	for name, c := range map[string]struct {
-		check   catalogues.Check
-		cidr    string
-		has     []spec.Capability
-		claimed []spec.Profile
-		want    Exemption
+		check      catalogues.Check
+		cidr       string
+		has, lacks []spec.Capability
+		claimed    []spec.Profile
+		want       Exemption
 	}{
 		"no needs":                      {},
 		"DNS":                           {check: needs(spec.ClusterDNS)},
 		"API servers":                   {check: needs(spec.SeveralAPIServers), want: ComponentControl},
 		"API servers that it has":       {check: needs(spec.SeveralAPIServers), has: []spec.Capability{spec.SeveralAPIServers}},
-		"a third node":                  {check: needs(spec.DataPlane, spec.ThreeNodes), want: ThirdNode},
-		"a third node that it has":      {check: needs(spec.ThreeNodes), has: []spec.Capability{spec.ThreeNodes}},
+		"a third node":                  {check: needs(spec.DataPlane, spec.ThreeNodes), lacks: []spec.Capability{spec.ThreeNodes}, want: ThirdNode},
+		"a third node that it has":      {check: needs(spec.ThreeNodes)},
+		"a routed client":               {check: needs(spec.RoutedClient), lacks: []spec.Capability{spec.RoutedClient}, want: RoutedClient},
+		"any external client":           {check: needs(spec.ExternalClient), lacks: []spec.Capability{spec.ExternalClient}},
 		"filling":                       {check: needs(spec.SmallServiceCIDR), want: OtherServiceCIDR},
 		"dual-stack":                    {check: needs(spec.DualStack), want: OtherIPFamilies},
 		"dual-stack, claimed by name":   {check: needs(spec.DualStack), claimed: []spec.Profile{spec.FeatureDualStack}},
@@ -49,6 +51,7 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		"its own node ports":            {check: catalogues.Check{NodePorts: "30000-32767"}},
 	} {
 		r := &Report{Revision: scoped, Candidate: plainCluster(c.has...), Selection: &Selection{Profiles: c.claimed}}
+		r.Candidate.Lacks = c.lacks
 		v := &CheckVerdict{Result: on(c.cidr, unjudged(spec.AllocUnique, "a"))}
 		if got := r.Exemption(v, &c.check); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

@@ -166,7 +166,7 @@ func (r *round) blame() check.Event {
 		e.Result = r.held[0].Result
 	}
 	result := e.Result
-	for _, d := range check.All() { // a worker that was stopped may not have sent a result
+	for _, d := range check.Declarations() { // a worker that was stopped may not have sent a result
 		if d.Name == e.Check {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
@@ -46,7 +48,23 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	if err := c.TryAgent(ctx, true); err != nil {
 		host.Severity, host.Detail = Warning, "checks that use it will be unknown: "+err.Error()
 	}
-	return append(findings, pods, host)
+	return append(append(findings, pods, host), paths(ctx, c)...)
+}
+
+// paths looks for an external client, and lists the paths that the traffic checks will leave out.
+func paths(ctx context.Context, c *cluster.Cluster) []Finding {
+	client := Finding{Name: "external client", Detail: "the agent of --outside"}
+	switch sources, err := c.FindExternalClient(ctx); {
+	case err != nil:
+		client.Severity, client.Detail = Warning, fmt.Sprintf("none, because %v; the host network of another node stands in where that is sound", err)
+	case len(sources) > 0:
+		client.Detail = fmt.Sprintf("this machine, which the nodes see at %v", sources)
+	}
+	findings, what := []Finding{client}, c.Describe()
+	for _, o := range check.Omissions(&what) {
+		findings = append(findings, Finding{Name: "left out", Detail: fmt.Sprintf("%s (%s); to test that, use %s", o.Path, o.Reason, o.TestedBy)})
+	}
+	return findings
 }
 
 // permissions asks the API server about each permission of the published ClusterRole.

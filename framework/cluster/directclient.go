@@ -1,0 +1,271 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/traffic"
+)
+
+// directClient is this machine as the external client. It sends only to the addresses of the nodes, and to those that
+// the implementation has assigned to load balancers.
+type directClient struct {
+	// sources are the addresses that the nodes see it at, one per IP family; empty if it does not reach them.
+	sources []netip.Addr
+	ports   traffic.Ports
+	// assigned has the load balancer IPs that Services have had, as keys.
+	assigned sync.Map
+}
+
+// directTimeout is how long this machine waits for a node.
+const directTimeout = 3 * time.Second
+
+// describePaths says which nodes and clients the checks have.
+func (c *Cluster) describePaths(nodes *corev1.NodeList) {
+	d := &c.description
+	d.Lacks = nil
+	for capability, has := range map[spec.Capability]bool{
+		spec.TwoNodes: len(c.nodes) >= 2, spec.ThreeNodes: len(c.nodes) >= 3, spec.ExternalClient: c.options.Outside != nil, spec.RoutedClient: c.options.Outside != nil,
+	} {
+		if !has {
+			d.Lacks = append(d.Lacks, capability)
+		}
+	}
+	slices.Sort(d.Lacks)
+	// Without an external client that routes them, pods and nodes still reach external IPs.
+	if c.offersExternalIPs = c.options.Outside != nil || !c.usesExternalRanges(nodes); c.offersExternalIPs {
+		d.Capabilities = append(d.Capabilities, spec.LoadBalancer)
+	}
+}
+
+// usesExternalRanges reports whether the cluster has addresses of its own where checks take external IPs from.
+func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
+	own := slices.Clone(c.cidrs)
+	for i := range nodes.Items {
+		for _, a := range addressesOf(&nodes.Items[i]) {
+			own = append(own, netip.PrefixFrom(a, a.BitLen()))
+		}
+		for _, text := range nodes.Items[i].Spec.PodCIDRs {
+			if p, err := netip.ParsePrefix(text); err == nil {
+				own = append(own, p)
+			}
+		}
+	}
+	return slices.ContainsFunc(own, func(p netip.Prefix) bool {
+		return candidate.IsExternal(p.Addr()) || p.Contains(candidate.Witness(p.Addr().Is6()))
+	})
+}
+
+// FindExternalClient makes this machine the external client if there is no other, and it reaches the node ports of all
+// nodes by TCP and UDP. It returns the addresses that the nodes see it at, or why it cannot be that client. The test does
+// not depend on the service proxy. Call it after TryAgent, and before any check runs.
+func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) {
+	if err := c.withoutDataPlane(); err != nil || c.options.Outside != nil {
+		return nil, err
+	}
+	if c.options.Kubeconfig == "" {
+		return nil, errors.New("the program runs inside the cluster")
+	}
+	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
+	defer cancel()
+	var prober traffic.Prober
+	defer prober.Close()
+	var reaching errgroup.Group
+	for _, node := range c.nodes {
+		reaching.Go(func() error { return c.reachesNodePorts(ctx, &prober, node) })
+	}
+	if err := reaching.Wait(); err != nil {
+		return nil, err
+	}
+	sources, err := c.directSources(ctx, &prober)
+	if err != nil {
+		return nil, err
+	}
+	c.direct.sources, c.description.ExternalClientIPs = sources, sources
+	c.description.Lacks = slices.DeleteFunc(slices.Clone(c.description.Lacks), func(l spec.Capability) bool { return l == spec.ExternalClient })
+	return sources, nil
+}
+
+// testedAddresses returns the address of a node in each IP family of the Services.
+func (c *Cluster) testedAddresses(node candidate.Node) (all []netip.Addr) {
+	for _, cidr := range c.cidrs {
+		if i := slices.IndexFunc(node.Addresses, func(a netip.Addr) bool { return a.Is4() == cidr.Addr().Is4() }); i >= 0 {
+			all = append(all, node.Addresses[i])
+		}
+	}
+	return all
+}
+
+func (c *Cluster) reachesNodePorts(ctx context.Context, prober *traffic.Prober, node candidate.Node) error {
+	addresses := c.testedAddresses(node)
+	if len(addresses) < len(c.cidrs) || slices.ContainsFunc(addresses, netip.Addr.IsLoopback) {
+		return fmt.Errorf("node %s lacks an InternalIP that another machine could reach", node.Name)
+	}
+	for _, a := range addresses {
+		outcomes := slices.Concat(sendAll(ctx, prober, candidate.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directTimeout))...)
+		if !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Refused }) {
+			return fmt.Errorf("connections from this machine to the node ports of %s (%s) are %s", node.Name, a, resultText(outcomes[0]))
+		}
+	}
+	return nil
+}
+
+func resultText(o candidate.Outcome) string {
+	if o.Error != "" {
+		return fmt.Sprintf("%s (%s)", o.Result, o.Error)
+	}
+	return string(o.Result)
+}
+
+// directSources starts a backend in the host network of the first three nodes, on an unused node port, and returns the
+// addresses that they all see this machine at.
+func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]netip.Addr, error) {
+	port, err := c.unusedNodePort(ctx)
+	if err == nil {
+		err = c.ensureHostNamespace(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
+	seen := make([][]netip.Addr, len(nodes))
+	var asking errgroup.Group
+	for i, node := range nodes {
+		asking.Go(func() (err error) {
+			seen[i], err = c.seenAt(ctx, prober, node, port)
+			return err
+		})
+	}
+	if err := asking.Wait(); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(seen, func(other []netip.Addr) bool { return !slices.Equal(other, seen[0]) }) {
+		return nil, fmt.Errorf("the nodes see this machine at different addresses, %v", seen)
+	}
+	return seen[0], c.outsideOfCluster(ctx, seen[0])
+}
+
+func (c *Cluster) seenAt(ctx context.Context, prober *traffic.Prober, node candidate.Node, port int) (sources []netip.Addr, err error) {
+	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{
+		PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "reach-" + node.Name}, Node: node.Name, HostNetwork: true,
+		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: port}, {Protocol: corev1.ProtocolUDP, Number: port}},
+	}}
+	defer func() { _ = p.remove(ctx) }() // otherwise it goes with its namespace
+	if err := p.start(ctx); err != nil {
+		return nil, fmt.Errorf("a test pod in the host network does not start: %w", err)
+	}
+	defer func() { _ = p.kill(ctx) }() // which frees the port at once
+	for _, a := range c.testedAddresses(node) {
+		var source netip.Addr
+		for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
+			probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: protocol, Timeout: directTimeout, Repeats: 2}
+			o := prober.Send(ctx, nil, probe, netip.Addr{})[0]
+			if o.Result != candidate.Answered || o.Pod != p.PodName {
+				return nil, fmt.Errorf("%s from this machine to %s on node %s does not reach a listener there: %s", protocol, probe.To, node.Name, resultText(o))
+			}
+			if source.IsValid() && source != o.Source.Addr().Unmap() {
+				return nil, fmt.Errorf("node %s sees this machine at changing addresses, %s and %s", node.Name, source, o.Source.Addr())
+			}
+			source = o.Source.Addr().Unmap()
+		}
+		sources = append(sources, source)
+	}
+	return sources, nil
+}
+
+// outsideOfCluster returns an error if one of the addresses is that of a node or a pod.
+func (c *Cluster) outsideOfCluster(ctx context.Context, addresses []netip.Addr) error {
+	nodes, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	for _, a := range addresses {
+		for i := range nodes.Items {
+			node := &nodes.Items[i]
+			inPodCIDR := func(text string) bool { p, err := netip.ParsePrefix(text); return err == nil && p.Contains(a) }
+			if slices.Contains(addressesOf(node), a) || slices.ContainsFunc(node.Spec.PodCIDRs, inPodCIDR) {
+				return fmt.Errorf("the nodes see this machine at %s, an address of node %s or its pods", a, node.Name)
+			}
+		}
+		pods, err := c.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.podIP=" + a.String(), Limit: 1})
+		if err == nil && len(pods.Items) > 0 {
+			return fmt.Errorf("the nodes see this machine at %s, the address of pod %s", a, pods.Items[0].Name)
+		}
+	}
+	return nil
+}
+
+// unusedNodePort returns a port of the static band, which is allocated only on request. Shards take different ones.
+func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
+	services, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return 0, err
+	}
+	for port := c.nodePorts.First + c.options.Shard.Index; port <= c.nodePorts.Last; port += max(1, c.options.Shard.Of) {
+		if !slices.ContainsFunc(services.Items, func(s corev1.Service) bool {
+			return int(s.Spec.HealthCheckNodePort) == port || slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return int(p.NodePort) == port })
+		}) {
+			return port, nil
+		}
+	}
+	return 0, errors.New("every node port is in use")
+}
+
+// sendDirect sends probes from this machine, unless it must not send to one of their destinations.
+func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+	for _, p := range probes {
+		if allowed, err := d.cluster.allowsDirect(ctx, &p); err != nil {
+			return nil, err
+		} else if !allowed {
+			return nil, candidate.UnavailableHere("--outside", "no external client can send to %s", p.To.Addr())
+		}
+	}
+	return sendAll(ctx, &d.direct, probes), nil
+}
+
+func (c *Cluster) allowsDirect(ctx context.Context, p *candidate.Probe) (bool, error) {
+	to := p.To.Addr()
+	if !p.From.Balanced {
+		ofNode := slices.ContainsFunc(c.nodes, func(n candidate.Node) bool { return slices.Contains(n.Addresses, to) })
+		return ofNode && p.From.Address == 0 && len(c.direct.sources) > 0, nil
+	}
+	if candidate.IsExternal(to) || c.options.Kubeconfig == "" {
+		return false, nil
+	}
+	if _, known := c.direct.assigned.Load(to); !known {
+		services, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+		if err != nil {
+			return false, err
+		}
+		for i := range services.Items {
+			for _, ingress := range services.Items[i].Status.LoadBalancer.Ingress {
+				if a, err := netip.ParseAddr(ingress.IP); err == nil {
+					c.direct.assigned.Store(a, true)
+				}
+			}
+		}
+	}
+	_, assigned := c.direct.assigned.Load(to)
+	return assigned, nil
+}
+
+func sendAll(ctx context.Context, prober *traffic.Prober, probes []candidate.Probe) [][]candidate.Outcome {
+	outcomes := make([][]candidate.Outcome, len(probes))
+	var sent sync.WaitGroup
+	for i, probe := range probes {
+		sent.Go(func() { outcomes[i] = prober.Send(ctx, nil, probe, netip.Addr{}) })
+	}
+	sent.Wait()
+	return outcomes
+}
