@@ -40,6 +40,9 @@ func newExplain() *cobra.Command {
 			if requests && r.Unchecked == "" {
 				return byHand(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
 			}
+			if slices.Contains(r.Needs, spec.DataPlane) && r.Unchecked == "" {
+				return explainPaths(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
+			}
 			return nil
 		},
 	}
@@ -115,8 +118,7 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 		if len(d.ServiceCIDRs) > 0 {
 			on = "\n" + under + words.In(language, "explain-on") + " " + strings.Join(d.ServiceCIDRs, ", ")
 		}
-		_, text, _ := strings.Cut(d.Name, ": ")
-		field("explain-check", fmt.Sprintf("%s (%s)%s", text, d.Location, on))
+		field("explain-check", fmt.Sprintf("%s (%s)%s", d.Title, d.Location, on))
 	}
 	for _, f := range r.BuildsOn {
 		field("explain-builds-on", fmt.Sprintf("%s: %s", f.ID, f.Because))

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/quick"
@@ -21,7 +20,7 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	}
 	var selected []string
 	var tested []spec.ID
-	for _, d := range check.Declarations() {
+	for _, d := range p.Declarations {
 		if d.Runs == 0 {
 			continue
 		}

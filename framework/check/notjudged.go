@@ -114,6 +114,7 @@ func needed(what *candidate.Description, d *Declaration) {
 	}
 	for _, n := range missing {
 		if o, ok := omissionOf[n]; ok {
+			omit(o)
 			LeaveUnjudged(o.TestedBy, "%s", o.Reason)
 		}
 		LeaveUnjudged(byCapability[n], "%s does not offer the capability %s", what.Implementation, n)

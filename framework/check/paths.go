@@ -60,8 +60,8 @@ func Essential(cases ...Case) []Case {
 	return cases
 }
 
-// About marks cases that decide another requirement of the check, which it declares with Aside. If one fails, it counts
-// against that requirement alone, and the check goes on.
+// About marks cases that decide another requirement. If one fails, it counts against that requirement alone, and the
+// check goes on. They are left out if it does not apply, and their passing counts only if the check declares it with Aside.
 func About(id spec.ID, cases ...Case) []Case {
 	cases = slices.Clone(cases)
 	for i := range cases {
@@ -88,6 +88,9 @@ type leftOut struct {
 func (n *Network) choose(cases []Case) (s selection) {
 	for i := range cases {
 		c, left := cases[i], leftOut{Case: &cases[i]}
+		if c.Decides != "" && !n.CanTest(c.Decides) {
+			continue
+		}
 		if left.unclaimed = n.beyondClaims(&c); left.unclaimed == "" {
 			c.From, left.missing = n.clientFor(c.From, c.To)
 		}

@@ -133,7 +133,7 @@ func (c *Card) JSON() ([]byte, error) {
 // Passed reports whether every fault was caught, every entry of Bugs confirmed, and every feature isolated. If nothing was left out, every check was also seen to fail, and the precision is
 // high enough.
 func (c *Card) Passed() bool {
-	return c.Caught == c.Total && len(c.NeverFailed) == 0 && c.isolated() == len(c.Ablations) && !c.imprecise() && len(c.NotTried) == 0 && c.unseen() == 0 && c.missedBugs() == 0
+	return c.Caught == c.Total && len(c.NeverFailed) == 0 && c.isolated() == len(c.Ablations) && !c.imprecise() && len(c.NotTried) == 0 && c.unseen() == 0 && c.missedBugs() == 0 && len(c.unfair()) == 0
 }
 
 // unseen is how many checks faults changed although the recording said that they could not.
@@ -160,6 +160,7 @@ func (c *Card) WriteSummary(out io.Writer, path string) {
 	for _, name := range c.NeverFailed {
 		fmt.Fprintf(out, "never seen to fail  %s\n", name)
 	}
+	c.writeUnfair(out)
 	fmt.Fprintf(out, "report: %s\n", path)
 	if c.selected {
 		fmt.Fprintf(out, "ran only the checks that each fault can affect: %d of %d runs; %d faults can affect every check\n", c.Runs, c.AllRuns, c.Everywhere)
