@@ -133,17 +133,40 @@ func TestScheduleOverlapsWhatTheCoresAllow(t *testing.T) {
 		{2, 2, 1510},  // the short ones beside the long one, and traffic alone
 		{2, 4, 1010},  // all others beside traffic
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			start := time.Now()
-			inTurn(t.Context(), newSchedule(planned, c.alive, c.cores), func(context.Context, int) (int, error) {
-				time.Sleep(10 * time.Second)
-				return 0, nil
-			}, func(_ context.Context, i, _ int, _ error) {
-				time.Sleep(time.Duration(planned[i].seconds) * time.Second)
-			}, func(context.Context, int) {})
-			if got := int(time.Since(start).Seconds()); got != c.want {
-				t.Errorf("%d clusters at once on %d cores: %d s, want %d", c.alive, c.cores, got, c.want)
-			}
-		})
+		if got := simulate(t, planned, slices.Repeat([]int{10}, len(planned)), c.alive, c.cores); got != c.want {
+			t.Errorf("%d clusters at once on %d cores: %d s, want %d", c.alive, c.cores, got, c.want)
+		}
 	}
+}
+
+// TestSimulateThePublishedRun prints, with -v, the simulated times in docs/test-on-kind.md. The durations are from
+// run.log in the bundle of reports/kind/v1.37.1/iptables, which shows the end of a cluster's tests to within 30 s.
+func TestSimulateThePublishedRun(t *testing.T) {
+	creation := []int{26, 45, 35, 38, 53}
+	planned := []work{{seconds: 470}, {seconds: 180}, {seconds: 600}, {seconds: 30}, {seconds: 1125, traffic: true}}
+	previous := simulate(t, planned, creation, 1, 1)
+	for _, c := range []struct{ alive, cores int }{{2, 1}, {2, 2}, {2, 4}, {5, 16}} {
+		got := simulate(t, planned, creation, c.alive, c.cores)
+		t.Logf("simulation with --kind-parallel %d on %d cores: %d s", c.alive, c.cores, got)
+		if got >= previous {
+			t.Errorf("no faster than the %d s of a smaller machine", previous)
+		}
+		previous = got
+	}
+}
+
+// simulate replays the seconds that clusters take to create and to test through the scheduler, in virtual time.
+func simulate(t *testing.T, planned []work, creation []int, alive, cores int) (seconds int) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		inTurn(t.Context(), newSchedule(planned, alive, cores), func(_ context.Context, i int) (int, error) {
+			time.Sleep(time.Duration(creation[i]) * time.Second)
+			return i, nil
+		}, func(_ context.Context, i, _ int, _ error) {
+			time.Sleep(time.Duration(planned[i].seconds) * time.Second)
+		}, func(context.Context, int) {})
+		seconds = int(time.Since(start).Seconds())
+	})
+	return seconds
 }
