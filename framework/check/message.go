@@ -12,6 +12,7 @@ import (
 // was handed out twice"). What is in other words stays as it is.
 func plainMessage(message string) string {
 	message = retried.ReplaceAllString(message, "$1 (at $2):\n")
+	message = truncationNotice.ReplaceAllString(message, "")
 	message = fieldMismatch.ReplaceAllString(message, "field $1")
 	lines := strings.Split(message, "\n")
 	for i, l := range lines {
@@ -50,6 +51,9 @@ var retried = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\
 
 // fieldMismatch is what Gomega says before the message about a field of a struct.
 var fieldMismatch = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
+
+// truncationNotice is Gomega's advice to programmers after a long value.
+var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
 
 // plainDemands name the expected value where Gomega describes it.
 var plainDemands = map[string]string{"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value"}

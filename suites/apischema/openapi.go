@@ -146,25 +146,25 @@ var _ = ginkgo.Describe("the schema", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
 			service, status := openAPIOf(schemas, "ServiceSpec"), openAPIOf(schemas, "ServiceStatus")
-			Expect(service.Properties["ports"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("port", "protocol"))))
-			Expect(status.Properties["conditions"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("type"))))
+			Expect(service.Properties["ports"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("port", "protocol"))), "the schema of ServiceSpec.ports")
+			Expect(status.Properties["conditions"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("type"))), "the schema of ServiceStatus.conditions")
 			atomic := []string{"clusterIPs", "ipFamilies"}
 			if cp.OfVersion(">=1.30") {
 				atomic = append(atomic, "externalIPs", "loadBalancerSourceRanges")
-				Expect(openAPIOf(schemas, "LoadBalancerStatus").Properties["ingress"]).To(HaveField("ListType", "atomic"))
+				Expect(openAPIOf(schemas, "LoadBalancerStatus").Properties["ingress"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerStatus.ingress")
 			}
 			for _, field := range atomic {
-				Expect(service.Properties[field]).To(HaveField("ListType", "atomic"), "%s", field)
+				Expect(service.Properties[field]).To(HaveField("ListType", "atomic"), "the schema of ServiceSpec.%s", field)
 			}
-			Expect(service.Properties["selector"]).To(HaveField("MapType", "atomic"))
-			Expect(openAPIOf(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"))
+			Expect(service.Properties["selector"]).To(HaveField("MapType", "atomic"), "the schema of ServiceSpec.selector")
+			Expect(openAPIOf(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerIngress.ports")
 		})
 
 	check.It(spec.APIOpenapiPatchStrategy, "declares the patch strategy and merge key of ports and conditions in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
-			Expect(openAPIOf(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")))
-			Expect(openAPIOf(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")))
+			Expect(openAPIOf(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")), "the schema of ServiceSpec.ports")
+			Expect(openAPIOf(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")), "the schema of ServiceStatus.conditions")
 		})
 
 	check.It(spec.APIOpenapiEnums, "declares the values of enumerated Service fields in the OpenAPI schema",
@@ -177,13 +177,13 @@ var _ = ginkgo.Describe("the schema", func() {
 				"internalTrafficPolicy": {"Cluster", "Local"},
 				"ipFamilyPolicy":        {"SingleStack", "PreferDualStack", "RequireDualStack"},
 			} {
-				Expect(openAPIOf(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "%s", field)
+				Expect(openAPIOf(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "the schema of ServiceSpec.%s", field)
 			}
-			Expect(openAPIOf(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")))
+			Expect(openAPIOf(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")), "the schema of ServicePort.protocol")
 		})
 
 	check.It(spec.APIOpenapiDefaults, "declares TCP as the default port protocol in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(openAPIOf(openAPI(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"))
+			Expect(openAPIOf(openAPI(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"), "the schema of ServicePort.protocol")
 		})
 })

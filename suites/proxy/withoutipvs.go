@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 					return
 				}
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
-				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running but serves no traffic; its log ends with %s", node.Name, state.Log)
+				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running but serves no traffic; %s", node.Name, logTail(state.Log))
 			})
 			if !ended {
 				return
@@ -60,9 +60,9 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
 				state := proxyState(ctx, net, node)
 				if !state.Running {
-					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; its log ends with %s", node.Name, state.Log)
+					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; %s", node.Name, logTail(state.Log))
 				}
-				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running in the mode that the other nodes use but serves no traffic; its log ends with %s", node.Name, state.Log)
+				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running in the mode that the other nodes use but serves no traffic; %s", node.Name, logTail(state.Log))
 			})
 		})
 
@@ -80,7 +80,15 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 				if o.Result == candidate.Answered {
 					ginkgo.Fail("a proxy in ipvs mode serves traffic on a node without IPVS instead of exiting with an error")
 				}
-				g.Expect(state.Running).To(BeFalse(), "the proxy on %s is still running; its log ends with %s", node.Name, state.Log)
+				g.Expect(state.Running).To(BeFalse(), "the proxy on %s is still running; %s", node.Name, logTail(state.Log))
 			})
 		})
 })
+
+// logTail quotes the end of a proxy's log for a message.
+func logTail(log string) string {
+	if log == "" {
+		return "its log is empty"
+	}
+	return "its log ends with: " + log
+}
