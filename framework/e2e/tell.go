@@ -68,19 +68,19 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 	}
 	switch {
 	case on == check.NonConformant && c.KnownDeviation != nil:
-		t.Logf("known deviation: %s: %s", c.DisplayName(), c.KnownDeviation.Reason)
+		t.Logf("known deviation: %s: %s", c.Titled(), c.KnownDeviation.Reason)
 	case on == check.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("not met (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
 	case on == check.Blocked:
-		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.DisplayName(), joined(c.BlockedBy[id]))
+		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.Titled(), joined(c.BlockedBy[id]))
 	case c.Failure != nil:
-		fail("not verified (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.DisplayName(), c.Line())
+		fail("not verified (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())
 	case c.Reason == check.Interrupted:
-		t.Errorf("unknown: %s: the run was interrupted", c.DisplayName())
+		t.Errorf("unknown: %s: the run was interrupted", c.Titled())
 	default:
-		t.Errorf("unknown: %s: inconclusive because of a problem in the test environment: %s", c.DisplayName(), c.Reason)
+		t.Errorf("unknown: %s: inconclusive because of a problem in the test environment: %s", c.Titled(), c.Reason)
 	}
 }
 

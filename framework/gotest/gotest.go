@@ -33,11 +33,11 @@ type Options struct {
 
 // Run judges the candidate with the suites that the test imports, and returns the report. The test fails unless the run
 // would exit with 0. It tells each check that is not as it should be, with its requirement, what was expected and
-// observed, and the last requests. It ends with the test's context. A process can judge once: Ginkgo, which the checks
+// observed, and the offending request. It ends with the test's context. A process can judge once: Ginkgo, which the checks
 // stand in, runs its tree once; a second call ends its test and says so.
 func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 	t.Helper()
-	log := report.Log{ShowKnownDeviations: true}
+	log := report.Log{ShowKnownDeviations: true, Brief: true}
 	r, err := Judge(t.Context(), c, o, func(verdict *report.CheckVerdict) {
 		var text strings.Builder
 		if log.Write(&text, verdict); text.Len() > 0 {

@@ -11,7 +11,6 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -29,21 +28,13 @@ const defectNamespace = "defect"
 // Defect is a requirement that is not met, told to the maintainers of the implementation, as Markdown: what the documents say, what happens, the requests that show
 // it on any cluster, and what was judged. It is ErrNoDefect where the requirement is met, or nobody has judged it.
 func (r *Report) Defect(id spec.ID) ([]byte, error) {
+	failing, err := r.FailedChecks(id)
+	if err != nil {
+		return nil, err
+	}
 	requirement := spec.Default().Get(id)
-	if requirement == nil {
-		return nil, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id)
-	}
-	var failing []*CheckVerdict
-	for i := range r.Checks {
-		if c := &r.Checks[i]; slices.Contains(c.Requirements, id) && c.VerdictOn(id) == check.NonConformant && c.Failure != nil {
-			failing = append(failing, c)
-		}
-	}
-	if len(failing) == 0 {
-		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
-	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s does not meet: %s\n\n## Documented behavior\n\n%s (%s)\n\n", MarkdownText(r.accused(id)), MarkdownText(requirement.Statement), MarkdownText(requirement.Statement), requirement.Level)
+	fmt.Fprintf(&b, "# %s does not meet: %s\n\n## Documented behavior\n\n%s (%s)\n\n", MarkdownText(r.Accused(id)), MarkdownText(requirement.Statement), MarkdownText(requirement.Statement), requirement.Level)
 	for _, s := range spec.Default().References(requirement) {
 		name := s.Document.Title
 		if s.Section != "" {
@@ -53,7 +44,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	}
 	b.WriteString("\n## Observed behavior\n")
 	for _, c := range failing[:min(len(failing), shownDefects)] {
-		fmt.Fprintf(&b, "\nThe check \"%s\":\n\n```\n%s\n```\n", MarkdownText(c.Check), fenced(c.Failure.Message))
+		fmt.Fprintf(&b, "\nThe check \"%s\":\n\n```\n%s\n```\n", MarkdownText(c.Titled()), fenced(c.Failure.Message))
 	}
 	if n := len(failing) - shownDefects; n > 0 {
 		fmt.Fprintf(&b, "\n%s failed.\n", counted(n, "more check"))
@@ -68,13 +59,21 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		}
 	}
 	b.WriteString("\n## How to reproduce it\n\n")
-	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
-		fmt.Fprintf(&b, "The last requests that the check sent (earlier setup may be missing):\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
-			fenced(runNamespace.ReplaceAllString(strings.Join(elsewhere(requests), "\n"), defectNamespace)))
+	if t := failing[0].Failure.Transcript; t != nil && t.Obstacle == "" {
+		fmt.Fprintf(&b, "The cluster had the Service CIDR %s. `conformance report defect REPORT %s --script` writes a script that needs only bash and kubectl.\n\n",
+			MarkdownText(strings.Join(t.ServiceCIDRs, ",")), id)
 	}
-	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(strings.Join(r.focus(id), ",")), r.circumstances())
+	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
+		requests = slices.DeleteFunc(elsewhere(requests), func(request string) bool { return strings.HasPrefix(request, "kubectl create namespace ") })
+		fmt.Fprintf(&b, "The requests that the check sent, with the values that this cluster chose:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
+			fenced(runNamespace.ReplaceAllString(strings.Join(requests, "\n"), defectNamespace)))
+	}
+	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(r.Focus(id)), r.circumstances())
 	return []byte(b.String()), nil
 }
+
+// Focus returns the value of --focus that tests a failed requirement again.
+func (r *Report) Focus(id spec.ID) string { return strings.Join(r.focus(id), ",") }
 
 // elsewhere are requests as another cluster takes them. An object that was read before goes without what its server had set: another one has another identity,
 // and other addresses.
@@ -112,8 +111,8 @@ func elsewhere(requests []string) []string {
 	return said
 }
 
-// accused is the implementation that a requirement is about: the proxy, the DNS, what makes load balancers, or the API server with its controllers.
-func (r *Report) accused(id spec.ID) string {
+// Accused is the implementation that a requirement is about: the proxy, the DNS, what makes load balancers, or the API server with its controllers.
+func (r *Report) Accused(id spec.ID) string {
 	requirement := spec.Default().Get(id)
 	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the one feature that it claims
 		return r.Overview().Subject

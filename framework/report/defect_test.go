@@ -49,20 +49,20 @@ func TestADefectIsToldToThoseWhoseItIs(t *testing.T) {
 	for id, want := range map[spec.ID]string{
 		spec.ProxyHairpin: "cilium v1", spec.ProxySelectorAllLabels: "kubernetes v1.37.1", spec.ProxyDNSHeadless: "CoreDNS v1.14.6", spec.AllocDuplicateRefused: "kubernetes v1.37.1",
 	} {
-		if got := r.accused(id); got != want {
+		if got := r.Accused(id); got != want {
 			t.Errorf("%s: %s, want %s", id, got, want)
 		}
 	}
 	r.Submitter = &Submitter{Project: "metallb", Version: "v0.16.2"}
-	if got := r.accused(spec.ProxyLoadBalancerLocal); got != "cilium v1" {
+	if got := r.Accused(spec.ProxyLoadBalancerLocal); got != "cilium v1" {
 		t.Errorf("nobody says what makes load balancers: %s", got)
 	}
 	r.Candidate.Declarations = map[spec.Declarable]string{spec.LoadBalancers: "another-way"}
-	if got := r.accused(spec.ProxyLoadBalancerLocal); got != "metallb v0.16.2" {
+	if got := r.Accused(spec.ProxyLoadBalancerLocal); got != "metallb v0.16.2" {
 		t.Errorf("a maker of load balancers beside a proxy: %s", got)
 	}
 	r.Submitter, r.Candidate.Components = nil, nil
-	if got := r.accused(spec.ProxyDNSHeadless); got != "kubernetes v1.37.1" {
+	if got := r.Accused(spec.ProxyDNSHeadless); got != "kubernetes v1.37.1" {
 		t.Errorf("the DNS of nobody knows whom: %s", got)
 	}
 }

@@ -1,10 +1,13 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -13,32 +16,113 @@ import (
 
 // Bounds of the list of failures. The reports have more.
 const (
+	failureBlocks  = 5
 	listedFailures = 20
 	failureWidth   = 160
 )
 
-// WriteFailures lists what is non-conformant and no known deviation, one line for each check. The command that runs
-// these checks again follows. again makes it of requirement IDs; nil leaves that line out.
+// WriteFailures writes a short block for each failed requirement that is no known deviation, MUSTs first. The command
+// that runs their checks again follows. again makes it of requirement IDs; nil leaves that line out.
 func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) string) {
-	n := 0
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		if c.Verdict != check.NonConformant || c.KnownDeviation != nil {
+	r.WriteFailuresOf(w, p, "", again)
+}
+
+// WriteFailuresOf is WriteFailures for a report that is stored at path. Each block says how to get its reproducer.
+func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
+	groups := r.failureGroups()
+	for i, g := range groups[:min(len(groups), listedFailures)] {
+		c := g.checks[0]
+		if i <= failureBlocks {
+			fmt.Fprintln(w)
+		}
+		writeHeading(w, p, c)
+		if i >= failureBlocks {
+			fmt.Fprint(w, indented(c.Line()))
 			continue
 		}
-		if n++; n == 1 {
-			fmt.Fprintf(w, "%snon-conformant:%s\n", p.Red, p.Reset)
+		text := failureBlock(c) + alsoFailed(g.checks)
+		if t := c.Failure.Transcript; t != nil && t.Obstacle == "" && path != "" {
+			text += fmt.Sprintf("reproducer: conformance report defect %s %s --script\n", shellescape.Quote(path), g.id)
 		}
-		if n <= listedFailures {
-			fmt.Fprintf(w, "  %s\n      %s\n", visible(c.DisplayName()), c.Line())
-		}
+		fmt.Fprint(w, indented(text))
 	}
-	if n > listedFailures {
-		fmt.Fprintf(w, "  and %d more: see the reports\n", n-listedFailures)
+	if n := len(groups) - listedFailures; n > 0 {
+		fmt.Fprintf(w, "and %s: see the reports\n", counted(n, "more failed requirement"))
+	}
+	if len(groups) > 0 {
+		fmt.Fprintln(w)
 	}
 	if again != nil {
 		r.WriteAgain(w, again)
 	}
+}
+
+// failureGroup is a failed requirement with its failed checks, the simplest first.
+type failureGroup struct {
+	id     spec.ID
+	checks []*CheckVerdict
+}
+
+// failureGroups leaves out a requirement if the check that stands for an earlier one breaks it too.
+func (r *Report) failureGroups() (groups []failureGroup) {
+	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
+	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int { return cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]) })
+	for _, v := range failed {
+		checks, _ := r.FailedChecks(v.ID) // an error leaves none
+		checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil })
+		if len(checks) > 0 && !slices.ContainsFunc(groups, func(g failureGroup) bool { return g.checks[0].Violates(v.ID) }) {
+			groups = append(groups, failureGroup{v.ID, checks})
+		}
+	}
+	return groups
+}
+
+// FailedChecks returns the checks that found a requirement not met, the easiest to reproduce first. The error is
+// ErrNoDefect if there are none.
+func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
+	if spec.Default().Get(id) == nil {
+		return nil, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id)
+	}
+	var failed []*CheckVerdict
+	for i := range r.Checks {
+		if c := &r.Checks[i]; c.Failure != nil && c.Violates(id) {
+			failed = append(failed, c)
+		}
+	}
+	if len(failed) == 0 {
+		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
+	}
+	slices.SortStableFunc(failed, func(a, b *CheckVerdict) int { return cmp.Compare(a.effort(), b.effort()) })
+	return failed, nil
+}
+
+// effort rates how hard it is to reproduce the failure of a check.
+func (c *CheckVerdict) effort() int {
+	const withoutScript = 1 << 20
+	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
+		return len(t.Steps)
+	}
+	return withoutScript + len(c.Failure.Message)
+}
+
+func writeHeading(w io.Writer, p Palette, c *CheckVerdict) {
+	fmt.Fprintf(w, "%snon-conformant%s  %s\n", p.Red, p.Reset, visible(c.Titled()))
+}
+
+// alsoFailed names the checks after the first in one line.
+func alsoFailed(checks []*CheckVerdict) string {
+	var names []string
+	for i, c := range checks[1:] {
+		if c.Check == checks[i].Check && c.ServiceCIDR != "" {
+			names = append(names, "the same on "+c.ServiceCIDR)
+		} else {
+			names = append(names, check.DisplayName(spec.CheckTitle(c.Check), c.ServiceCIDR))
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s failed: %s\n", counted(len(names), "more check"), oneLine(strings.Join(names, "; ")))
 }
 
 // WriteAgain writes the command that judges again what is not met and no known deviation, if there is something.
@@ -72,35 +156,4 @@ func (c *CheckVerdict) BreaksMust() bool {
 		r := spec.Default().Get(id)
 		return r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.NonConformant
 	})
-}
-
-// Line is what was expected and observed, in one line, and where it was demanded.
-func (c *CheckVerdict) Line() string {
-	if c.Failure == nil {
-		return visible(strings.Join(strings.Fields(c.Reason), " ") + c.judgedBy())
-	}
-	return visible(oneLine(matrixLine(c.Failure.Message)) + " (" + c.Failure.Location + ")")
-}
-
-// oneLine is a text in one line, cut where it is long.
-func oneLine(text string) string {
-	line := strings.Join(strings.Fields(text), " ")
-	if runes := []rune(line); len(runes) > failureWidth {
-		line = string(runes[:failureWidth]) + " …"
-	}
-	return visible(line)
-}
-
-// matrixLine leaves of a message with a matrix of cases the first that is not met.
-func matrixLine(message string) string {
-	lines := strings.Split(message, "\n")
-	for i, l := range lines {
-		if cells, unmet := strings.CutPrefix(strings.TrimSpace(l), "✗"); unmet {
-			return strings.TrimSpace(lines[0]) + ": " + cells
-		}
-		if i > 0 && strings.TrimSpace(l) == "" {
-			break
-		}
-	}
-	return message
 }

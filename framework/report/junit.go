@@ -102,8 +102,9 @@ func (r *Report) JUnit() ([]byte, error) {
 
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
-	j := junitCase{
-		Classname: "conformance." + c.Suite, Time: seconds(c.Seconds), Output: c.propertiesText() + evidenceText(&c.Result),
+	j := junitCase{Classname: "conformance." + c.Suite, Time: seconds(c.Seconds)}
+	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
+		j.Output = c.aboutText() + evidenceText(&c.Result)
 	}
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
 		j.Classname += "." + first.Feature
@@ -111,13 +112,13 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	skipped := func(why, text string) { j.Skipped = &junitMessage{Message: printable(why), Text: printable(text)} }
 	switch must := c.onMusts(isMust); {
 	case must == check.NonConformant:
-		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(failureText(c))}
+		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(c.junitBody())}
 	case must == check.Unknown:
-		j.Error = &junitMessage{Message: printable(c.Line()), Type: string(check.Unknown)}
+		j.Error = &junitMessage{Message: printable(c.Line()), Type: string(check.Unknown), Text: printable(c.junitBody())}
 	case c.Verdict == check.NonConformant && c.KnownDeviation != nil:
-		skipped("known deviation: "+oneLine(c.KnownDeviation.Reason), failureText(c))
+		skipped("known deviation: "+oneLine(c.KnownDeviation.Reason), c.junitBody())
 	case c.Verdict == check.NonConformant:
-		skipped("not met, but only a SHOULD: "+c.Line(), failureText(c))
+		skipped(c.Line()+" (only a SHOULD)", c.junitBody())
 	case c.Verdict == check.Unknown:
 		skipped("unknown, but only a SHOULD: "+c.Reason, "")
 	case c.Verdict == check.Blocked:
@@ -130,25 +131,29 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	return j
 }
 
-// propertiesText are properties of the check, in the form in which readers find them in the output of a test case. The schema of Jenkins' xUnit plugin, which refuses
-// a whole file for what it does not know, has no properties of test cases.
-func (c *CheckVerdict) propertiesText() string {
+// junitBody is the text of a failure or an error. It starts with the title, which the name of the test case lacks.
+func (c *CheckVerdict) junitBody() string {
+	if c.Failure == nil {
+		return c.Titled() + "\n" + c.Reason + c.judgedBy() + "\n"
+	}
+	return c.Titled() + "\n" + failureText(c)
+}
+
+// aboutText names the check and its requirements. Jenkins' xUnit plugin rejects a file whose test cases have properties.
+func (c *CheckVerdict) aboutText() string {
 	var b strings.Builder
-	property := func(name, value string) { fmt.Fprintf(&b, "[[PROPERTY|%s=%s]]\n", name, printable(value)) }
-	property("check", c.Check)
+	fmt.Fprintf(&b, "check: %s\n", c.Titled())
 	for _, id := range c.Requirements {
 		known := spec.Default().Get(id)
 		if known == nil {
 			continue
 		}
-		property("requirement", string(id))
-		property("level", string(known.Level))
-		property("statement", known.Statement)
+		fmt.Fprintf(&b, "requirement %s (%s): %s\n", id, known.Level, known.Statement)
 		for _, source := range spec.Default().References(known) {
-			property("source", source.URL)
+			fmt.Fprintf(&b, "source: %s\n", source.URL)
 		}
 	}
-	return b.String()
+	return printable(b.String())
 }
 
 // onMusts is the worst verdict of the check on requirements that MUST be met, known deviations left aside; not applicable if there are none.
@@ -212,7 +217,7 @@ func (r *Report) asAWhole() junitSuite {
 	s := junitSuite{Name: "run", Timestamp: r.Started.Format("2006-01-02T15:04:05"), Time: seconds(0), Properties: r.properties()}
 	fail := func(name, message string) {
 		s.Cases = append(s.Cases, junitCase{
-			Name: name, Classname: "conformance.run", Time: seconds(0), Error: &junitMessage{Message: printable(message), Type: "unknown"},
+			Name: name, Classname: "conformance.run", Time: seconds(0), Error: &junitMessage{Message: printable(message), Type: "unknown", Text: printable(message)},
 		})
 		s.Tests++
 		s.Errors++

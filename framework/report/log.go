@@ -8,21 +8,25 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
-// Log writes verdicts as they come: the first failures in full, the others in two lines, and a reason that many checks have only once. What is blocked is left to
-// WriteReasons: which requirement is at the root is known at the end. For use by one goroutine.
+// Log writes verdicts as they come. It writes one failure for each requirement, and a reason that many checks have only
+// once. What is blocked is left to WriteReasons: which requirement is at the root is known at the end. For use by one
+// goroutine.
 type Log struct {
 	Palette Palette
 	// ShowKnownDeviations prints each known deviation with its reason. Otherwise the summary only counts them.
 	ShowKnownDeviations bool
-	failures            int
-	told                map[string]bool // by reason
+	// Brief writes a failure in two lines, for callers that end with WriteFailures.
+	Brief    bool
+	failures int
+	failed   []spec.ID       // the requirements of the failures that were written
+	told     map[string]bool // by reason
 }
 
-// failuresInFull is how many failures a run tells in full while it goes on. A developer who changes one thing at a time
-// reads the first.
+// failuresInFull is how many failures a log that is not brief writes as a block.
 const failuresInFull = 10
 
 // Write writes what there is to say of a check that is not conformant: nothing for a reason that was told before.
@@ -33,21 +37,30 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 		if !l.ShowKnownDeviations {
 			return
 		}
-		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.DisplayName()))
+		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.Titled()))
 		fmt.Fprint(w, indented(c.KnownDeviation.Reason))
 	case c.Verdict == check.NonConformant:
-		fmt.Fprintf(w, "%snon-conformant%s  %s\n", p.Red, p.Reset, visible(c.DisplayName()))
-		if l.failures++; l.failures > failuresInFull {
+		known := len(l.failed)
+		for _, id := range c.Requirements {
+			if c.Violates(id) && !slices.Contains(l.failed, id) {
+				l.failed = append(l.failed, id)
+			}
+		}
+		if len(c.Requirements) > 0 && len(l.failed) == known {
+			return
+		}
+		writeHeading(w, p, c)
+		if l.failures++; l.Brief || l.failures > failuresInFull {
 			fmt.Fprint(w, indented(c.Line()))
 			return
 		}
-		fmt.Fprint(w, indented(failureText(c)))
+		fmt.Fprint(w, indented(failureBlock(c)))
 	case c.Verdict == check.Unknown && !l.told[kindOf(c.Reason)]:
 		if l.told == nil {
 			l.told = map[string]bool{}
 		}
 		l.told[kindOf(c.Reason)] = true
-		fmt.Fprintf(w, "%sunknown%s  %s\n%s", p.Yellow, p.Reset, visible(c.DisplayName()), indented(c.Reason))
+		fmt.Fprintf(w, "%sunknown%s  %s\n%s", p.Yellow, p.Reset, visible(c.Titled()), indented(c.Reason))
 	}
 }
 

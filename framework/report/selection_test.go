@@ -73,12 +73,8 @@ func TestFailuresAreListedWithTheCommandThatRunsThemAgain(t *testing.T) {
 	r := Build(Run{Planned: 2}, []check.Result{result(must, "a", check.NonConformant), matrix, result(must, "c", check.Conformant)})
 	var out strings.Builder
 	r.WriteFailures(&out, Palette{}, func(ids []string) string { return "run " + strings.Join(ids, ",") })
-	want := "non-conformant:\n" +
-		"  " + string(must) + ": a\n      expected a observed \uFFFDb (allocation/x.go:1)\n" +
-		"  " + string(must) + ": b\n      after this: x: pod c d refused dropped (allocation/x.go:1)\n" +
-		"rerun: run " + string(must) + "\n"
-	if out.String() != want {
-		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
+	if text := out.String(); strings.Count(text, "non-conformant  ") != 1 || !strings.Contains(text, "1 more check failed: b\n") || !strings.HasSuffix(text, "\nrerun: run "+string(must)+"\n") {
+		t.Errorf("got\n%s", text)
 	}
 }
 

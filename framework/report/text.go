@@ -5,35 +5,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/plaintext"
 )
-
-// failureText is everything that a person needs to understand and repeat a failure.
-func failureText(c *CheckVerdict) string {
-	var b strings.Builder
-	b.WriteString(strings.TrimSpace(c.Failure.Message) + "\n")
-	for _, id := range c.Requirements {
-		if r := spec.Default().Get(id); r != nil && c.VerdictOn(id) == check.NonConformant {
-			fmt.Fprintf(&b, "requirement %s (%s): %s\n", id, r.Level, r.Statement)
-		}
-	}
-	if x := c.KnownDeviation; x != nil {
-		fmt.Fprintf(&b, "known deviation: %s\n", x.Reason)
-		if x.Source != "" {
-			fmt.Fprintf(&b, "source: %s\n", x.Source)
-		}
-	}
-	fmt.Fprintf(&b, "asserted at %s\n", c.Failure.Location)
-	if len(c.Failure.Reproduce) > 0 {
-		b.WriteString("last requests:\n")
-		for _, command := range c.Failure.Reproduce {
-			b.WriteString("  " + command + "\n")
-		}
-	}
-	return b.String()
-}
 
 // Palette colours words on a terminal; the zero Palette leaves them plain.
 type Palette struct{ Red, Yellow, Green, Dim, Reset string }

@@ -52,7 +52,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		progressOut = io.Discard
 	}
 	e := &execution{
-		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown},
+		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: true},
 		progress: runner.NewProgress(progressOut, p.Terminal, p.Checks),
 	}
 	o := runner.Options{

@@ -49,7 +49,7 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		return err
 	}
 	r.WriteReasons(o.Out, o.Palette)
-	r.WriteFailures(o.Out, o.Palette, o.Rerun)
+	r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
 	r.WriteSummary(o.Out, o.Palette)
 	if len(paths) > 0 {
 		dir := filepath.Dir(paths[0])

@@ -1,0 +1,73 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/transcript"
+)
+
+func TestALineStartsWithExpectedAndObserved(t *testing.T) {
+	long := strings.Repeat("x", 2*failureWidth)
+	for message, want := range map[string]string{
+		"port name \"a.b\"\nexpected a rejection\nobserved POST /api/v1/namespaces/n/services: 201, type ClusterIP": `expected a rejection; observed 201, type ClusterIP; port name "a.b"`,
+		"expected " + long + "\nobserved b": "expected " + long[:failureWidth-len("expected ")] + " …; observed b",
+		"after: it is created\nnot met within 30s\n   name  type   expected    observed\n✓  a     A      1.2.3.4     1.2.3.4\n✗  b.a   CNAME  no records  CNAME x.": "expected no records; observed CNAME x.; name b.a, type CNAME; after: it is created, not met within 30s",
+		"the watch\nended": "the watch ended",
+	} {
+		if got := gist(message); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestOneBugIsOneShortBlock(t *testing.T) {
+	must := requirement(t, spec.Must)
+	var results []check.Result
+	for i := range 30 {
+		r := result(must, fmt.Sprint("check ", i), check.NonConformant)
+		r.Failure.Message = "after: x\nnot met\n   client  to  expected  observed\n" + strings.Repeat("✗  pod a   b   refused   dropped\n", 40)
+		r.Failure.Offending = []string{"kubectl patch", "kubectl get"}
+		results = append(results, r)
+	}
+	results[7].Failure.Transcript = &transcript.Transcript{}
+	var out strings.Builder
+	Build(Run{}, results).WriteFailuresOf(&out, Palette{}, "my dir", nil)
+	for _, want := range []string{
+		"non-conformant  " + string(must) + ": check 7\n", "(MUST): ", "and 36 more failed rows\n", "request: kubectl patch\n    then: kubectl get\n",
+		"29 more checks failed: check 0; check 1", "reproducer: conformance report defect 'my dir' " + string(must) + " --script\n",
+	} {
+		if strings.Count(out.String(), want) != 1 {
+			t.Errorf("%q is not there once:\n%s", want, &out)
+		}
+	}
+	if n := strings.Count(out.String(), "\n"); n > 25 {
+		t.Errorf("%d lines:\n%s", n, &out)
+	}
+}
+
+func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
+	should, must := requirement(t, spec.Should), requirement(t, spec.Must)
+	r := result(should, "a", check.NonConformant)
+	r.Requirements, r.Failure.Violated, r.Failure.Undecided = []spec.ID{should, must}, []spec.ID{should}, []spec.ID{must}
+	if block := failureBlock(&CheckVerdict{Result: r}); !strings.Contains(block, "leaves MUST requirements unknown: "+string(must)) {
+		t.Errorf("got\n%s", block)
+	}
+}
+
+func TestJUnitErrorsHaveABodyAndPassesNoOutput(t *testing.T) {
+	must := requirement(t, spec.Must)
+	isMust := func(spec.ID) bool { return true }
+	unknown := CheckVerdict{Result: result(must, "a", check.Unknown)}
+	if j := unknown.junit(isMust); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
+		t.Errorf("an unknown check: %+v", j.Error)
+	}
+	passed := CheckVerdict{Result: result(must, "b", check.Conformant)}
+	passed.Evidence = []check.Evidence{{Name: "n", Value: "v"}}
+	if j := passed.junit(isMust); j.Output != "" {
+		t.Errorf("a check that passed has the output %q", j.Output)
+	}
+}
