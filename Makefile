@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -104,6 +104,14 @@ selftest: build
 ## selftest-quick: inject every fault and run only the checks of the requirements that it breaks
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
+
+## replay: prove the reproducer script of every API and allocation fault (needs kubectl)
+replay: build
+	go run ./hack/replay -conformance $(BIN)
+
+## replay-sample: the same for a sample of faults
+replay-sample: build
+	go run ./hack/replay -conformance $(BIN) -sample 20
 
 ## quick-checks: select the checks for --quick from the result of selftest and the published kind report
 quick-checks:

@@ -15,6 +15,7 @@ func newServe() *cobra.Command {
 	var (
 		cidrs               []string
 		address, kubeconfig string
+		nodePorts           string
 		faults              []string
 	)
 	cmd := &cobra.Command{
@@ -37,11 +38,15 @@ func newServe() *cobra.Command {
 			if err := apiserver.MayWriteKubeconfig(kubeconfig); err != nil {
 				return usage("%w", err)
 			}
+			ports, err := spec.ParsePortRange(nodePorts)
+			if err != nil {
+				return usage("--node-port-range: %w", err)
+			}
 			set, err := namedFaults(faults)
 			if err != nil {
 				return err
 			}
-			server, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges, Address: address, TLS: true, Token: rand.Text(), Faults: set})
+			server, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges, NodePorts: ports, Address: address, TLS: true, Token: rand.Text(), Faults: set})
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -59,8 +64,9 @@ func newServe() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&cidrs, "service-cidr", []string{spec.DefaultServiceCIDRs[:1].String()}, "Service CIDR, or a comma-separated pair for dual-stack")
+	flags.StringVar(&nodePorts, "node-port-range", spec.DefaultNodePorts.String(), "range of node ports")
 	flags.StringVar(&address, "address", "127.0.0.1:0", "address to listen on")
 	flags.StringVar(&kubeconfig, "kubeconfig", "conformance.kubeconfig", "path of the kubeconfig to write once the server is ready")
-	flags.StringSliceVar(&faults, "fault", nil, "faults (deliberate bugs) to inject")
+	flags.StringSliceVar(&faults, "fault", nil, "faults (deliberate bugs) to inject; see 'conformance selftest --list'")
 	return cmd
 }

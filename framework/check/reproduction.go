@@ -178,7 +178,7 @@ func blamed(requests []*entry, message string) int {
 	_, observed, _ := strings.Cut(message, "\nobserved ")
 	named := addressInText.FindAllString(observed, 2)
 	for i, e := range slices.Backward(requests) {
-		if ip := allocatedValue.FindSubmatch(e.response); ip != nil && len(named) == 1 && string(ip[1]) == named[0] && e.method != http.MethodDelete {
+		if ip := allocatedValue.FindSubmatch(e.response); ip != nil && len(named) == 1 && string(ip[1]) == named[0] && e.writes() && e.method != http.MethodDelete {
 			return i
 		}
 	}

@@ -189,7 +189,9 @@ func (w *probedWorld) probe(c *Case, observed []candidate.Outcome, failed bool) 
 		p.Count = min(p.Count, maxPlainCount)
 		return p, true
 	}
-	p.Spread = spreadOf(&c.Want, p.Count, answers, observed)
+	if p.Spread = spreadOf(&c.Want, p.Count, answers, observed); p.Spread == transcript.EachPod {
+		p.Count = min(p.Count, AnsweredByEach(make([]candidate.Pod, len(answers))...).Shots)
+	}
 	return p, p.Spread != ""
 }
 

@@ -5,6 +5,7 @@ import (
 	"mime"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,7 +17,7 @@ const maxBody = 64 << 10
 var serviceSchemas = regexp.MustCompile(`^io\.k8s\.api\.core\.v1\.(Service(Spec|Status|Port)?|LoadBalancer\w+|PortStatus|SessionAffinityConfig|ClientIPConfig)$`)
 
 // Keep returns what a transcript stores of a response. It stores the whole body only if whole is set, and never a list
-// of objects that other people own.
+// of objects that other people own. Of the OpenAPI and discovery documents, it stores the parts about Services.
 func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Response {
 	kept := &Response{Code: code, Warnings: header.Values("Warning")}
 	if media, _, _ := mime.ParseMediaType(header.Get("Content-Type")); media != "application/json" {
@@ -38,6 +39,13 @@ func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Re
 			dropDescriptions(schema)
 		}
 		object = map[string]any{"components": map[string]any{"schemas": schemas}}
+	}
+	if resources, ok := object["resources"].([]any); ok { // of discovery
+		object["resources"] = slices.DeleteFunc(resources, func(resource any) bool {
+			fields, _ := resource.(map[string]any)
+			name, _ := fields["name"].(string)
+			return name != "services" && !strings.HasPrefix(name, "services/")
+		})
 	}
 	if kept.Body = encode(object); !whole || len(kept.Body) > maxBody {
 		kept.Body, kept.Abridged = chosenValues(body), true

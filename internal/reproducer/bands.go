@@ -1,0 +1,97 @@
+package reproducer
+
+import (
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+// This file handles bugs in where dynamic allocation picks from. Which request shows one is a matter of chance, so every
+// allocation gets an expectation.
+
+// band is a range of addresses or node ports, and the field of a response that must be in it.
+type band struct {
+	kind        kind
+	first, last string
+	path        string
+}
+
+func (b band) contains(value string) bool {
+	if b.kind == nodePort {
+		number := func(text string) int {
+			n, _ := strconv.Atoi(text) // 0 is in no band
+			return n
+		}
+		return number(b.first) <= number(value) && number(value) <= number(b.last)
+	}
+	a, err := netip.ParseAddr(value)
+	return err == nil && netip.MustParseAddr(b.first).Compare(a) <= 0 && a.Compare(netip.MustParseAddr(b.last)) <= 0
+}
+
+var cidrInBody = regexp.MustCompile(`"([0-9a-f.:]+/\d+)"`)
+
+// allBands returns the bands of the cluster's ranges, and of the ServiceCIDRs that the check adds.
+func (p *plan) allBands() []band {
+	first, last := p.nodePorts.First, p.nodePorts.Last
+	upper := first + check.NodePortBand(first, last)
+	bands := []band{{kind: nodePort, first: strconv.Itoa(upper), last: strconv.Itoa(last)}, {kind: nodePort, first: strconv.Itoa(first), last: strconv.Itoa(upper - 1)}}
+	cidrs := slices.Clone(p.cidrs)
+	for _, s := range p.steps {
+		if s.Request.Path() != check.ServiceCIDRs {
+			continue
+		}
+		for _, m := range cidrInBody.FindAllStringSubmatch(s.Request.Body, -1) {
+			if cidr, err := netip.ParsePrefix(m[1]); err == nil {
+				cidrs = append(cidrs, cidr)
+			}
+		}
+	}
+	for _, cidr := range cidrs {
+		b := check.BandsOf(cidr)
+		if b.First.IsValid() {
+			bands = append(bands, band{kind: address, first: b.DynamicFirst.String(), last: b.Last.String()})
+		}
+		if b.Offset > 0 {
+			bands = append(bands, band{kind: address, first: b.First.String(), last: b.StaticLast.String()})
+		}
+	}
+	return bands
+}
+
+// expectBands makes each of the first n steps expect the bands that a correct server always allocates from. It does so
+// only if the message names a recorded value outside of them.
+func (p *plan) expectBands(correct []*run, n int, message string) bool {
+	all, expected, violated := p.allBands(), map[*step][]band{}, map[kind]bool{}
+	steps := p.steps[:n]
+	for _, v := range p.variables {
+		if v.kind != address && v.kind != nodePort || !slices.Contains(steps, v.step) || v.step.Request.Method == http.MethodGet {
+			continue
+		}
+		i := slices.IndexFunc(all, func(b band) bool {
+			return b.kind == v.kind && !slices.ContainsFunc(correct, func(r *run) bool { return !b.contains(r.value(v)) })
+		})
+		if i < 0 {
+			continue
+		}
+		b := all[i]
+		b.path = v.path
+		expected[v.step] = append(expected[v.step], b)
+		violated[v.kind] = violated[v.kind] || !b.contains(v.value) && mentions(message, v.value) && aboutRanges.MatchString(message)
+	}
+	last := -1
+	for i, s := range steps {
+		if s.bands = slices.DeleteFunc(expected[s], func(b band) bool { return !violated[b.kind] }); len(s.bands) > 0 {
+			last = i
+		}
+	}
+	if last >= 0 {
+		p.steps = steps[:last+1]
+	}
+	return last >= 0
+}
+
+var aboutRanges = regexp.MustCompile(`band|usable|range|CIDR`)

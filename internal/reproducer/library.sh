@@ -1,0 +1,363 @@
+# shellcheck shell=bash
+# The end of every reproducer. A script gets the paragraphs that define no function, and the functions that it calls,
+# so a function must have no empty line. It runs on bash 3.2, which macOS has.
+
+# The rest is the same in every reproducer.
+
+say() { printf '%s\n' "${1//[^[:print:]$'\n']/?}"; }
+
+bug() {
+  say "${findings}BUG: the cluster shows the bug"
+  exit 1
+}
+
+passed() {
+  say "${findings}OK: ${1-the bug does not show}"
+  exit 0
+}
+
+unfit() {
+  say "INCONCLUSIVE: $1"
+  exit 2
+}
+
+setup_failed() { unfit "the setup did not go as in the report"$'\n'"${findings:-$status ${body:0:600}}"; }
+
+# send METHOD PATH [BODY [CONTENT_TYPE [ACCEPT]]] sets status, media_type, warnings and body.
+send() {
+  local content=${3-} type=${4-${3:+application/json}} line value
+  status='' media_type='' warnings='' body=''
+  [ -z "$type" ] || type="Content-Type: $type"$'\r\n'
+  {
+    printf '%s %s HTTP/1.0\r\nHost: 127.0.0.1\r\nUser-Agent: service-conformance/reproducer\r\nAccept: %s\r\n%sContent-Length: %d\r\n\r\n%s' \
+      "$1" "$2" "${5:-application/json}" "$type" "${#content}" "$content" >&3
+    read -r -t 90 _ status _ <&3 || return
+    while read -r line value <&3 && [ "$line" != $'\r' ]; do
+      value=${value%$'\r'}
+      case $line in
+      Content-Type:) media_type=${value%%;*} ;;
+      Warning:) warnings+=${warnings:+; }$value ;;
+      esac
+    done
+    IFS= read -r -d '' body <&3 || true
+  } 3<>"/dev/tcp/127.0.0.1/$proxy_port"
+}
+
+# request is send for a step. It gives up on a response that says nothing about Services.
+request() {
+  last_request=("$@") findings=''
+  send "$@" || unfit "no response to $1 $2"
+  say "$1 $2: $status" >&2
+  case $status:$body in
+  401:* | 429:* | 50[234]:* | *'admission webhook \"'* | *'failed calling webhook \"'* | *"ValidatingAdmissionPolicy '"*) unfit "$status ${body:0:600}" ;;
+  403:*'"causes"'* | 500:*Status*) ;;
+  403:* | 500:*) unfit "$status ${body:0:600}" ;;
+  201:*) [[ $2 == */namespaces/$ns* || $2 == *dryRun=All* ]] || created+=("${2%%\?*}/$(field .metadata.name)") ;;
+  esac
+}
+
+is_accepted() { [[ $status == 2* ]] && waited=0; }
+
+is_rejected() { [[ $status != 2* ]] && waited=0; }
+
+# pause SECONDS sleeps, but no longer than MAX_WAIT.
+pause() { sleep $(($1 < ${MAX_WAIT:-$1} ? $1 : ${MAX_WAIT:-$1})); }
+
+# retry SECONDS undoes the last request if it created something, and repeats it. It fails once the time is up.
+retry() {
+  ((waited++ < $1 && waited <= ${MAX_WAIT:-$1})) || return
+  [[ $status != 201 ]] || send DELETE "${last_request[1]%%\?*}/$(field .metadata.name)"
+  sleep 1
+  request "${last_request[@]}"
+}
+
+# field SUBJECT prints a part of the last response: status, media-type, warnings, or a JSONPath into the body.
+field() {
+  local cluster_ip='"clusterIP": ?"([^"]*)"'
+  case $1 in
+  status) printf %s "$status" ;;
+  media-type) printf %s "$media_type" ;;
+  warnings) printf %s "$warnings" ;;
+  .spec.clusterIP) [[ $body =~ $cluster_ip ]] && printf %s "${BASH_REMATCH[1]}" ;; # quick, for loops
+  *) kubectl label --local -f - read=yes -o "jsonpath={.body$1}" 2>/dev/null <<<'{"apiVersion":"v1","kind":"Response","metadata":{"name":"r"},"body":'"$body}" ;;
+  esac
+}
+
+# capture VARIABLE JSONPATH keeps a value that the server chose.
+capture() {
+  printf -v "$1" %s "$(field "$2")"
+  [[ ${!1} =~ ^[[:alnum:]:._-]+$ ]] || unfit "the response has no usable $2: ${body:0:600}"
+}
+
+# expect SUBJECT OPERATOR VALUE tests the last response.
+expect() {
+  local seen
+  seen=$(field "$1")
+  findings+="expected: $1 ${2//-/ } '$3'"$'\n'"observed: '$seen'"$'\n'
+  case $2 in
+  is) [[ $seen == "$3" ]] ;;
+  is-not) [[ $seen != "$3" ]] ;;
+  matches) [[ $seen =~ $3 ]] ;;
+  does-not-match) ! [[ $seen =~ $3 ]] ;;
+  esac
+}
+
+# sortable VALUE prints a port or an IP address in columns of a fixed width.
+sortable() {
+  local gap=: groups=${1//[^:]/} part
+  while ((${#gap} + 2 * ${#groups} < 19)); do gap+=0:; done
+  local IFS=.:
+  for part in ${1/::/$gap}; do printf %5s "$part"; done
+}
+
+# expect_between JSONPATH FIRST LAST tests an address or a node port in the last response.
+expect_between() {
+  local seen
+  seen=$(field "$1")
+  findings="expected: $1 between $2 and $3"$'\n'"observed: '$seen'"$'\n'
+  seen=$(sortable "$seen")
+  ! [[ $seen < $(sortable "$2") || $seen > $(sortable "$3") ]]
+}
+
+need_test_cluster() { [ "${DISPOSABLE-}" = yes ] || unfit "this script is for test clusters, because $1; set DISPOSABLE=yes to run it"; }
+
+need_minor_version() {
+  local pattern='"gitVersion": ?"v1\.([0-9]+)'
+  request GET /version
+  [[ $body =~ $pattern ]] && ((BASH_REMATCH[1] >= $1 && BASH_REMATCH[1] <= $2)) ||
+    unfit "the requirement applies from Kubernetes 1.$1 to 1.$2, and this is $(field .gitVersion)"
+}
+
+# service_cidrs sets cidrs, such as "10.96.0.0/16,fd00::/108".
+service_cidrs() {
+  cidrs=${SERVICE_CIDRS-}
+  [ -z "$cidrs" ] || return 0
+  request GET "/apis/networking.k8s.io/v1/servicecidrs$1"
+  cidrs=$(field "$2") cidrs=${cidrs// /,}
+  [ -n "$cidrs" ] || unfit "the cluster does not publish its Service CIDRs; set SERVICE_CIDRS, such as 10.96.0.0/16"
+}
+
+need_service_cidrs() {
+  service_cidrs '' '.items[*].spec.cidrs[*]'
+  [ "$cidrs" = "$1" ] || unfit "this script needs the Service CIDR $1, and the cluster has $cidrs"
+}
+
+need_families() {
+  local cidr families=''
+  service_cidrs /kubernetes '.spec.cidrs[*]'
+  for cidr in ${cidrs//,/ }; do [[ $cidr == *:* ]] && families+=,IPv6 || families+=,IPv4; done
+  [[ ${families#,} == $1 ]] || unfit "this script needs the IP families $1, and the cluster has ${families#,}"
+}
+
+need_no_other_services() {
+  local others
+  request GET /api/v1/services
+  others=$(field '.items[?(@.metadata.name!="kubernetes")].metadata.name')
+  [ -z "$others" ] || unfit "this script counts on having the Service CIDR to itself, but there are other Services: $others"
+}
+
+# need_node_ports RANGE learns the range from the rejection of a dry run.
+need_node_ports() {
+  local pattern='([0-9]+-[0-9]+)"' range=${NODE_PORTS-30000-32767}
+  send POST "/api/v1/namespaces/$ns/services?dryRun=All" '{"metadata":{"name":"range"},"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":1}]}}'
+  [[ $status == 422 && $body =~ $pattern ]] && range=${BASH_REMATCH[1]}
+  [ "$range" = "$1" ] || unfit "this script needs the node port range $1, and the cluster seems to have $range; if not, set NODE_PORTS"
+}
+
+need_unused() {
+  local value used
+  request GET /api/v1/services
+  used=" $(field '.items[*].spec.clusterIPs[*]') $(field '..nodePort') $(field '..healthCheckNodePort') "
+  for value; do [[ $used != *" $value "* ]] || unfit "this script needs $value, which a Service is using"; done
+}
+
+# create_namespace NAME [POD_SECURITY_LEVEL]
+create_namespace() {
+  local labels=''
+  [ $# = 1 ] || labels='"pod-security.kubernetes.io/enforce":"'$2'"'
+  send POST /api/v1/namespaces '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"'"$1"'","labels":{'"$labels"'}}}'
+  [ "$status" = 201 ] || unfit "cannot create a namespace: $status ${body:0:600}"
+  created+=("/api/v1/namespaces/$1")
+}
+
+# drop_finalizers PATH lets the Services in a collection go.
+drop_finalizers() {
+  local name
+  send GET "$1"
+  for name in $(field '.items[*].metadata.name'); do send PATCH "$1/$name" '{"metadata":{"finalizers":null}}' application/merge-patch+json; done
+}
+
+# need_nodes VARIABLE... gives each variable the name of another node, workers first.
+need_nodes() {
+  local role node ready='{range .items[*]}{.metadata.name}={.spec.unschedulable}{.status.conditions[?(@.type=="Ready")].status} {end}' count=$#
+  for role in '!node-role.kubernetes.io/control-plane' node-role.kubernetes.io/control-plane; do
+    for node in $(kubectl get nodes -l "kubernetes.io/os=linux,$role" -o "jsonpath=$ready"); do
+      [[ $# -gt 0 && $node == *=True ]] && printf -v "$1" %s "${node%=*}" && shift
+    done
+  done
+  [ $# = 0 ] || unfit "this script needs $count ready nodes"
+}
+
+# pick_address VARIABLE FAMILY ADDRESS...
+pick_address() {
+  local address
+  for address in "${@:3}"; do
+    [[ $2 == IPv4 && $address != *:* || $2 == IPv6 && $address == *:* ]] && printf -v "$1" %s "$address" && return
+  done
+  unfit "a node or pod has no $2 address"
+}
+
+node_address() { pick_address "$1" "$3" $(kubectl get node "$2" -o 'jsonpath={.status.addresses[?(@.type=="InternalIP")].address}'); }
+
+pod_address() { pick_address "$1" "$3" $(kubectl get pod -n "$ns" "$2" -o 'jsonpath={.status.podIPs[*].ip}'); }
+
+# start_pod NAME NODE [LABELS [PORTS TCP_PORTS]] starts a web server that answers with its name, its port and the client's
+# address. With ready=true or ready=false, it has a readiness probe. Set IMAGE to use another busybox.
+start_pod() {
+  local try probe=null ports='[{name: tcp, containerPort: 8080}, {name: udp, containerPort: 8080, protocol: UDP}]'
+  [ -z "${ready-}" ] || probe='{exec: {command: [test, -e, /tmp/ready]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 1}'
+  [ "${ready-}" = false ] && unready+=" $1 "
+  for try in 1 2 3 4 5; do # a new namespace has no service account yet
+    kubectl create -n "$ns" -f - >&2 <<POD && return
+apiVersion: v1
+kind: Pod
+metadata: {name: "$1", labels: ${3-null}}
+spec:
+  nodeName: "$2"
+  hostNetwork: ${host_network-false}
+  tolerations: [{operator: Exists}]
+  automountServiceAccountToken: false
+  terminationGracePeriodSeconds: 1
+  containers:
+  - name: busybox
+    image: "${IMAGE:-registry.k8s.io/e2e-test-images/busybox:1.37.0-2}"
+    ports: ${4-$ports}
+    readinessProbe: $probe
+    command:
+    - sh
+    - -c
+    - |
+      for port in ${5-8080}; do
+        mkdir -p /tmp/\$port/cgi-bin
+        printf '#!/bin/sh\necho; echo $1:%s \$REMOTE_ADDR\n' \$port >/tmp/\$port/cgi-bin/who
+        chmod +x /tmp/\$port/cgi-bin/who
+        httpd -p \$port -h /tmp/\$port || exit
+      done
+      ${ready-true} && touch /tmp/ready
+      exec sleep 3600
+POD
+    sleep "$try"
+  done
+  unfit "cannot create pod $1"
+}
+
+await_pod() {
+  local state=condition=Ready
+  [[ $unready != *" $1 "* ]] || state='jsonpath={.status.phase}=Running'
+  kubectl wait -n "$ns" "pod/$1" "--for=$state" --timeout=180s >&2 || unfit "pod $1 did not start; set IMAGE if the nodes cannot pull busybox"
+}
+
+set_ready() {
+  kubectl exec -n "$ns" "$1" -- sh -c "rm -f /tmp/ready; [ $2 = False ] || touch /tmp/ready" &&
+    kubectl wait -n "$ns" "pod/$1" "--for=condition=Ready=$2" --timeout=60s >&2 || unfit "cannot set the readiness of pod $1"
+}
+
+terminate_pod() { kubectl delete pod -n "$ns" "$1" --grace-period=600 --wait=false >&2 || unfit "cannot delete pod $1"; }
+
+stop_server() { kubectl exec -n "$ns" "$1" -- killall httpd || unfit "cannot stop the server in pod $1"; }
+
+remove_pod() { kubectl delete pod -n "$ns" "$1" --grace-period=1 --timeout=60s >&2 || unfit "cannot delete pod $1"; }
+
+# connect CLIENT HOST PORT COUNT prints a line for each connection: "POD:PORT SOURCE", refused, unreachable or dropped.
+# It stops at the second timeout.
+connect() {
+  local host=$2
+  [[ $host != *:* ]] || host="[$host]"
+  kubectl exec -n "$ns" "$1" -- sh -c '
+    timeouts=0
+    for i in $(seq "$2"); do
+      answer=$(timeout 3 wget -q -Y off -O - "$1" 2>&1)
+      case $?:$answer in
+      0:*) echo "$answer" ;;
+      *refused*) echo refused ;;
+      *"No route"* | *nreachable*) echo unreachable ;;
+      143:* | 124:*) echo dropped; timeouts=$((timeouts + 1)); [ $timeouts -lt 2 ] || break ;;
+      *) echo "failed" ;;
+      esac
+    done 2>/dev/null' - "http://$host:$3/cgi-bin/who" "$4"
+}
+
+# outcomes_allowed OWN_ADDRESS SPREAD ALLOWED... tests the lines of connect. "POD:PORT:preserved" and "POD:PORT:translated"
+# say whether the backend must see the client's own address.
+outcomes_allowed() {
+  local own=$1 spread=$2 outcome source seen=' ' pods=' ' count=0 allowed=" ${*:3} " ok=true
+  while read -r outcome source; do
+    source=${source//[][]/} source=${source#::ffff:}
+    [[ $seen == *" $outcome${source:+ from $source}, "* ]] || seen+="$outcome${source:+ from $source}, "
+    [[ $pods == *" ${outcome%%:*} "* ]] || pods+="${outcome%%:*} " count=$((count + 1))
+    [ "$source" = "$own" ] && source=preserved || source=translated
+    [[ $allowed == *" $outcome "* || $allowed == *" $outcome:$source "* || $outcome == *:* && $allowed == *" any-pod "* ]] || ok=false
+  done
+  findings+="observed:${seen%, }"$'\n'
+  [[ $spread != one-of || $count == 1 ]] || ok=false
+  [ "$spread" != each-of ] || for outcome in "${@:3}"; do [[ $pods == *" ${outcome%%:*} "* ]] || ok=false; done
+  $ok
+}
+
+# expect_connections SECONDS CLIENT HOST PORT COUNT any-of|each-of|one-of OUTCOME... waits until two rounds of
+# connections in a row have only these outcomes.
+expect_connections() {
+  local deadline=$((SECONDS + ${MAX_WAIT:-$1})) family=IPv4 client_address lines rounds=0
+  [[ $3 != *:* ]] || family=IPv6
+  pod_address client_address "$2" $family
+  while ((rounds < 2)); do
+    sleep 2
+    findings="expected: connections from $2 to $3 port $4 have ${6/-/ }: ${*:7}"$'\n'
+    lines=$(connect "${@:2:4}") && [ -n "$lines" ] || unfit "cannot run the client in pod $2"
+    if outcomes_allowed "$client_address" "${@:6}" <<<"$lines"; then
+      rounds=$((rounds + 1))
+    else
+      rounds=0
+      ((SECONDS < deadline)) || return
+    fi
+  done
+  say "connections from $2 to $3 port $4: as expected" >&2
+}
+
+# need_pod_network CLIENT NODE FAMILY makes sure that the client reaches a pod without a Service.
+need_pod_network() {
+  local control_address
+  start_pod control "$2"
+  await_pod control
+  pod_address control_address control "$3"
+  [[ $(connect "$1" "$control_address" 8080 3) == *control:8080* ]] || unfit "pod $1 cannot reach another pod directly"
+}
+
+cleanup() {
+  local path
+  trap '' INT TERM
+  for path in ${created[@]+"${created[@]}"}; do
+    if [[ $path == /api/v1/namespaces/$ns* ]]; then
+      send DELETE "$path/services"
+      $before_cleanup "$path/services"
+      [ -z "${node1-}" ] || kubectl delete pods -n "${path##*/}" --all --grace-period=1 --wait=false >/dev/null
+    fi
+  done
+  for path in ${created[@]+"${created[@]}"}; do send DELETE "$path" || say "could not delete $path" >&2; done
+  kill "$proxy"
+}
+
+set -uf
+unset ready host_network node1
+export LC_ALL=C
+ns=reproducer-$$-$RANDOM created=() before_cleanup=: findings='' status='' body='' unready='' waited=0
+command -v kubectl >/dev/null || unfit "kubectl is not installed"
+exec 4< <(trap '' INT && exec kubectl proxy --port=0 --accept-paths='@ACCEPTED_PATHS@')
+proxy=$!
+read -r -t 60 -u 4 proxy_port || unfit "kubectl proxy did not start"
+proxy_port=${proxy_port##*:}
+trap cleanup EXIT
+trap 'unfit interrupted' INT TERM
+trap : PIPE
+main
+passed
