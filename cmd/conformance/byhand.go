@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference"
@@ -56,11 +57,11 @@ func writeByHand(out io.Writer, r *check.Result, language string) {
 		fmt.Fprintf(out, "  %s\n", say("explain-cannot-show", r.Reason))
 		return
 	}
-	if len(r.Requests) == shownRequests {
-		fmt.Fprintf(out, "  %s\n", say("explain-last", shownRequests))
-	}
 	names := map[string]string{}
 	for _, request := range r.Requests {
+		if strings.HasPrefix(request, "kubectl create namespace ") { // it is created below, under a shorter name
+			continue
+		}
 		fmt.Fprintf(out, "  %s\n", namespaceOfRun.ReplaceAllStringFunc(request, func(name string) string {
 			if names[name] == "" {
 				names[name] = fmt.Sprintf("try-%d", len(names)+1)

@@ -18,8 +18,8 @@ import (
 func newExplain() *cobra.Command {
 	language, requests := "", false
 	cmd := &cobra.Command{
-		Use:   "explain ID",
-		Short: "show a requirement with its sources, checks, reference rules and faults",
+		Use:   "explain ID|FAULT",
+		Short: "show a requirement with its sources, checks, reference rules and faults, or a fault with what it breaks",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return usage("specify exactly one requirement, such as alloc-upper-band-first; see `conformance list`")
@@ -28,6 +28,10 @@ func newExplain() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r := spec.Default().Get(spec.ID(args[0]))
+			if i := slices.IndexFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == args[0] }); r == nil && i >= 0 {
+				explainFault(cmd.OutOrStdout(), fault.All()[i])
+				return nil
+			}
 			if r == nil {
 				return usage("unknown requirement %q%s; `conformance list` shows them", args[0], similar(args[0]))
 			}
@@ -46,9 +50,25 @@ func newExplain() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&requests, "requests", false, "also print the checks' API requests as kubectl commands, to reproduce them manually")
+	cmd.Flags().BoolVar(&requests, "requests", false, "also print the API requests that the checks send to the reference, as kubectl commands")
 	cmd.Flags().StringVar(&language, "lang", "", "output language: "+strings.Join(spec.Languages, ", ")+" (default: from LC_ALL, LC_MESSAGES or LANG)")
 	return cmd
+}
+
+// explainFault shows the requirements that a fault breaks, and the command that makes their checks fail.
+func explainFault(out io.Writer, f *fault.Fault) {
+	fmt.Fprintf(out, "%s (fault)\n  %s\n\n", f.Name, f.Description)
+	var ids []string
+	for _, id := range f.Breaks {
+		r := spec.Default().Get(id)
+		fmt.Fprintf(out, "%s %s (%s): %s\n", inColumns("breaks", labelWidth), id, r.Level, r.Statement)
+		ids = append(ids, string(id))
+	}
+	run := []string{"run", "--fault", f.Name, "--focus", strings.Join(ids, ",")}
+	if f.Slow {
+		run = append(run, "--slow")
+	}
+	fmt.Fprintf(out, "%s %s\n", inColumns("try it", labelWidth), commandLine(run))
 }
 
 // languageOf is the one of spec.Languages that the environment asks for (locale(7)); English if it asks for another one.

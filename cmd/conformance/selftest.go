@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -63,7 +64,7 @@ The self-test fails if:
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
-	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults and exit")
+	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
 	cmd.AddCommand(&cobra.Command{
 		Use:    "worker",
@@ -85,7 +86,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if f.list {
 		w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 		for _, x := range fault.All() {
-			fmt.Fprintf(w, "%s\t%s\n", x.Name, x.Description)
+			fmt.Fprintf(w, "%s\t%s (breaks %s)\n", x.Name, x.Description, strings.Trim(fmt.Sprint(x.Breaks), "[]"))
 		}
 		return w.Flush()
 	}
