@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"regexp"
 	"strings"
 
@@ -42,12 +43,16 @@ func Parse(name string, data []byte) (root *yaml.Node, err error) {
 
 // Unmarshal decodes the file's only document into a value with JSON field tags.
 func Unmarshal(name string, data []byte, into any) error {
-	if _, err := Parse(name, data); err != nil {
+	root, err := Parse(name, data)
+	if err != nil {
 		return err
 	}
 	if err := k8syaml.UnmarshalStrict(data, into); err != nil {
 		text := libraryPrefix.ReplaceAllString(strings.Join(strings.Fields(err.Error()), " "), "")
 		return fmt.Errorf("%s: %s", name, wrongType.ReplaceAllString(text, "$2 has the wrong type: found $1, expected $3"))
+	}
+	if root != nil {
+		keepText(root, reflect.ValueOf(into))
 	}
 	return nil
 }

@@ -46,3 +46,25 @@ func FuzzUnmarshal(f *testing.F) {
 		}
 	})
 }
+
+func TestTextStaysAsWritten(t *testing.T) {
+	type entry struct {
+		WaitsFor string `json:"waitsFor,omitempty"`
+		Count    int
+	}
+	for _, text := range []string{"2.10", "1.0", "010", "0x1F", "1e3", "no", "True", "1_000", "plain text"} {
+		var got struct {
+			WaitsFor string            `json:"waitsFor"`
+			List     []entry           `json:"list"`
+			Map      map[string]string `json:"map"`
+			Pointer  *string           `json:"pointer"`
+		}
+		file := strings.ReplaceAll("waitsFor: &a X\nlist: [{waitsFor: X, count: 0x10}]\nmap: {k: *a}\npointer: X", "X", text)
+		if err := Unmarshal("f", []byte(file), &got); err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if got.WaitsFor != text || got.List[0] != (entry{text, 16}) || got.Map["k"] != text || *got.Pointer != text {
+			t.Errorf("%s was read as %+v and %q", text, got, *got.Pointer)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package yamlfile
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// keepText gives the strings in a decoded value the text that the file has. The decoder goes through JSON, which turns
+// an unquoted 2.10 into "2.1", 010 into "8" and no into "false".
+func keepText(n *yaml.Node, v reflect.Value) {
+	n, v = cmp.Or(n.Alias, n), reflect.Indirect(v)
+	if !v.CanSet() {
+		return
+	}
+	switch v.Addr().Interface().(type) {
+	case json.Unmarshaler, encoding.TextUnmarshaler:
+		return
+	}
+	switch {
+	case v.Kind() == reflect.String && n.Kind == yaml.ScalarNode && n.Style == 0 && n.Tag != "!!null":
+		v.SetString(n.Value)
+	case v.Kind() == reflect.Slice && n.Kind == yaml.SequenceNode && v.Len() == len(n.Content):
+		for i, item := range n.Content {
+			keepText(item, v.Index(i))
+		}
+	case n.Kind == yaml.MappingNode:
+		for pair := range slices.Chunk(n.Content, 2) {
+			keepMemberText(pair[0].Value, pair[1], v)
+		}
+	}
+}
+
+// keepMemberText is keepText for one member of a map or a struct.
+func keepMemberText(name string, n *yaml.Node, v reflect.Value) {
+	switch {
+	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String:
+		key := reflect.ValueOf(name).Convert(v.Type().Key())
+		if stored := v.MapIndex(key); stored.IsValid() {
+			value := reflect.New(stored.Type()).Elem()
+			value.Set(stored)
+			keepText(n, value)
+			v.SetMapIndex(key, value)
+		}
+	case v.Kind() == reflect.Struct:
+		for _, field := range reflect.VisibleFields(v.Type()) {
+			tag, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if value, err := v.FieldByIndexErr(field.Index); err == nil && strings.EqualFold(cmp.Or(tag, field.Name), name) {
+				keepText(n, value)
+			}
+		}
+	}
+}
