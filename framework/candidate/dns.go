@@ -92,4 +92,6 @@ type Resolution struct {
 	TTL int `json:"ttl,omitempty"`
 	// Reason says why it Failed.
 	Reason string `json:"reason,omitempty"`
+	// Domain is the cluster domain that the question was asked in, without a trailing dot. Empty means cluster.local.
+	Domain string `json:"domain,omitempty"`
 }

@@ -209,12 +209,15 @@ func (a *agent) resolve(ctx context.Context, domain string, questions []candidat
 	if err != nil {
 		return nil, err
 	}
-	domain = cmp.Or(strings.Trim(domain, "."), strings.Trim(pod.domain, "."), defaultDomain) + "."
+	domain = cmp.Or(strings.Trim(domain, "."), strings.Trim(pod.domain, "."), defaultDomain)
 	said := make([]candidate.Resolution, len(questions))
 	errs := make([]error, len(questions))
 	var asked sync.WaitGroup
 	for i, q := range questions {
-		asked.Go(func() { said[i], errs[i] = traffic.Ask(ctx, pod.server, domain, q) })
+		asked.Go(func() {
+			said[i], errs[i] = traffic.Ask(ctx, pod.server, domain+".", q)
+			said[i].Domain = domain
+		})
 	}
 	asked.Wait()
 	return said, errors.Join(errs...)

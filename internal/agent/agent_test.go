@@ -336,6 +336,9 @@ func TestNamesAreAskedForInOrder(t *testing.T) {
 		{"", "k8s.example.com", "k8s.example.com."}, {"", "k8s.example.com.", "k8s.example.com."}, {"", "", "cluster.local."},
 	} {
 		pod.domain = c.ofPod
+		for i := range want {
+			want[i].Domain = strings.TrimSuffix(c.want, ".")
+		}
 		got, err := r.client.Resolve(t.Context(), c.domain, questions)
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v: %+v, %v, want %+v", c, got, err, want)

@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			target := net.Expose(ctx, exposed("target", withoutSelector()))
 			to := func(name string, options ...check.ServiceOption) (*corev1.Service, string) {
 				full := name + "." + target.Namespace + ".svc"
-				return net.Expose(ctx, check.Service("alias-"+name, append(options, check.ExternalName(full+".cluster.local"))...)), full
+				return net.Expose(ctx, check.Service("alias-"+name, append(options, check.ExternalName(full+"."+net.ClusterDomain(ctx)))...)), full
 			}
 			exists, existing := to(target.Name)
 			dangling, missing := to("missing")
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 	check.It(spec.ProxyDNSExternalNameFollowed, "answers an address query for an ExternalName Service with its CNAME and the target's cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			target := net.Expose(ctx, exposed("target", withoutSelector()))
-			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(nameOf(target)+".cluster.local")))
+			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(nameOf(target)+"."+net.ClusterDomain(ctx))))
 			address := check.ServiceAddress(target, exposedPort).Addr()
 			net.ExpectRecords(ctx, "Services are created", named(net, target), check.Ask(candidate.CNAME, nameOf(alias), aliasWithin(nameOf(target))))
 			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), leadingTo(aliasWithin(nameOf(target)), address)))
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 	check.It(spec.ProxyDNSExternalNameDangling, "answers an address query for an ExternalName Service with its CNAME when the target is missing",
 		func(ctx context.Context, net *check.Network) {
 			missing := "missing." + net.Namespace() + ".svc"
-			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(missing+".cluster.local")))
+			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(missing+"."+net.ClusterDomain(ctx))))
 			net.ExpectRecords(ctx, "the Service is created", check.Ask(candidate.CNAME, nameOf(alias), aliasWithin(missing)))
 			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), aliasWithin(missing)))
 		})
