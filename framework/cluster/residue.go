@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -19,8 +20,9 @@ import (
 
 var _ candidate.Accountable = (*Cluster)(nil)
 
-// goneWithin bounds how long namespaces that are being deleted may take before they count as left.
-const goneWithin = 20 * time.Second
+// stalledAfter is how long the namespace controller may go without finishing one namespace before the rest count as
+// left. It works through a backlog at its own pace, so there is no bound on the total.
+const stalledAfter = time.Minute
 
 // CloseAndAccount implements candidate.Accountable: it looks for objects of the run. The Service of the DNS that was set aside counts as one.
 func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
@@ -70,19 +72,23 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 
 // namespacesLeft waits until the namespaces of a run are gone that are being deleted, and returns those that stay.
 func namespacesLeft(ctx context.Context, client apiclient.Interface, labels []string) ([]corev1.Namespace, error) {
-	for deadline := time.Now().Add(goneWithin); ; {
+	fewest, progress := math.MaxInt, time.Now()
+	for {
 		all, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: fmt.Sprintf("%s in (%s)", candidate.RunLabel, strings.Join(labels, ","))})
 		if err != nil {
 			return nil, fmt.Errorf("list the Namespaces of the run: %w", err)
 		}
+		if len(all.Items) < fewest {
+			fewest, progress = len(all.Items), time.Now()
+		}
 		going := slices.ContainsFunc(all.Items, func(ns corev1.Namespace) bool { return ns.DeletionTimestamp != nil })
-		if !going || time.Now().After(deadline) {
+		if !going || time.Since(progress) > stalledAfter {
 			return all.Items, nil
 		}
 		select {
 		case <-ctx.Done():
 			return all.Items, nil
-		case <-time.After(200 * time.Millisecond):
+		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }

@@ -2,7 +2,10 @@ package cluster
 
 import (
 	"slices"
+	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -31,4 +34,26 @@ func TestResidueIsWhatTheRunLeft(t *testing.T) {
 	if err != nil || len(r.Left) > 0 {
 		t.Errorf("left %q, error %v", r.Left, err)
 	}
+}
+
+func TestNamespacesAreLeftOnlyIfTheirDeletionStalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := fake.NewClientset()
+		namespaces := client.CoreV1().Namespaces()
+		for i := range 61 {
+			namespaces.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
+				Name: strconv.Itoa(i), Labels: map[string]string{candidate.RunLabel: "run"}, DeletionTimestamp: new(metav1.Now()),
+			}}, metav1.CreateOptions{})
+		}
+		go func() { // a slow namespace controller, which cannot finish the last one
+			for i := range 60 {
+				time.Sleep(3 * time.Second)
+				namespaces.Delete(t.Context(), strconv.Itoa(i), metav1.DeleteOptions{})
+			}
+		}()
+		r, err := residueIn(t.Context(), fromclientset.Of(client), "run", []string{"run"}, false)
+		if want := []string{"Namespace 60, which is being deleted"}; err != nil || !slices.Equal(r.Left, want) {
+			t.Errorf("left %q, want %q, error %v", r.Left, want, err)
+		}
+	})
 }

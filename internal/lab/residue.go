@@ -46,7 +46,7 @@ func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue,
 }
 
 // endsWithin bounds how long programs are waited for whose worker was killed: they end by themselves, a moment after it.
-const endsWithin = 5 * time.Second
+const endsWithin = 30 * time.Second
 
 // awaitEnd waits until no program of the folder runs, or the bound or the context ends.
 func awaitEnd(ctx context.Context, dir *process.RunDir) {

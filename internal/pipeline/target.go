@@ -56,6 +56,9 @@ type Monitor struct {
 // closeTimeout bounds stopping and deleting what a run started.
 const closeTimeout = time.Minute
 
+// accountTimeout also leaves a cluster the time to finish deleting the namespaces of a whole run.
+const accountTimeout = 10 * time.Minute
+
 // Close closes a candidate that was not part of a run.
 func Close(c candidate.Candidate) { (&Target{Candidate: c}).close("") }
 
@@ -78,6 +81,8 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 	defer cancel()
 	var err error
 	if c, ok := t.Candidate.(candidate.Accountable); ok && runID != "" {
+		ctx, cancel := context.WithTimeout(context.Background(), accountTimeout)
+		defer cancel()
 		var r candidate.Residue
 		if r, err = c.CloseAndAccount(ctx, runID); err == nil || len(r.Left) > 0 {
 			leaked = &r
