@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/internal/agent/binary"
 	"github.com/service-conformance/conformance/internal/options"
@@ -27,10 +28,13 @@ const noBaseImage = "none"
 
 // policyFlags fit the objects of a run to the rules of an existing cluster.
 type policyFlags struct {
-	baseImage, nodeSelector             string
-	tolerations, pullSecrets, resources []string
+	baseImage, nodeSelector                             string
+	tolerations, pullSecrets, resources                 []string
+	namespaceLabels, namespaceAnnotations, objectLabels []string
 
-	pods cluster.PodOptions // set by parse
+	// Set by parse.
+	pods     cluster.PodOptions
+	metadata candidate.Metadata
 }
 
 func (f *policyFlags) options() options.Table {
@@ -41,12 +45,16 @@ func (f *policyFlags) options() options.Table {
 		{Name: "node-selector", Value: &f.nodeSelector, Help: "label `selector` for the nodes that test pods may use"},
 		{Name: "toleration", Value: &f.tolerations, Help: "also use nodes with this taint, written as `KEY[=VALUE][:EFFECT]`"},
 		{Name: "pod-resources", Value: &f.resources, Help: "change the resources of test pods, such as requests.cpu=10m,limits.memory=128Mi; an empty value removes one"},
+		{Name: "namespace-label", Value: &f.namespaceLabels, Help: "label for the namespaces of the run, as `KEY=VALUE`"},
+		{Name: "namespace-annotation", Value: &f.namespaceAnnotations, Traits: options.Repeated, Help: "annotation for the namespaces of the run, as `KEY=VALUE`; repeat it for more"},
+		{Name: "object-label", Value: &f.objectLabels, Help: "label for the Services, Pods and other objects in those namespaces, as `KEY=VALUE`"},
 	}
 }
 
 // parse validates the flags.
 func (f *policyFlags) parse() error {
 	f.pods = cluster.PodOptions{NodeSelector: f.nodeSelector, Resources: new(cluster.DefaultResources())}
+	f.metadata = candidate.Metadata{NamespaceLabels: map[string]string{}, NamespaceAnnotations: map[string]string{}, ObjectLabels: map[string]string{}}
 	if _, err := name.ParseReference(f.baseImage); err != nil {
 		return fmt.Errorf("--base-image: %w; name an image, or %q", err, noBaseImage)
 	}
@@ -61,6 +69,9 @@ func (f *policyFlags) parse() error {
 		{"toleration", f.tolerations, f.addToleration},
 		{"image-pull-secret", f.pullSecrets, f.addPullSecret},
 		{"pod-resources", f.resources, f.setResource},
+		{"namespace-label", f.namespaceLabels, addPair(f.metadata.NamespaceLabels, validation.IsValidLabelValue)},
+		{"namespace-annotation", f.namespaceAnnotations, addPair(f.metadata.NamespaceAnnotations, func(string) []string { return nil })},
+		{"object-label", f.objectLabels, f.addObjectLabel},
 	} {
 		for _, value := range flag.values {
 			if err := flag.add(value); err != nil {
@@ -82,6 +93,30 @@ func invalid(messages ...[]string) error {
 		return errors.New(all[0])
 	}
 	return nil
+}
+
+// addPair returns a function that adds KEY=VALUE to labels or annotations.
+func addPair(to map[string]string, validateValue func(string) []string) func(string) error {
+	return func(text string) error {
+		key, value, ok := strings.Cut(text, "=")
+		if !ok {
+			return errors.New("write it as KEY=VALUE")
+		}
+		if strings.HasPrefix(key, "service-conformance/") {
+			return errors.New("the run sets the keys with this prefix itself")
+		}
+		to[key] = value
+		return invalid(validation.IsQualifiedName(key), validateValue(value))
+	}
+}
+
+func (f *policyFlags) addObjectLabel(text string) error {
+	for _, prefix := range []string{"kubernetes.io/service-name=", "service.kubernetes.io/", "endpointslice.kubernetes.io/", "endpoints.kubernetes.io/"} {
+		if strings.HasPrefix(text, prefix) {
+			return errors.New("this label changes how Services behave, so the checks set it themselves")
+		}
+	}
+	return addPair(f.metadata.ObjectLabels, validation.IsValidLabelValue)(text)
 }
 
 func (f *policyFlags) addToleration(text string) error {
@@ -136,7 +171,7 @@ func (f *policyFlags) apply(o *cluster.Options, p *pipeline.Plan) {
 		}
 		return
 	}
-	o.Pods = f.pods
+	o.Pods, o.Metadata = f.pods, f.metadata
 	if !p.Traffic || f.baseImage == noBaseImage {
 		return
 	}

@@ -26,7 +26,7 @@ func newDoctor() *cobra.Command {
 		Long: `Check the prerequisites of a run, given the same flags as run. Print how many checks will run, what will be
 created, and how to fix each problem. Exit 2 if the run cannot work.
 
-With --tier cluster, it starts test pods in temporary namespaces and deletes them again.`,
+With --tier cluster, it dry-runs each kind of object and starts test pods, in namespaces that it deletes again.`,
 		Example: `  conformance doctor --tier kind
   conformance doctor --tier cluster --context staging`,
 		Args: noArguments,

@@ -91,22 +91,24 @@ func (c *asCluster) Describe() candidate.Description {
 
 func (c *asCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	request.LendNamespace = false // the pods of the reference have namespaces of their own
-	if _, err := c.Cluster.DataPlane(ctx, request); err != nil {
+	own, err := c.Cluster.DataPlane(ctx, request)
+	if err != nil {
 		return nil, err
 	}
 	plane, err := c.reference.DataPlane(ctx, request)
-	return &asClusterLease{plane, c.recorder}, err
+	return &asClusterLease{plane, c.recorder, own.Access().Metadata}, err
 }
 
 // asClusterLease has no nodes of its own, as the tier has none, and leaves the rest to the reference.
 type asClusterLease struct {
 	candidate.DataPlane
 	recorder *recorder
+	metadata candidate.Metadata
 }
 
 func (l *asClusterLease) Access() candidate.Access {
 	a := l.DataPlane.Access()
-	a.Direct = recorded{a.Direct, l.recorder}
+	a.Direct, a.Metadata = recorded{a.Direct, l.recorder}, l.metadata
 	return a
 }
 

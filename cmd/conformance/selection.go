@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"reflect"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -32,6 +35,9 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		file, err := readImplementation(f.declared)
 		if err != nil {
 			return err
+		}
+		if reflect.ValueOf(*file).IsZero() && f.cluster.parentOutput == "" {
+			fmt.Fprintf(os.Stderr, "warning: %s is empty, so it claims every feature and declares nothing; see fixtures/implementation.example.yaml\n", f.declared)
 		}
 		if len(c.Features) == 0 {
 			c.Features = file.Features

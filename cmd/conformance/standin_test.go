@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,6 +28,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/agent/delivery"
 )
 
 // standIn is a cluster behind HTTP, for tests of what a run sends to one. It has the API server of the reference, three
@@ -37,7 +39,8 @@ type standIn struct {
 	admin      kubernetes.Interface // whose requests nobody sees
 
 	standInOptions
-	server *apiserver.Server
+	server  *apiserver.Server
+	kubelet sync.Mutex
 }
 
 // standInNodes are those that the data plane of the reference has, too.
@@ -54,6 +57,9 @@ type standInOptions struct {
 	before  func(*http.Request)
 	givesUp func(*http.Request) bool
 	after   func(*http.Request, int)
+	// answers may answer a request in place of the cluster, and starts may change the status of a pod that has started.
+	answers func(http.ResponseWriter, *http.Request) bool
+	starts  func(*corev1.Pod)
 }
 
 // startStandIn starts a cluster.
@@ -119,6 +125,9 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "too much to do", http.StatusGatewayTimeout)
 		return
 	}
+	if s.answers != nil && s.answers(w, r) {
+		return
+	}
 	seen := &codeWriter{ResponseWriter: w, code: http.StatusOK}
 	if err := s.serve(seen, r); err != nil {
 		http.Error(seen, err.Error(), http.StatusInternalServerError)
@@ -158,7 +167,7 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(list)
 	case resource == "pods" && len(parts) > 6 && parts[6] == "proxy":
-		return s.command(w, r, namespace, strings.Split(parts[5], ":")[1], "/"+parts[7])
+		return s.command(w, r, namespace, strings.Split(parts[5], ":")[1], "/"+strings.Join(parts[7:], "/"))
 	case resource == "pods" && r.Method == http.MethodPost && len(parts) == 5:
 		return s.start(w, r, namespace)
 	case resource == "pods" && r.Method == http.MethodPatch && len(parts) == 7 && parts[6] == "status":
@@ -171,6 +180,8 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 
 // start creates a Pod and then is its kubelet. The client learns of it when the pod runs.
 func (s *standIn) start(w http.ResponseWriter, r *http.Request, namespace string) error {
+	s.kubelet.Lock()
+	defer s.kubelet.Unlock()
 	answer := httptest.NewRecorder()
 	s.server.ServeHTTP(answer, r)
 	pending, err := s.admin.CoreV1().Pods(namespace).List(r.Context(), metav1.ListOptions{FieldSelector: "status.phase=Pending"})
@@ -188,6 +199,9 @@ func (s *standIn) start(w http.ResponseWriter, r *http.Request, namespace string
 		}
 		p.Status.Phase, p.Status.PodIP, p.Status.PodIPs = corev1.PodRunning, "10.244.0.2", []corev1.PodIP{{IP: "10.244.0.2"}}
 		p.Status.Conditions = readiness(!config.Unready && len(p.Spec.ReadinessGates) == 0)
+		if s.starts != nil {
+			s.starts(&p)
+		}
 		if _, err := s.admin.CoreV1().Pods(namespace).UpdateStatus(r.Context(), &p, metav1.UpdateOptions{}); err != nil {
 			return err
 		}
@@ -214,6 +228,9 @@ func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, nam
 	}
 	body = bytes.TrimSpace(body)
 	switch path {
+	case delivery.UploadPath:
+		_, err = io.WriteString(w, delivery.Stored)
+		return err
 	case agent.PathProbe:
 		var probes []candidate.Probe
 		if err := json.Unmarshal(body, &probes); err != nil {

@@ -167,6 +167,9 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 
 // watch has the run recover from a crash in a disposable cluster, and stop at the first sign of harm in any other.
 func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
+	if t.ofKind == "" {
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: "authentication", Watch: c.WatchCredentials()})
+	}
 	switch components, err := c.WatchComponents(ctx); {
 	case err != nil:
 		fmt.Fprintf(p.Out, "warning: restarts of the proxy and DNS pods will go unnoticed: %v\n", err)

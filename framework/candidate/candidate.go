@@ -169,6 +169,8 @@ type Access struct {
 	Insecure bool `json:"insecure,omitempty"`
 	// Discardable says that the server is emptied or replaced before its next lease, so a check need not clean up.
 	Discardable bool `json:"discardable,omitempty"`
+	// Metadata is what the cluster requires on the objects of checks.
+	Metadata Metadata `json:"metadata,omitzero"`
 	// Direct, if set, answers requests to URL in this process, without a connection; other processes use the connection.
 	Direct http.RoundTripper `json:"-"`
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/kubeconfig"
 )
 
 // ControlPlane is what a check sees of the control plane under test: its ranges, a namespace of its own, and the API.
@@ -75,7 +76,11 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 		config.Wrap(cp.guard)
 	}
 	config.Wrap(cp.recording)
-	if cp.http, err = rest.HTTPClientFor(config); err != nil {
+	if labels := lease.Access().Metadata.ObjectLabels; len(labels) > 0 {
+		config.ContentType = "application/json" // labeling cannot edit a watch in protobuf
+		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return labeling{t, labels} })
+	}
+	if cp.http, err = kubeconfig.HTTPClient(config); err != nil {
 		return nil, err
 	}
 	if cp.client, err = apiclient.NewFor(config, cp.http); err != nil {
@@ -210,6 +215,7 @@ func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	if cp.traffic { // some backends use the host network
 		ns.Labels[candidate.PodSecurityLabel] = "privileged"
 	}
+	cp.lease.Access().Metadata.AddTo(ns)
 	if _, err := candidate.Create(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
 		return "", fmt.Errorf("create namespace %s: %w", name, err)
 	}

@@ -29,7 +29,7 @@ func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
 		return nil, err
 	}
 	config.QPS, config.UserAgent = -1, "conformance"
-	client, err := apiclient.New(config)
+	client, err := newClient(config)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source(kubeconfig), err)
 	}

@@ -96,6 +96,8 @@ type Cluster struct {
 	hostNetworkError error // why no pod can use the host network, see TryAgent
 	noTestPods       error // why no test pod runs at all
 
+	credentials    *credentialWatch // nil unless they are watched
+	trialNamespace sharedNamespace
 	apiOnly        *candidate.Description // the description before the data plane was looked for
 	selection      nodeSelection
 	sources        sources
@@ -127,7 +129,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.Timeout = reachTimeout
+	access.Metadata, config.Timeout = o.Metadata, reachTimeout
 	client, err := apiclient.New(config)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source(o.Kubeconfig), err)
@@ -160,7 +162,8 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	c.describeOwn()
 	unhurried := rest.CopyConfig(config)
 	unhurried.Timeout, unhurried.QPS, unhurried.UserAgent = 0, -1, "conformance"
-	if c.client, err = apiclient.New(unhurried); err != nil {
+	unhurried.WarningHandler = rest.NoWarnings{} // such as that Endpoints are deprecated
+	if c.client, err = newClient(unhurried); err != nil {
 		return nil, fmt.Errorf("%s: %w", source(o.Kubeconfig), err)
 	}
 	if o.Disposable {
@@ -286,7 +289,7 @@ func (c *Cluster) Describe() candidate.Description { return c.description }
 
 // Close implements candidate.Candidate: it removes the agents that leases shared, and ends the servers of checks.
 func (c *Cluster) Close(ctx context.Context) error {
-	err := errors.Join(c.removeBackends(ctx), c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c))
+	err := errors.Join(c.removeBackends(ctx), c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c), c.trialNamespace.remove(ctx, c))
 	if c.options.Servers != nil {
 		err = errors.Join(err, c.options.Servers.Close(ctx))
 	}
@@ -296,6 +299,9 @@ func (c *Cluster) Close(ctx context.Context) error {
 // ControlPlane implements candidate.Candidate: the range that all share, to which a check may have the right alone on a cluster that nobody else uses. What has other
 // ranges, or a server that may end, is one of the Servers.
 func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
+	if err := c.authenticated(ctx); err != nil {
+		return nil, err
+	}
 	ranges := (len(request.ServiceCIDRs) == 0 || slices.Equal(request.ServiceCIDRs, c.cidrs)) && (!request.DualStack || len(c.cidrs) == 2) && (!request.SingleStack || len(request.ServiceCIDRs) > 0 || len(c.cidrs) == 1)
 	ports := request.NodePorts == "" || request.NodePorts == c.nodePorts.String()
 	switch {

@@ -48,6 +48,9 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	if why := c.options.SetupErrors[spec.OwnNodes]; why != "" && request.OwnNodes > 0 {
 		return nil, errors.New(candidate.SetupFailed + why)
 	}
+	if err := c.authenticated(ctx); err != nil {
+		return nil, err
+	}
 	lent, err := c.spares.lend(ctx, request.OwnNodes)
 	if err != nil {
 		return nil, err

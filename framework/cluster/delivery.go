@@ -114,7 +114,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 	if err != nil {
 		return nil, err
 	}
-	if err := c.sources.namespace.ensure(ctx, c, c.sourceNamespace()); err != nil {
+	if err := c.sources.namespace.ensure(ctx, c, c.trafficNamespace(c.sourceNamespace())); err != nil {
 		return nil, err
 	}
 	s.started++

@@ -1,10 +1,66 @@
 package cluster
 
 import (
+	"context"
+	"fmt"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
+
+// Refusal is a kind of object that the cluster does not let a run create.
+type Refusal struct {
+	Kind string
+	Err  error
+	// Fix says what to do about it.
+	Fix string
+}
+
+// TryObjects creates a namespace, which Close deletes, and dry-runs in it each kind of object that checks create. Pods
+// and their pull Secrets are left to TryAgent. It returns what policies or RBAC refuse. Any other error is not its
+// concern: the checks will find out whether the API server is at fault.
+func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
+	try := func(kind string, create func() error) bool {
+		err := whenPrepared(ctx, create)
+		if refusedByPolicy(err) {
+			refusals = append(refusals, Refusal{Kind: kind, Err: err, Fix: remedy(kind, err)})
+		}
+		return err == nil
+	}
+	namespace := fmt.Sprintf("conformance-%s-trial", c.runID)
+	if !try("Namespace", func() error { return c.trialNamespace.ensure(ctx, c, c.plainNamespace(namespace)) }) {
+		return refusals
+	}
+	meta := metav1.ObjectMeta{Name: "trial", Labels: c.options.Metadata.ObjectLabels}
+	try("Service", dryRun(ctx, c.client.CoreV1().Services(namespace).Create, &corev1.Service{
+		ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "trial"}, Ports: []corev1.ServicePort{{Port: 80}}},
+	}))
+	try("EndpointSlice", dryRun(ctx, c.client.DiscoveryV1().EndpointSlices(namespace).Create, &discoveryv1.EndpointSlice{
+		ObjectMeta: meta, AddressType: discoveryv1.AddressTypeIPv4, Endpoints: []discoveryv1.Endpoint{},
+	}))
+	try("Endpoints", dryRun(ctx, c.client.CoreV1().Endpoints(namespace).Create, &corev1.Endpoints{ObjectMeta: meta}))
+	return refusals
+}
+
+func dryRun[T any](ctx context.Context, create func(context.Context, T, metav1.CreateOptions) (T, error), object T) func() error {
+	return func() error {
+		_, err := create(ctx, object, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+		return err
+	}
+}
+
+// refusedByPolicy reports whether authorization or admission refused a request. The texts are kube-apiserver's.
+func refusedByPolicy(err error) bool {
+	if err == nil || candidate.GaveUp(err) || strings.Contains(err.Error(), "does not support dry run") {
+		return false
+	}
+	return apierrors.IsForbidden(err) || strings.Contains(err.Error(), `admission webhook "`) || strings.Contains(err.Error(), "ValidatingAdmissionPolicy '")
+}
 
 // remedy says how to get past the refusal of an object. Policies word their refusals freely, so it goes by keywords.
 func remedy(kind string, refusal error) string {

@@ -71,7 +71,7 @@ func (c *Cluster) sharedAgent(ctx context.Context, key string, as candidate.Pod)
 
 // ensureHostNamespace creates the namespace of shared agents. Its label lets pods use the host network where a cluster enforces pod security standards.
 func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
-	return c.hosts.namespace.ensure(ctx, c, c.hostNamespace())
+	return c.hosts.namespace.ensure(ctx, c, c.trafficNamespace(c.hostNamespace()))
 }
 
 // endLease tells the agents that leases share to close what a lease has left open.

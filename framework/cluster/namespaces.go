@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -13,10 +15,19 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
+var errCreateNamespace = errors.New("create namespace")
+
+// plainNamespace returns a namespace of the run.
+func (c *Cluster) plainNamespace(name string) *corev1.Namespace {
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID}}}
+	c.options.Metadata.AddTo(ns)
+	return ns
+}
+
 // trafficNamespace returns a namespace for test pods. Some use the host network, which the baseline Pod Security Standard forbids.
 func (c *Cluster) trafficNamespace(name string) *corev1.Namespace {
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID, candidate.PodSecurityLabel: "privileged"}}}
-	c.options.Metadata.AddTo(ns)
+	ns := c.plainNamespace(name)
+	ns.Labels[candidate.PodSecurityLabel] = cmp.Or(ns.Labels[candidate.PodSecurityLabel], "privileged")
 	return ns
 }
 
@@ -35,18 +46,18 @@ type sharedNamespace struct {
 	created bool
 }
 
-func (n *sharedNamespace) ensure(ctx context.Context, c *Cluster, name string) error {
+func (n *sharedNamespace) ensure(ctx context.Context, c *Cluster, ns *corev1.Namespace) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.created {
 		return nil
 	}
-	n.name = name
+	n.name = ns.Name
 	// An interruption must not cut the request off: the server could carry it out after remove has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
-	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), c.trafficNamespace(name)); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create namespace %s: %w", name, err)
+	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil && !apierrors.IsAlreadyExists(err) {
+		return fmt.Errorf("%w %s: %w", errCreateNamespace, ns.Name, err)
 	}
 	n.created = true
 	return nil

@@ -103,6 +103,8 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
 	case candidate.IsUnavailable(err):
 		return err
+	case refused(err) && errors.Is(err, errCreateNamespace):
+		return fmt.Errorf("the cluster does not admit a namespace for test pods: %w; %s", err, remedy("Namespace", err))
 	case refused(err):
 		return fmt.Errorf("the cluster does not admit a test pod: %w; %s", err, remedy("Pod", err))
 	case c.delivers():

@@ -101,7 +101,7 @@ func (c *Cluster) setAside(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: aside}, Data: map[string]string{dnsService: string(text)}}
+	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: aside, Labels: c.options.Metadata.ObjectLabels}, Data: map[string]string{dnsService: string(text)}}
 	if _, err := kept.Create(ctx, object, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("back up Service %s: %w", dnsService, err)
 	}

@@ -79,7 +79,7 @@ func (c *userCluster) onNodes(t *testing.T, script, arg string) {
 func (c *userCluster) conformance(t *testing.T, args, want string) int {
 	t.Helper()
 	var out bytes.Buffer
-	cmd := exec.Command(c.binary, strings.Fields(args+" --tier=cluster --agent-image="+agentImage)...)
+	cmd := exec.Command(c.binary, strings.Fields(args+" --tier=cluster --toleration=node-role.kubernetes.io/control-plane --agent-image="+agentImage)...)
 	both := io.MultiWriter(&out, t.Output())
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = c.dir, append(os.Environ(), "KUBECONFIG="+c.Kubeconfig), both, both
 	if err := cmd.Run(); !strings.Contains(out.String(), want) {

@@ -22,10 +22,13 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// Cluster checks the permissions of a run on a cluster. If the run sends traffic, it also starts an agent on each node and
+// Cluster checks the permissions of a run on a cluster, and the admission of its objects. If the run sends traffic, it also starts an agent on each node and
 // calls it, which tests admission, the image and the firewall. Closing the cluster deletes the pods.
 func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	findings := []Finding{permissions(ctx, c.Client())}
+	if Err(findings) == nil {
+		findings = append(findings, admission(ctx, c)...)
+	}
 	if !traffic || Err(findings) != nil {
 		return findings
 	}
@@ -63,6 +66,23 @@ func paths(ctx context.Context, c *cluster.Cluster) []Finding {
 	findings, what := []Finding{client}, c.Describe()
 	for _, o := range check.Omissions(&what) {
 		findings = append(findings, Finding{Name: "left out", Detail: fmt.Sprintf("%s (%s); to test that, use %s", o.Path, o.Reason, o.TestedBy)})
+	}
+	return findings
+}
+
+// admission finds the policies that refuse the objects of a run.
+func admission(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for _, r := range c.TryObjects(ctx) {
+		f := Finding{Name: "admission", Severity: Warning, Detail: "checks that create " + r.Kind + " objects will be unknown: " + r.Err.Error(), Fix: r.Fix}
+		if r.Kind == "Namespace" || r.Kind == "Service" {
+			f.Severity, f.Detail = Problem, "the cluster refuses a "+r.Kind+": "+r.Err.Error()
+		}
+		findings = append(findings, f)
+	}
+	if len(findings) == 0 {
+		return []Finding{{Name: "admission", Detail: "no policy refuses a Namespace, Service, EndpointSlice or Endpoints object"}}
 	}
 	return findings
 }
