@@ -63,12 +63,12 @@ var _ = ginkgo.Describe("a list", func() {
 
 	check.It(spec.APIListLabels, "lists only the Services that match a labelSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("red", metadataLabelled("team", "red")))
-			cp.Arrange(ctx, check.Service("blue", metadataLabelled("team", "blue")))
+			cp.Arrange(ctx, check.Service("red", metadataLabelled("example.com/team", "red")))
+			cp.Arrange(ctx, check.Service("blue", metadataLabelled("example.com/team", "blue")))
 			cp.Arrange(ctx, check.Service("none"))
 			for selector, want := range map[string][]string{
-				"team=red": {"red"}, "team!=red": {"blue", "none"}, "team in (red,blue)": {"blue", "red"}, "team notin (red)": {"blue", "none"},
-				"team": {"blue", "red"}, "!team": {"none"}, "team=green": {},
+				"example.com/team=red": {"red"}, "example.com/team!=red": {"blue", "none"}, "example.com/team in (red,blue)": {"blue", "red"}, "example.com/team notin (red)": {"blue", "none"},
+				"example.com/team": {"blue", "red"}, "!example.com/team": {"none"}, "example.com/team=green": {},
 			} {
 				Expect(listNames(cp.List(ctx, labels(selector)))).To(Equal(want), "selector %q", selector)
 			}
