@@ -64,7 +64,7 @@ linters:
         check:
           list-mode: lax
           files: ["**/framework/check/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/hazard, github.com/service-conformance/conformance/internal/transcript, github.com/service-conformance/conformance/internal/kubeconfig, github.com/service-conformance/conformance/internal/memory, github.com/service-conformance/conformance/internal/leaktest]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/consulted, github.com/service-conformance/conformance/internal/hazard, github.com/service-conformance/conformance/internal/transcript, github.com/service-conformance/conformance/internal/kubeconfig, github.com/service-conformance/conformance/internal/memory, github.com/service-conformance/conformance/internal/leaktest]
           deny: *everything
         suites:
           list-mode: lax

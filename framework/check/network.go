@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/consulted"
 	"github.com/service-conformance/conformance/internal/transcript"
 )
 
@@ -98,7 +99,10 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 }
 
 // Declared is what the implementation declares of itself; empty if it does not.
-func (n *Network) Declared(d spec.Declarable) string { return n.what.Declarations[d] }
+func (n *Network) Declared(d spec.Declarable) string {
+	consulted.Note(d)
+	return n.what.Declarations[d]
+}
 
 // AddressOf returns the first address of the family; it is invalid if there is none.
 func AddressOf(addresses []netip.Addr, family corev1.IPFamily) netip.Addr {

@@ -84,6 +84,9 @@ var (
 		delete(w.balancers.of, of.UID)
 	}, spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCleanupType)
 
+	// No pod answers at an address that no load balancer has.
+	withoutBalancer = rulebook.Rule(registry, "load-balancer-address-released", func(*dataPlane, netip.Addr) *pod { return nil }, spec.ProxyLoadBalancerCleanupDeletion)
+
 	// A node without endpoints fails its health check.
 	balancerAsks = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
 		like := netip.IPv4Unspecified()
@@ -233,6 +236,9 @@ func (d *dataPlane) balancedBy(p *candidate.Probe, k int) (by *host, to netip.Ad
 func (d *dataPlane) shootBalanced(p candidate.Probe, k int) (candidate.Outcome, error) {
 	node, to := d.balancedBy(&p, k)
 	if node == nil {
+		if left := withoutBalancer.In(d.world.book).Do(d, p.To.Addr()); left != nil {
+			return candidate.Outcome{Result: candidate.Answered, Pod: left.PodName}, nil
+		}
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, nil
 	}
 	from, err := d.sender(candidate.Client{Gateway: node.Name})

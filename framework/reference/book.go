@@ -54,6 +54,10 @@ var (
 	// However fast datagrams follow each other, one comes to be looked at anew. The flow is nil where nobody has answered it yet.
 	flowLookedAt = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
+	// The endpoint of a UDP socket is not fixed when it connects. A proxy that fixes it aborts the socket once the endpoint is gone.
+	socketPinned  = rulebook.Rule(registry, "udp-socket-pinned", func(*candidate.Probe) bool { return false }, spec.ProxyUDPFlowFollowsEndpoints)
+	socketAborted = rulebook.Rule(registry, "udp-socket-aborted", func() bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
+
 	// A connection goes on whatever becomes of the proxy.
 	connectionKept = rulebook.Rule(registry, "packet-of-connection-kept", func(*flow, bool) bool { return true }, spec.ProxyRestartKeepsTraffic)
 

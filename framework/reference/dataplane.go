@@ -35,7 +35,7 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 		if err != nil {
 			return nil, err
 		}
-		if r.world, err = newWorld(server, r.options.Faults, r.options.Absent, r.options.Seed); err != nil {
+		if r.world, err = newWorld(server, &r.options); err != nil {
 			return nil, err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -25,8 +26,16 @@ type wrong fault.Edit[book]
 // wrongs are all faults of the world itself.
 var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wayFaults)
 
-// bookWith makes the rules of one world with the deliberate bugs that are switched on.
-func bookWith(faults Faults) *book { return fault.Apply(registry.NewBook(), wrongs, faults) }
+// bookWith makes the rules of one world, with its behaviors and the deliberate bugs that are switched on.
+func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
+	b := registry.NewBook()
+	for d, value := range behaviors {
+		if edit := alternatives[d][value]; edit != nil {
+			edit(b)
+		}
+	}
+	return fault.Apply(b, wrongs, faults)
+}
 
 // What can be wrong with load balancers.
 var balancerFaults = []wrong{
@@ -55,6 +64,28 @@ var balancerFaults = []wrong{
 		spec.ProxyLoadBalancerCleanupType), func(b *book) { retypedCleanedUp.In(b).Off() }},
 	{rulebook.Fault("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.",
 		spec.ProxyLoadBalancerCleanupDeletion), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
+	{rulebook.Fault("load-balancer-outlives-service", "The load balancer of a deleted Service keeps forwarding directly to its Pods.",
+		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) {
+		selectors := map[netip.Addr]labels.Selector{}
+		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+			return func(w *world, svc *corev1.Service) {
+				right(w, svc)
+				for _, in := range svc.Status.LoadBalancer.Ingress {
+					if a, err := netip.ParseAddr(in.IP); err == nil && svc.DeletionTimestamp != nil {
+						selectors[a] = labels.SelectorFromSet(svc.Spec.Selector)
+					}
+				}
+			}
+		})
+		withoutBalancer.In(b).Replace(func(d *dataPlane, to netip.Addr) *pod {
+			for _, p := range d.pods {
+				if s := selectors[to]; s != nil && s.Matches(labels.Set(p.Labels)) {
+					return p
+				}
+			}
+			return nil
+		})
+	}},
 	{rulebook.Fault("load-balancer-serves-on", "After a type change, the load balancer keeps forwarding although the status and finalizer are cleared.",
 		spec.ProxyLoadBalancerCleanupType), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp == nil })},
 	{rulebook.Fault("load-balancer-not-remade", "A Service that changes back to type LoadBalancer does not get a new load balancer.",
@@ -204,6 +235,11 @@ var packetFaults = []wrong{
 		func(b *book) { replyFromVIP.In(b).Off() }}, // and the client does not know who answers there
 	{rulebook.Fault("busy-udp-flow-stale", "A UDP flow that is never idle stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy }) }},
+	{rulebook.Fault("udp-socket-pinned-silently", "A connected UDP socket keeps sending to a deleted Pod, and gets no error.",
+		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
+		pinSockets(b)
+		socketAborted.In(b).Off()
+	}},
 	{rulebook.Fault("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
 		flowLookedAt.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.starts == f.node.Starts() })

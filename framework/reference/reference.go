@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"runtime"
 	"slices"
@@ -34,6 +35,8 @@ type Options struct {
 	Absent absent.Set
 	// Lacks makes checks treat it as a cluster without these spec.DataPlaneCapabilities.
 	Lacks []spec.Capability
+	// Behaviors are the choices that it makes and declares in place of its own, see spec.Declarables.
+	Behaviors map[spec.Declarable]string
 	// Version is the Kubernetes version that it follows, such as "v1.37.1"; empty is apiserver.DefaultVersion.
 	Version string
 	// NewAllocator replaces the allocator of the ranges; nil is the reference's own.
@@ -66,6 +69,9 @@ func New(options Options) (*Reference, error) {
 	}
 	minor, err := apiserver.MinorVersion(options.Version)
 	if err != nil {
+		return nil, err
+	}
+	if err := options.applyBehaviors(); err != nil {
 		return nil, err
 	}
 	r := &Reference{
@@ -115,7 +121,7 @@ func (r *Reference) serviceCIDRs() []netip.Prefix {
 
 // Describe implements candidate.Candidate.
 func (r *Reference) Describe() candidate.Description {
-	return candidate.Description{
+	what := candidate.Description{
 		Implementation: Implementation,
 		Version:        r.options.Version,
 		DataPlane:      candidate.Implementation{Name: Implementation, Version: r.options.Version},
@@ -132,6 +138,8 @@ func (r *Reference) Describe() candidate.Description {
 		Components: map[string]string{"go": runtime.Version()},
 		Faults:     r.options.Faults.Names(),
 	}
+	maps.Copy(what.Declarations, r.options.Behaviors)
+	return what
 }
 
 // ControlPlane implements candidate.Candidate. Every range is offered. Leases that are not exclusive share a server per

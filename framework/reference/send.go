@@ -194,11 +194,12 @@ func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) 
 		}
 		return d.carried(f, p), true
 	}
-	if f.decision.Answer == proxy.Forward && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && flowLookedAt.In(d.world.book).Do(f, f.busy) {
+	pinned := f.decision.Answer == proxy.Forward && socketPinned.In(d.world.book).Do(p)
+	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && flowLookedAt.In(d.world.book).Do(f, f.busy) {
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.at, p.Protocol); backend != f.backend {
-		if exists {
+		if exists || pinned && socketAborted.In(d.world.book).Do() {
 			return candidate.Outcome{Result: candidate.Refused}, true
 		}
 		return candidate.Outcome{Result: candidate.Dropped}, true

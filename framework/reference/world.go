@@ -72,10 +72,10 @@ type pod struct {
 
 var sharedZones = []string{"zone-a", "zone-a", "zone-b"}
 
-func newWorld(server *apiserver.Server, faults Faults, without absent.Set, seed uint64) (*world, error) {
+func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	w := &world{
-		server: server, book: bookWith(faults), absent: without, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(seed, 2)), nodes: map[string]*host{},
-		pods: map[candidate.PodName]*pod{}, byAddr: map[netip.Addr]*pod{}, indexes: map[int]bool{}, kubelet: kubelet.New(faults), dns: dns.New(faults), proxy: proxy.New(faults),
+		server: server, book: bookWith(o.Behaviors, o.Faults), absent: o.Absent, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
+		pods: map[candidate.PodName]*pod{}, byAddr: map[netip.Addr]*pod{}, indexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
 		balancers: balancers{of: map[types.UID]*balancer{}},
 	}
 	for i, zone := range sharedZones {

@@ -4,7 +4,8 @@ package spec
 // against what it says.
 type Declarable string
 
-// What can be declared, with the values that there are. Where nothing is declared, checks demand what all values have in common.
+// What can be declared, with the values that there are. Checks always require what all values have in common, so no value,
+// and no missing declaration, leaves a behavior untested.
 const (
 	// AffinityScope is what session affinity holds for: one "port" of a Service by itself, or the whole "service".
 	AffinityScope Declarable = "affinity-scope"
@@ -13,8 +14,8 @@ const (
 	// AffinityTimeout is whether timeoutSeconds of a Service sets the sticky time ("settable"), or the proxy has one of its own ("fixed").
 	AffinityTimeout Declarable = "affinity-timeout"
 	// UDPFlows is what becomes of datagrams that a client goes on to send from one socket when endpoints or the Service
-	// change. They "follow" the change, or they "stay" where the flow began until the client opens another socket, as
-	// with a proxy that works at sockets.
+	// change. They "follow" the change, or those of a connected socket in the cluster "stay" with their backend, as
+	// with a proxy that works at sockets. Such a socket must still move, or get an error, once the backend is gone.
 	UDPFlows Declarable = "udp-flows"
 	// NodelessEndpoints is what an endpoint without the name of a node is under policy Local: "remote" to every node, or "local" to every node.
 	NodelessEndpoints Declarable = "nodeless-endpoints"
@@ -66,7 +67,7 @@ var aboutDeclarables = map[Declarable]string{
 	AffinityScope:                 "whether session affinity applies per port or to the whole Service",
 	AffinityTimer:                 "whether each connection refreshes the affinity timeout, or it is fixed at the first",
 	AffinityTimeout:               "whether timeoutSeconds sets the affinity timeout, or the proxy uses a fixed value",
-	UDPFlows:                      "whether active UDP flows follow endpoint changes or stay with their original backend",
+	UDPFlows:                      "whether active UDP flows follow endpoint changes or connected sockets stay with their backend until it is gone",
 	NodelessEndpoints:             "whether an endpoint without nodeName is remote or local to every node with a Local traffic policy",
 	ProxyHealth:                   "whether the proxy serves a health endpoint on port 10256",
 	NoEndpoints:                   "what happens to traffic for a Service without endpoints",

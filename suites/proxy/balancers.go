@@ -248,16 +248,24 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 
 	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needDefaultBalancers(net)
+			provisioner := net.Declared(spec.LoadBalancers)
+			provisions := provisioner != "" && provisioner != "none"
+			if provisions {
+				needDefaultBalancers(net)
+			}
 			classed := net.Expose(ctx, ofBalancers("classed", balanced()))
-			plain := net.Expose(ctx, ofBalancers("plain")) // it shows that the implementation has come to later Services
-			balancerOf(ctx, net, plain, nil)
+			if provisions { // a later Service shows that the implementation has seen this one
+				balancerOf(ctx, net, net.Expose(ctx, ofBalancers("plain")), nil)
+			} else {
+				settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
+			}
 			check.Deciding(func() {
 				now := net.Get(ctx, classed.Name)
 				Expect(now).To(check.BeAccepted())
 				Expect(now.Service.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 				Expect(now.Service.Finalizers).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 			}, spec.ProxyLoadBalancerClassIgnored)
+			needBalancers(net) // without a default implementation, the check can fail but not pass
 		})
 
 	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
@@ -296,6 +304,26 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "removes a deleted Service and stops forwarding its load balancer IP, whatever provisions load balancers",
+		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			needBalancers(net)
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
+			deleted, stays := net.Expose(ctx, ofBalancers("deleted", selecting("app"))), net.Expose(ctx, ofBalancers("stays", selecting("app")))
+			gone := balancerOf(ctx, net, deleted, nil)
+			served := throughBalancer(balancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
+			check.Deciding(func() {
+				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
+			}, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() {
+				net.Unexpose(ctx, deleted.Name)
+				net.Converge(ctx, "a Service with a load balancer is deleted", balancersBound, func(g Gomega) {
+					g.Expect(net.Get(ctx, deleted.Name).Code).To(Equal(http.StatusNotFound), "response to a GET of the Service")
+				})
+				net.ExpectWithin(ctx, "the Service is gone", balancersBound, append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
+			}, spec.ProxyLoadBalancerCleanupDeletion)
+		})
+
 	check.It(spec.ProxyLoadBalancerCleanupDeletion, "does not recreate the load balancer of a Service that is being deleted when nodes change", check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Claiming(spec.FeatureHealthCheckNodePort), check.Long(),
 		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
@@ -330,7 +358,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 
 	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.LoadBalancers, serviceController)
+			needBalancers(net)
 			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			if !strings.HasPrefix(own.Name, net.Namespace()) {
 				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
@@ -343,6 +371,9 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				made := net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, answeredOften(shots, pods...))...)
 				if seen := slices.Concat(made...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(nodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
+				}
+				if !byNode(own, shots).Met(slices.Concat(made...)) { // only the service controller must use every node
+					asDeclared(net, spec.LoadBalancers, serviceController)
 				}
 				net.ExpectWithin(ctx, "its load balancer uses the node", balancersBound, throughBalancer(addresses, byNode(own, shots))...)
 			}, spec.ProxyLoadBalancerCreated)

@@ -25,26 +25,38 @@ func deletesNode(net *check.Network) {
 	}
 }
 
+// healthPort returns the case that /healthz of a node answers with a code, or none unless that port is declared.
+func healthPort(net *check.Network, node candidate.Node, code int) []check.Case {
+	if net.Declared(spec.ProxyHealth) != "port-10256" {
+		return nil
+	}
+	return healthOf(net, node, code, code)[:1]
+}
+
 var _ = ginkgo.Describe("a node that is drained", func() {
 	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node tainted ToBeDeletedByClusterAutoscaler", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.ProxyHealth, "port-10256")
+			if !net.Has(spec.OwnNodes) {
+				asDeclared(net, spec.ProxyHealth, "port-10256")
+			}
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			address := check.AddressOf(node.Addresses, net.PrimaryFamily())
 			from, by := check.Outside(net.Node(0)), check.AnsweredBy(pods...)
-			to := netip.AddrPortFrom(address, uint16(svc.Spec.Ports[0].NodePort))
-			healthz := func(code int) check.Case {
-				return check.Case{From: from, To: netip.AddrPortFrom(address, candidate.ProxyHealthPort), Path: "/healthz", Want: check.HTTPStatus(code)}
-			}
+			to := netip.AddrPortFrom(primaryOf(net, node), uint16(svc.Spec.Ports[0].NodePort))
 			fresh, held := check.Case{From: from, To: to, Want: by}, check.Case{From: from, To: to, Connection: "held", Want: by}
-			net.Expect(ctx, "a node is added", healthz(http.StatusOK), fresh)
+			net.Expect(ctx, "a node is added", append(healthPort(net, node, http.StatusOK), fresh)...)
 			settled(ctx, net, pods[0], check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
 			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, drainTaint))
-			net.Expect(ctx, "the node is about to be deleted", healthz(http.StatusServiceUnavailable), fresh)
-			net.ExpectNow(ctx, "the health check of the node fails", held)
+			draining := healthPort(net, node, http.StatusServiceUnavailable)
+			if draining == nil { // then only a later change shows that the proxy has had time to see the taint
+				draining = caughtUp(ctx, net, pods[0], check.Host(node.Name))
+			}
+			net.Expect(ctx, "the node is about to be deleted", append(draining, fresh)...)
+			net.ExpectNow(ctx, "the node is being drained", held)
+			// Every proxy must keep serving, but only one with a health port can pass this requirement.
+			asDeclared(net, spec.ProxyHealth, "port-10256")
 		})
 
 	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node that is being deleted", check.OwnNodes(1),

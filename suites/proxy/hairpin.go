@@ -4,7 +4,10 @@ import (
 	"context"
 
 	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -43,5 +46,28 @@ var _ = ginkgo.Describe("a backend", func() {
 				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), check.FromPod(pod))...)
 			}
 			net.Expect(ctx, "the Service is created", cases...)
+		})
+
+	// This holds whatever hairpin declares, so the probes do not go through Expect, which would leave them out.
+	check.It(spec.ProxyClusterIPReachable, "lets a pod reach the other endpoint of its own Service, whether or not it can reach itself",
+		func(ctx context.Context, net *check.Network) {
+			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))
+			svc := exposeSelectorless(ctx, net, "app")
+			net.CreateSlice(ctx, net.Slice(svc, pods...))
+			self, other, to := check.FromPod(pods[0]), pods[1], check.ServiceAddress(svc, exposedPort)
+			reached := func(from candidate.Client) bool { // one connection at a time, because those to itself may time out
+				for range check.TrialsUntil(0.5) {
+					if net.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP})[0][0].Pod == other.PodName {
+						return true
+					}
+				}
+				return false
+			}
+			net.Expect(ctx, "the Service is created", check.Case{From: client, To: to, Want: check.AnsweredBy(pods...)})
+			if !reached(client) {
+				check.LeaveUnjudged("", "no client on node %s reaches pod %s, because the proxy does not spread connections", net.Node(0), other.Name)
+			}
+			ownAddress(ctx, net, self, other) // positive control
+			Expect(reached(self)).To(BeTrue(), "whether any connection from pod %s to %s reached the other endpoint, %s", pods[0].Name, to, other.Name)
 		})
 })

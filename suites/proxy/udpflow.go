@@ -13,16 +13,28 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// flows are datagrams that each of the cases sends from one socket for as long as the check lasts.
-func flows(cases []check.Case) []check.Case {
+// flows turns the UDP cases into flows, each sent from one socket for as long as the check lasts. Unless flows are
+// declared to follow, sockets in the cluster are unconnected: a proxy that works at sockets fixes the endpoint of a
+// connected socket, but chooses one for each datagram of an unconnected one.
+func flows(net *check.Network, cases []check.Case) []check.Case {
+	follow := net.Declared(spec.UDPFlows) == "follow"
 	var steady []check.Case
 	for _, c := range cases {
 		if c.Protocol == corev1.ProtocolUDP {
-			c.Connection = "to " + c.To.String()
+			c.Connection, c.Unconnected = "to "+c.To.String(), !follow && c.From.Gateway == ""
 			steady = append(steady, c)
 		}
 	}
 	return steady
+}
+
+// movedOrAborted expects that a connected socket reaches the pod, or gets an error that makes its owner open another.
+// Other ICMP errors than a refusal do not count, because an ordinary socket never sees them.
+func movedOrAborted(pod candidate.Pod) check.Want {
+	moved := check.AnsweredBy(pod)
+	return check.Want{Text: moved.Text + ", or the socket is aborted", Shots: 1, Met: func(os []candidate.Outcome) bool {
+		return moved.Met(os) || slices.ContainsFunc(os, func(o candidate.Outcome) bool { return o.Result == candidate.Refused })
+	}}
 }
 
 // neverPausing are flows that go on between the shots too, so fast that a proxy which forgets a flow before it has changed its rules meets it again at once.
@@ -58,7 +70,6 @@ const flowBound = 10 * time.Second
 var _ = ginkgo.Describe("a steady flow of UDP", func() {
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow to a remaining endpoint when its endpoint is removed, on every Service address", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
@@ -69,7 +80,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				for i, c := range outsiders(net) {
 					cases = append(cases, check.Case{From: c, To: onNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 				}
-				return flows(cases)
+				return flows(net, cases)
 			}
 			list := func(listed ...candidate.Pod) {
 				slice.Endpoints = net.Slice(svc, listed...).Endpoints
@@ -83,14 +94,37 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.Expect(ctx, "the endpoint that served the flows is removed", steady(check.AnsweredBy(pods[1]))...)
 		})
 
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "does not leave a connected UDP socket sending to a deleted pod without an error", check.KeepsTimeline(),
+		func(ctx context.Context, net *check.Network) {
+			old := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("old")}, Node: net.Node(1)})
+			next, client := net.Backends(ctx, "app", net.Node(1))[0], net.ClientPod(ctx, net.Node(0))
+			svc := exposeSelectorless(ctx, net, "app")
+			slice := net.CreateSlice(ctx, net.Slice(svc, old))
+			connected := func(want check.Want) []check.Case {
+				cases := flows(net, toClusterIP(svc, want, client, check.Host(net.Node(0))))
+				for i := range cases {
+					cases[i].Unconnected = false
+				}
+				return cases
+			}
+			beginFlows(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
+			slice.Endpoints = net.Slice(svc, next).Endpoints
+			net.UpdateSlice(ctx, slice)
+			net.Remove(ctx, old)
+			want := movedOrAborted(next)
+			if net.Declared(spec.UDPFlows) == "follow" {
+				want = check.AnsweredBy(next)
+			}
+			net.Expect(ctx, "the pod that served the sockets is replaced and deleted", connected(want)...)
+		})
+
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "forwards an existing UDP flow once a Service without endpoints gets one", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			steady := func(want check.Want) []check.Case {
-				return flows(append(toClusterIP(svc, want, callers...), toOutside(addresses, want, outsiders(net)...)...))
+				return flows(net, append(toClusterIP(svc, want, callers...), toOutside(addresses, want, outsiders(net)...)...))
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(once(steady(check.NotBy(pods...))), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
@@ -105,7 +139,6 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "stops forwarding an existing UDP flow on a node port when the last endpoint is removed", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
@@ -114,7 +147,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				for i := range 2 {
 					cases = append(cases, check.Case{From: arriving(net, i), To: onNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 				}
-				return flows(cases)
+				return flows(net, cases)
 			}
 			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			slice.Endpoints = nil
@@ -126,36 +159,34 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "applies Service and endpoint changes made while the proxy was stopped to existing UDP flows", check.AloneUnless(spec.OwnNodes),
 		check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.UDPFlows, "follow")
 			node := stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			callers := []candidate.Client{client, check.Host(node.Name)}
 			svc := exposeSelectorless(ctx, net, "app")
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			beginFlows(ctx, net, "a Service is created", flows(toClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
+			beginFlows(ctx, net, "a Service is created", flows(net, toClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice) // the other goes on answering
 			late := exposeSelectorless(ctx, net, "late")
 			net.CreateSlice(ctx, net.Slice(late, pods[0]))
-			net.ExpectNow(ctx, "the proxy is stopped", once(flows(toClusterIP(late, check.NotBy(pods...), callers...)))...)
+			net.ExpectNow(ctx, "the proxy is stopped", once(flows(net, toClusterIP(late, check.NotBy(pods...), callers...)))...)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 			net.Expect(ctx, "the proxy is started", append(
-				flows(toClusterIP(late, check.AnsweredBy(pods[0]), callers...)), flows(toClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
+				flows(net, toClusterIP(late, check.AnsweredBy(pods[0]), callers...)), flows(net, toClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
 		})
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow of 1,000 datagrams per second as endpoints are added, replaced and removed", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			busy := func(want check.Want) []check.Case {
-				return neverPausing(flows(append(toClusterIP(svc, want, callers...), toOutside(addresses, want, outsiders(net)[:1]...)...)))
+				return neverPausing(flows(net, append(toClusterIP(svc, want, callers...), toOutside(addresses, want, outsiders(net)[:1]...)...)))
 			}
 			atNodePort := func(want check.Want) []check.Case { // that it leaves its backend with the last endpoint is a check of its own
-				return append(busy(want), neverPausing(flows([]check.Case{{From: arriving(net, 0), To: onNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
+				return append(busy(want), neverPausing(flows(net, []check.Case{{From: arriving(net, 0), To: onNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(once(atNodePort(check.NotBy(pods...))), caughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
@@ -173,12 +204,11 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 
 	check.It(spec.ProxyUDPFlowEndsWithService, "stops forwarding an existing UDP flow when its Service is deleted", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.UDPFlows, "follow")
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", onStaticAddress(ctx, net))
 			net.CreateSlice(ctx, net.Slice(svc, pods[0])) // it stays when the Service goes
 			steady := func(want check.Want) []check.Case {
-				return flows(toClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
+				return flows(net, toClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
 			}
 			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			net.Unexpose(ctx, svc.Name)

@@ -8,9 +8,7 @@ import (
 
 // New makes the rules with the deliberate bugs that are switched on. A book with faults is of one cluster: what a fault
 // remembers, it remembers of that cluster.
-func New(faults fault.Set) *Rules {
-	return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)}
-}
+func New(faults fault.Set) *Rules { return NewBehaving(nil, faults) }
 
 // wrong is a fault and what it changes in the book of rules.
 type wrong fault.Edit[book]

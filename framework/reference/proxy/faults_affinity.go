@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -42,20 +41,7 @@ var affinityFaults = []wrong{
 	{rulebook.Fault("affinity-of-all-clients-together", "Session affinity pins all clients of a Service to the same Pod.",
 		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP), affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
 	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
-		spec.ProxyAffinityClientIP), func(b *book) {
-		affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
-		affinityEndpoint.In(b).Wrap(func(right keeping) keeping { // on its pod, whatever the port
-			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
-				if e := right(sp, among, was); e != nil {
-					return e
-				}
-				if i := slices.IndexFunc(among, func(e *Endpoint) bool { return e.Address.Addr() == was.Addr() }); i >= 0 {
-					return among[i]
-				}
-				return nil
-			}
-		})
-	}},
+		spec.ProxyAffinityClientIP), affinityPerService},
 	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",
 		spec.ProxyAffinityClientIP), affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
 	{rulebook.Fault("affinity-lost-with-new-endpoints", "Adding an endpoint resets session affinity for all clients.",

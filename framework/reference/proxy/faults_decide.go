@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/netip"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -35,6 +36,25 @@ var decideFaults = []wrong{
 			}
 		})
 	}},
+	{rulebook.Fault("host-services-told-apart-by-port-only", "A node's connection to a cluster IP can reach any Service with the same port.",
+		spec.ProxyEqualPortsSeparate), func(b *book) {
+		claims.In(b).Wrap(func(right claiming) claiming {
+			return func(c *connection, t target) *destination {
+				if d := c.programmed.anyWithPort(t); c.Host && d != nil {
+					return d
+				}
+				return right(c, t)
+			}
+		})
+	}},
+	{rulebook.Fault("backends-shut-out", "A Pod cannot use a Service that it backs, even to reach the other endpoints.",
+		spec.ProxyClusterIPReachable, spec.ProxyHairpin), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			return c.Namespace == "" || !slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return e.Address.Addr() == c.Source.Addr() })
+		})
+	}},
+	{rulebook.Fault("drain-stops-serving", "The proxy drops new connections as soon as its node is being drained.",
+		spec.ProxyNodeDrainHealth), func(b *book) { admits.Append(b, func(c *connection) bool { return !c.Draining }) }},
 	{rulebook.Fault("any-port-served", "Every port on a cluster IP routes to an endpoint.",
 		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
 		claims.In(b).Wrap(func(right claiming) claiming {

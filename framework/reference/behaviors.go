@@ -1,0 +1,41 @@
+package reference
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/reference/absent"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// alternatives are the behaviors of sockets and load balancers that an implementation may declare in place of the
+// reference's own. Package proxy has the others.
+var alternatives = map[spec.Declarable]map[string]func(*book){
+	spec.UDPFlows: {"stay": pinSockets},
+	spec.LoadBalancers: {
+		"another-way": func(b *book) { finalizerFirst.In(b).Off() },
+		"none":        func(b *book) { balancersMade.In(b).Off() },
+	},
+}
+
+// pinSockets makes the proxy choose the endpoint of a UDP socket once, when the socket connects.
+func pinSockets(b *book) {
+	socketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
+}
+
+// applyBehaviors validates Behaviors, and adds to Absent the paths that they do not serve.
+func (o *Options) applyBehaviors() error {
+	for d, value := range o.Behaviors {
+		if !slices.Contains(spec.Declarables[d], value) {
+			return fmt.Errorf("the reference has no behavior %q for %s", value, d)
+		}
+		if value == "not-served" && (d == spec.Hairpin || d == spec.HostAccess) {
+			without := absent.Set{string(d): absent.Proxy}
+			maps.Copy(without, o.Absent)
+			o.Absent = without
+		}
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package proxy
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// NewBehaving is like New, for a proxy that makes the given choices where the specification leaves one.
+func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules {
+	b := registry.NewBook()
+	for d, value := range behaviors {
+		if edit := alternatives[d][value]; edit != nil {
+			edit(b)
+		}
+	}
+	return &Rules{fault.Apply(b, wrongs, faults)}
+}
+
+// alternatives are the behaviors that an implementation may declare in place of the reference's own.
+var alternatives = map[spec.Declarable]map[string]func(*book){
+	spec.AffinityScope:   {"service": affinityPerService},
+	spec.AffinityTimer:   {"fixed": func(b *book) { affinityRenewed.In(b).Off() }},
+	spec.AffinityTimeout: {"fixed": affinityFor(func(time.Duration) time.Duration { return defaultAffinity })},
+	spec.NodelessEndpoints: {"local": func(b *book) {
+		onNode.In(b).Replace(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })
+	}},
+	spec.ProxyHealth:                   {"none": func(b *book) { healthAddress.In(b).Off() }},
+	spec.NoEndpoints:                   {"drop": dropWithoutEndpoints},
+	spec.InternalLocalWithoutEndpoints: {"reject": rejectWithoutLocal(true)},
+	spec.ExternalLocalWithoutEndpoints: {"reject": rejectWithoutLocal(false)},
+	spec.UnusedPort:                    {"drop": atUnusedPort(Drop), "network": atUnusedPort(Pass)},
+	spec.NodePortLoopback: {"not-served": nodePortsIf(func(_ *Node, a netip.Addr, served bool) bool {
+		return served && !a.IsLoopback()
+	})},
+	spec.Hairpin: {"cluster-ip": func(b *book) {
+		hairpinAnswered.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
+	}},
+}
+
+const defaultAffinity = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
+
+// affinityPerService keeps a client on one pod, whichever port of the Service it uses.
+func affinityPerService(b *book) {
+	affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
+	affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
+		return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
+			if e := right(sp, among, was); e != nil {
+				return e
+			}
+			if i := slices.IndexFunc(among, func(e *Endpoint) bool { return e.Address.Addr() == was.Addr() }); i >= 0 {
+				return among[i]
+			}
+			return nil
+		}
+	})
+}
+
+func dropWithoutEndpoints(b *book) {
+	clusterPolicy.In(b).Wrap(func(right governing) governing {
+		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+			among, _ := right(c, all)
+			return among, Drop
+		}
+	})
+}
+
+// rejectWithoutLocal rejects traffic on a node without endpoints under the internal or the external Local policy.
+func rejectWithoutLocal(internal bool) func(*book) {
+	return func(b *book) {
+		onlyElsewhere.In(b).Wrap(func(right governing) governing {
+			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
+				if (c.dest.kind == ClusterIP) == internal {
+					return nil, Refuse
+				}
+				return right(c, elsewhere)
+			}
+		})
+	}
+}
+
+func atUnusedPort(answer Answer) func(*book) {
+	return func(b *book) { unusedPort.In(b).Replace(func(*Node) Answer { return answer }) }
+}
