@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -26,6 +27,7 @@ type selftestFlags struct {
 	lacking   []string
 	faults    []string
 	without   []string
+	declared  []string
 	reportDir string
 	write     string
 	list      bool
@@ -41,6 +43,7 @@ func newSelftest() *cobra.Command {
 		Short: "verify that the checks detect injected faults, and print a scorecard",
 		Long: `Inject each fault (a deliberate bug) into the reference implementation and show which requirements fail. A requirement that depends on a
 failed one counts as blocked. Then disable each optional feature in turn, which must not cause unrelated failures.
+Finally, declare each value of each declaration in turn, and list the faults that it hides.
 
 A fault modifies rules of the reference implementation. By default, only the checks that used those rules in a fault-free run are repeated.
 --complete runs every check for every fault and reports any that the default would have missed. --fault also runs every check.
@@ -48,11 +51,13 @@ A fault modifies rules of the reference implementation. By default, only the che
 The self-test fails if:
   - a fault is not detected by a check of a requirement that it targets;
   - the reference implementation is not conformant without faults;
-  - no fault makes some check fail; or
+  - no fault makes some check fail;
+  - a declared value hides every fault of its behavior, or cannot be met; or
   - faults cause too many failures in requirements that they do not target.`,
 		Example: `  conformance selftest
   conformance selftest --complete
   conformance selftest --fault lower-band-first,no-affinity
+  conformance selftest --declaration udp-flows
   conformance selftest --write docs/scorecard.md`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
@@ -60,6 +65,7 @@ The self-test fails if:
 	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to inject (default all)")
 	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable (default all, or none with --fault)")
 	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
+	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try (default all, or none with --fault, --without or --quick)")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
@@ -147,10 +153,21 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	if err := checkLacking(f.lacking); err != nil {
 		return nil, err
 	}
-	o := &selftest.Options{All: len(f.faults)+len(f.without)+len(f.lacking) == 0, Lacks: spec.Lacking(f.lacking), Without: f.without, Quick: f.quick, Complete: f.complete, Parallel: f.parallel}
+	o := &selftest.Options{All: len(f.faults)+len(f.without)+len(f.lacking)+len(f.declared) == 0, Lacks: spec.Lacking(f.lacking), Without: f.without, Quick: f.quick, Complete: f.complete, Parallel: f.parallel}
 	o.Selected = o.All && !f.complete // to record takes longer than to try a few faults against everything
 	if o.All {
 		o.Faults, o.Without = fault.All(), absent.Names()
+	}
+	declarables := slices.Sorted(maps.Keys(spec.Declarables))
+	for _, d := range declarables {
+		if o.All && !f.quick || slices.Contains(f.declared, string(d)) {
+			o.Declarations = append(o.Declarations, d)
+		}
+	}
+	for _, name := range f.declared {
+		if !slices.Contains(declarables, spec.Declarable(name)) {
+			return nil, usage("--declaration: unknown declaration %q; must be one of %v", name, declarables)
+		}
 	}
 	set, err := namedFaults(f.faults)
 	if err != nil {
@@ -171,7 +188,7 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		return nil, usage("--complete and --without cannot be used together")
 	}
 	if f.write != "" && (f.quick || !o.All) {
-		return nil, usage("--write requires a full self-test; remove --quick, --fault and --without")
+		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without and --declaration")
 	}
 	if f.parallel < 1 {
 		return nil, usage("--parallel %d: must be positive", f.parallel)

@@ -22,6 +22,8 @@ type Card struct {
 	NeverFailed []string `json:"neverFailed"`
 	// Ablations are what became of references that are without a feature.
 	Ablations []Ablation `json:"ablations,omitempty"`
+	// Declared says which faults each value of a declaration hides.
+	Declared []DeclaredValue `json:"declared,omitempty"`
 	// Bugs are the public bugs that are classed as caught, among those of the faults that were tried.
 	Bugs   []Bug `json:"bugs,omitempty"`
 	Caught int   `json:"caught"`
@@ -61,6 +63,11 @@ func (c *Card) interrupted(o *Options) {
 	for _, w := range o.Without {
 		if !tried["without "+w] {
 			c.NotTried = append(c.NotTried, "without "+w)
+		}
+	}
+	for _, d := range o.Declarations {
+		if !slices.ContainsFunc(c.Declared, func(v DeclaredValue) bool { return v.Declaration == d }) {
+			c.NotTried = append(c.NotTried, "declaration "+string(d))
 		}
 	}
 	c.all = false
@@ -133,7 +140,8 @@ func (c *Card) JSON() ([]byte, error) {
 // Passed reports whether every fault was caught, every entry of Bugs confirmed, and every feature isolated. If nothing was left out, every check was also seen to fail, and the precision is
 // high enough.
 func (c *Card) Passed() bool {
-	return c.Caught == c.Total && len(c.NeverFailed) == 0 && c.isolated() == len(c.Ablations) && !c.imprecise() && len(c.NotTried) == 0 && c.unseen() == 0 && c.missedBugs() == 0 && len(c.unfair()) == 0
+	return c.Caught == c.Total && len(c.NeverFailed) == 0 && c.isolated() == len(c.Ablations) && !c.imprecise() && len(c.NotTried) == 0 && c.unseen() == 0 && c.missedBugs() == 0 && len(c.unfair()) == 0 &&
+		c.testedValues() == len(c.Declared)
 }
 
 // unseen is how many checks faults changed although the recording said that they could not.
@@ -187,6 +195,9 @@ func (c *Card) WriteSummary(out io.Writer, path string) {
 	}
 	if len(c.Ablations) > 0 {
 		fmt.Fprintf(out, "%d of %d features isolated\n", c.isolated(), len(c.Ablations))
+	}
+	if len(c.Declared) > 0 {
+		fmt.Fprintf(out, "%d of %d declared values keep a test\n", c.testedValues(), len(c.Declared))
 	}
 	if n := len(c.NotTried); n > 0 {
 		fmt.Fprintf(out, "interrupted: %d faults and features were not tested: %s%s\n", n, strings.Join(c.NotTried[:min(n, shownNotTried)], ", "), more(n-shownNotTried))

@@ -17,6 +17,9 @@ type job struct {
 	Features []string `json:"features,omitempty"`
 	// Lacks are the capabilities that its data plane is without.
 	Lacks []spec.Capability `json:"lacks,omitempty"`
+	// Behaviors are the choices that it makes in place of its own. Declared is what it says of them, with "" for nothing.
+	Behaviors map[spec.Declarable]string `json:"behaviors,omitempty"`
+	Declared  map[spec.Declarable]string `json:"declared,omitempty"`
 	// Slow includes slow checks.
 	Slow bool `json:"slow,omitempty"`
 	// Only are the names of the checks that judge it; nil are all.
@@ -29,6 +32,7 @@ type job struct {
 type answer struct {
 	Job       int                    `json:"job"`
 	Result    *check.Result          `json:"result,omitempty"`
+	Consulted []spec.Declarable      `json:"consulted,omitempty"` // by the check of Result
 	Candidate *candidate.Description `json:"candidate,omitempty"`
 	Reach     []reach                `json:"reach,omitempty"`
 	Problem   string                 `json:"problem,omitempty"`
@@ -47,6 +51,7 @@ type reach struct {
 type finding struct {
 	candidate candidate.Description
 	results   []check.Result
+	consulted map[spec.Declarable][]string // the runs of checks that read each declaration
 	reach     []reach
 	problem   string // why it was not judged; empty if it was
 	ended     bool

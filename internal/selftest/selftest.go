@@ -24,6 +24,8 @@ type Options struct {
 	Without []string
 	// Lacks runs the checks as on a cluster without these spec.DataPlaneCapabilities, to see which faults it misses.
 	Lacks []spec.Capability
+	// Declarations are those for which each value is tried, to list the faults that it hides.
+	Declarations []spec.Declarable
 	// All says that nothing was left out. A check that never fails, and a low precision, are then findings.
 	All bool
 	// Selected tries each fault against the checks that it can change (fault.Reach). The others find what they find without it.
@@ -70,6 +72,7 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	}
 	slices.SortStableFunc(jobs, func(a, b *weighed) int { return int(1000 * (b.weight - a.weight)) })
 	s.judge(ctx, jobs)
+	s.tryDeclarations(ctx, card)
 	if ctx.Err() != nil {
 		card.interrupted(&o)
 	}
@@ -83,6 +86,8 @@ type session struct {
 	Options
 	workers
 	checks []check.Declaration
+
+	readers map[spec.Declarable][]string // the runs of checks that read each declaration
 
 	sound   *report.Report
 	results []check.Result     // without a fault
@@ -108,6 +113,9 @@ func (s *session) judgeSound(ctx context.Context) error {
 	for _, j := range jobs {
 		j.ended = func(f *finding) {
 			sound.candidate, sound.results, reach = f.candidate, append(sound.results, f.results...), append(reach, f.reach...)
+			for d, names := range f.consulted {
+				sound.consult(d, names...)
+			}
 			if f.problem != "" {
 				problem = f.problem
 			}
@@ -120,6 +128,7 @@ func (s *session) judgeSound(ctx context.Context) error {
 	case problem != "":
 		return fmt.Errorf("%s", problem)
 	}
+	s.readers = sound.consulted
 	s.sound, s.results, s.seconds = sound.report(), sound.results, map[string]float64{}
 	for _, r := range s.results {
 		s.seconds[check.DisplayName(r.Check, r.ServiceCIDR)] = r.Seconds

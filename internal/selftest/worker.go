@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/consulted"
 )
 
 // seed is the same in every job, so that two score cards agree.
@@ -71,12 +72,12 @@ func (w *worker) prepare(i int, j *job) (*runner.Turn, error) {
 		work.reach = fault.NewReach()
 		faults = faults.RecordedBy(work.reach)
 	}
-	if work.candidate, err = reference.New(reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Apart: true, Seed: seed}); err != nil {
+	if work.candidate, err = reference.New(reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}); err != nil {
 		return nil, err
 	}
 	w.jobs = append(w.jobs, work)
 	turn := &runner.Turn{Options: runner.Options{
-		Selection: runner.Selection{Features: j.Features, Slow: j.Slow}, Candidate: work.candidate, RunID: runner.NewRunID(), Seed: seed, Version: check.BuildVersion(),
+		Selection: runner.Selection{Features: j.Features, Slow: j.Slow}, Candidate: declaring{work.candidate, j.Declared}, RunID: runner.NewRunID(), Seed: seed, Version: check.BuildVersion(),
 		Sink: func(e check.Event) { w.heed(i, e) },
 	}}
 	if j.Only != nil {
@@ -99,7 +100,7 @@ func (w *worker) heed(i int, e check.Event) {
 		}
 	}
 	if e.Result != nil {
-		w.write(answer{Job: i, Result: e.Result})
+		w.write(answer{Job: i, Result: e.Result, Consulted: consulted.Take()})
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+
+	"github.com/service-conformance/conformance/framework/check"
 )
 
 // batchSpecs is how many checks one process runs at the most. It bounds the memory that Ginkgo's tree takes.
@@ -63,6 +65,9 @@ func (w *workers) process(ctx context.Context, batch []*weighed, ending *sync.Mu
 		switch {
 		case a.Result != nil:
 			f.results = append(f.results, *a.Result)
+			for _, d := range a.Consulted {
+				f.consult(d, check.DisplayName(a.Result.Check, a.Result.ServiceCIDR))
+			}
 		case a.Candidate != nil:
 			f.candidate, f.reach, f.ended = *a.Candidate, a.Reach, true
 			ending.Lock()
