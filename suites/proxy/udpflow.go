@@ -14,14 +14,14 @@ import (
 )
 
 // flows turns the UDP cases into flows, each sent from one socket for as long as the check lasts. Unless flows are
-// declared to follow, sockets in the cluster are unconnected: a proxy that works at sockets fixes the endpoint of a
+// declared to follow, the sockets are unconnected: a proxy that works at sockets fixes the endpoint of a
 // connected socket, but chooses one for each datagram of an unconnected one.
 func flows(net *check.Network, cases []check.Case) []check.Case {
 	follow := net.Declared(spec.UDPFlows) == "follow"
 	var steady []check.Case
 	for _, c := range cases {
 		if c.Protocol == corev1.ProtocolUDP {
-			c.Connection, c.Unconnected = "to "+c.To.String(), !follow && c.From.Gateway == ""
+			c.Connection, c.Unconnected = "to "+c.To.String(), !follow
 			steady = append(steady, c)
 		}
 	}
