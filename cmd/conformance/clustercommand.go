@@ -24,8 +24,6 @@ func (c *clusterCommands) validate(f *runFlags) error {
 		return usage("--sonobuoy tests the cluster that it runs in; omit --cluster-command")
 	case f.cluster.kubeconfig != "" || f.cluster.context != "":
 		return usage("--cluster-command prints the kubeconfig of its cluster; omit --kubeconfig and --context")
-	case f.cluster.outside != "":
-		return usage("--outside is for an existing cluster and cannot be combined with --cluster-command")
 	case c.teardown == "" && !f.keep:
 		return usage("--cluster-command requires --cluster-teardown-command, or --keep to leave the clusters running")
 	case runtime.GOOS == "windows":
@@ -43,6 +41,7 @@ func (c *clusterCommands) namesRange() bool { return strings.Contains(c.create, 
 func (t *clusterTier) onCommands(f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	c := t.commands
 	return f.onClusters(p, t.how(), func(o clusterrun.Options) (*clusterrun.Run, error) {
+		o.Outside = t.outside
 		return clusterrun.Command(o, c.create, c.teardown, f.rangesForClusters(), len(f.ServiceCIDRs) == 0 && !c.namesRange())
 	})
 }

@@ -274,3 +274,13 @@ func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 		}
 	}
 }
+
+func TestOutsideTakesThePlaceholdersOfTheClusterCommand(t *testing.T) {
+	m := newMadeByCommands(t)
+	m.create = `(sleep 0.3; echo 'failed: none for this test' >"$D/{name}.outside") >/dev/null 2>&1 & ` + m.create
+	stdout, stderr, code := m.run("--focus", "api-type-default", "--outside", filepath.Join(m.dir, "{name}.outside"))
+	if code != report.ExitConformant || strings.Contains(stdout, "cannot send traffic from outside") {
+		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+	m.leavesNothing(1)
+}

@@ -18,7 +18,7 @@ func (f *runFlags) clusterOptions() options.Table {
 		options.Table{
 			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},
 			{Name: "context", Value: &f.cluster.context, Help: "kubeconfig context (default: the current context)"},
-			{Name: "outside", Value: &f.cluster.outside, Help: "file with the url, token and gateways of an agent that acts as the external client"},
+			{Name: "outside", Value: &f.cluster.outside, Help: "file that conformance outside wrote on the external client; with --cluster-command, it takes the same placeholders"},
 			{Name: "cluster-command", Value: &f.cluster.commands.create, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
 			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},
 		}.For(options.NoForward, onCluster),

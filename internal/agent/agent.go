@@ -79,6 +79,16 @@ func Run(ctx context.Context, config Config) error {
 	return a.serve(ctx, listener)
 }
 
+// Serve is Run with a listener in place of Config.Control.
+func Serve(ctx context.Context, config Config, listener net.Listener) error {
+	a, err := start(config)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	return a.serve(ctx, listener)
+}
+
 // start starts the backends.
 func start(config Config) (*agent, error) {
 	a := &agent{tokenDigest: config.TokenDigest, outside: config.Outside, dns: podDNS, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}

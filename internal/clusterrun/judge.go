@@ -42,7 +42,9 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 	if r.onKind { // even a cluster that carries no test traffic runs a DNS server
 		preparing.Go(func() { unfence = r.fence(ctx, i, c) })
 	}
-	if !r.single[i] {
+	if r.Outside != "" {
+		outside = r.awaitOutside(ctx, c, r.cidrs[i])
+	} else if !r.single[i] {
 		outside, remove = r.startOutside(ctx, c)
 	}
 	preparing.Wait()

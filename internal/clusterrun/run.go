@@ -32,6 +32,8 @@ type Options struct {
 	Traffic bool
 	// AgentImage is the image of the pods of such checks. Where it is empty, clusters of kind get one that is made of this program.
 	AgentImage string
+	// Outside names the file of the user's external client, with the placeholders of Command. It may be empty.
+	Outside string
 	// Arguments are those of a process of this program that judges a cluster.
 	Arguments func(Judged) []string
 	// ReportDir is the folder of the reports, which has the logs of clusters too.

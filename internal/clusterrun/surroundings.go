@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+	"time"
 
 	"sigs.k8s.io/yaml"
 
@@ -19,29 +21,52 @@ func (r *Run) startOutside(ctx context.Context, c *made) (file string, remove fu
 	if r.agent.program == "" {
 		return "", remove
 	}
-	var told cluster.Outside
 	o, err := c.StartOutside(ctx, r.agent.program)
-	if err == nil {
-		remove = func() {
-			if err := o.Remove(context.WithoutCancel(ctx)); err != nil {
-				r.notRemoved(err)
-			}
-		}
-		told = cluster.Outside{URL: o.URL, Token: o.Token, Gateways: o.Gateways}
-	} else {
-		fmt.Fprintf(r.Out, "cannot send traffic from outside the cluster, so checks of external traffic are inconclusive: %v\n", err)
-		told = cluster.Outside{Failed: err.Error()}
+	if err != nil {
+		return r.withoutOutside(c, err), remove
 	}
-	text, err := yaml.Marshal(told)
+	return r.writeOutside(c, &cluster.Outside{URL: o.URL, Token: o.Token, Gateways: o.Gateways}), func() {
+		if err := o.Remove(context.WithoutCancel(ctx)); err != nil {
+			r.notRemoved(err)
+		}
+	}
+}
+
+// awaitOutside returns the file of the user's external client, which the cluster command may have started in the background.
+func (r *Run) awaitOutside(ctx context.Context, c *made, serviceCIDR string) string {
+	file := strings.NewReplacer("{name}", c.Name, "{service-cidr}", serviceCIDR).Replace(r.Outside)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		_, err := cluster.ReadOutside(file)
+		if err == nil {
+			return file
+		}
+		select {
+		case <-ctx.Done():
+			return r.withoutOutside(c, fmt.Errorf("--outside: %w", err))
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+// withoutOutside returns a file that says why a cluster has no external client.
+func (r *Run) withoutOutside(c *made, why error) string {
+	fmt.Fprintf(r.Out, "cannot send traffic from outside the cluster, so checks of external traffic are inconclusive: %v\n", why)
+	return r.writeOutside(c, &cluster.Outside{Failed: why.Error()})
+}
+
+func (r *Run) writeOutside(c *made, o *cluster.Outside) string {
+	file := filepath.Join(r.folder.Path, c.Name+".outside.yaml")
+	text, err := yaml.Marshal(o)
 	if err == nil {
-		file = filepath.Join(r.folder.Path, c.Name+".outside.yaml")
 		err = os.WriteFile(file, text, 0o600)
 	}
 	if err != nil {
 		r.broke(fmt.Errorf("write the external agent file for cluster %s: %w", c.Name, err))
-		return "", remove
+		return ""
 	}
-	return file, remove
+	return file
 }
 
 // fence keeps on the nodes what a run sends to addresses that nobody has. It returns what takes the fence down and says whether it held.

@@ -1,0 +1,10 @@
+//go:build !linux
+
+package outside
+
+import "errors"
+
+// Apply needs the policy routing of Linux.
+func (*Plan) Apply() (undo func() error, err error) {
+	return nil, errors.New("the external client runs only on Linux; the run that uses it can be on any system")
+}
