@@ -81,7 +81,7 @@ func newRoot() *cobra.Command {
 		Args:          noArguments,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.AddCommand(newRun(), newDoctor(), newCertify(), newReport(), newList(), newExplain(), newServe(), newLab(), newSelftest(), newDifferential(), newVerify(), newVersion(), newAgent(), newImage(), newCleanup())
+	root.AddCommand(newRun(), newDoctor(), newInit(), newOutside(), newCertify(), newReport(), newList(), newExplain(), newServe(), newLab(), newSelftest(), newDifferential(), newVerify(), newVersion(), newAgent(), newImage(), newCleanup())
 	root.PersistentPreRunE = trimListFlags
 	root.SetFlagErrorFunc(plainFlagError)
 	root.SuggestionsMinimumDistance = 2

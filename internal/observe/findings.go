@@ -1,0 +1,125 @@
+package observe
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Findings are what a run of the checks of Focus has shown.
+type Findings struct {
+	// Declarations are the values that were observed, and Unobserved says why each other one was not.
+	Declarations, Unobserved map[spec.Declarable]string
+	// Working are the profiles whose samples passed, sorted. Missing says what became of each other one.
+	Working []spec.Profile
+	Missing map[spec.Profile]string
+	// ServiceCIDRs are those that the run used, if it knows them.
+	ServiceCIDRs []string
+
+	detected map[spec.Declarable]string // from the proxy's configuration
+}
+
+// Read extracts the findings from the report of a run.
+func Read(r *report.Report) *Findings {
+	f := &Findings{
+		Declarations: map[spec.Declarable]string{}, Unobserved: map[spec.Declarable]string{}, Missing: map[spec.Profile]string{}, detected: r.Candidate.Declarations,
+	}
+	if r.Selection != nil {
+		f.ServiceCIDRs = r.Selection.ServiceCIDRs
+	}
+	for _, o := range observers {
+		f.readObserver(&o, resultsOf(r, func(name string) bool { return name == o.name() }))
+	}
+	if leftToNetwork(f.Declarations[spec.UnusedPort], r.Candidate.Surroundings) {
+		f.Declarations[spec.UnusedPort] = "network"
+	}
+	enter := func(p spec.Profile, missing string) {
+		if missing == "" {
+			f.Working = append(f.Working, p)
+		} else {
+			f.Missing[p] = missing
+		}
+	}
+	for p, ids := range samples {
+		missing := ""
+		for _, id := range ids {
+			missing = cmp.Or(missing, whyNot(resultsOf(r, func(name string) bool { return strings.HasPrefix(name, string(id)+": ") })))
+		}
+		enter(p, missing)
+	}
+	for p, d := range shownBy {
+		enter(p, f.Unobserved[d])
+	}
+	slices.SortFunc(f.Working, spec.CompareProfiles)
+	return f
+}
+
+func resultsOf(r *report.Report, named func(string) bool) []report.CheckVerdict {
+	return slices.DeleteFunc(slices.Clone(r.Checks), func(c report.CheckVerdict) bool { return !named(c.Check) })
+}
+
+func (f *Findings) readObserver(o *observer, results []report.CheckVerdict) {
+	for _, d := range o.of {
+		for i := range results {
+			for _, e := range results[i].Evidence {
+				if e.Name == string(d) {
+					f.Declarations[d] = e.Value
+				}
+			}
+		}
+		if f.Declarations[d] == "" {
+			f.Unobserved[d] = cmp.Or(whyNot(results), "not observed")
+		}
+	}
+}
+
+// whyNot says why some checks do not show that something works. It is empty if one passed and none failed.
+func whyNot(results []report.CheckVerdict) string {
+	failure := func(own bool) string {
+		for i := range results {
+			if c := &results[i]; c.Failure != nil && c.KnownDeviation == nil && c.Violates(c.Requirements[0]) == own {
+				message, _, _ := strings.Cut(c.Failure.Message, "\n")
+				return c.Title + ", " + message
+			}
+		}
+		return ""
+	}
+	switch {
+	case len(results) == 0:
+		return "not observed: no check ran"
+	case failure(true) != "":
+		return "failed: " + failure(true)
+	case slices.ContainsFunc(results, func(c report.CheckVerdict) bool { return c.Verdict == check.Conformant }):
+		return ""
+	case failure(false) != "":
+		return "not observed, because something else failed: " + failure(false)
+	case results[0].JudgedBy != "":
+		return "not observed: " + results[0].Reason + " (needs " + results[0].JudgedBy + ")"
+	}
+	return "not observed: " + cmp.Or(results[0].Reason, "a known deviation")
+}
+
+// leftToNetwork reports whether the network treats unused addresses just as pods saw an unused port treated. Then
+// nothing shows that the proxy did it.
+func leftToNetwork(observed string, around []candidate.Surrounding) bool {
+	says := map[string]string{"drop": "silence", "reject": string(candidate.Refused)}[observed]
+	return says != "" && slices.ContainsFunc(around, func(s candidate.Surrounding) bool {
+		return s.Clients == "pods" && s.Protocol == corev1.ProtocolTCP && s.Says == says
+	})
+}
+
+// Profiles returns what to claim: distribution if all of its parts work, and otherwise core and the parts that do.
+func (f *Findings) Profiles() []spec.Profile {
+	parts := spec.ProfileDistribution.Parts()
+	if !slices.ContainsFunc(parts, func(p spec.Profile) bool { return f.Missing[p] != "" }) {
+		return []spec.Profile{spec.ProfileDistribution}
+	}
+	return slices.DeleteFunc(parts, func(p spec.Profile) bool { return p != spec.ProfileCore && f.Missing[p] != "" })
+}
