@@ -199,8 +199,7 @@ var onAllocation = []string{"allocat", "address", "clusterip", "cluster ip", " i
 // speakOfAllocation demands that a refusal says that it is about the allocation of an address.
 func speakOfAllocation(a check.Response) {
 	ginkgo.GinkgoHelper()
-	Expect(a.Accepted()).To(BeFalse(), "a Service was created although its cluster IP cannot be allocated: %s", a)
-	Expect(a.Status).NotTo(BeNil(), "the error response must be a Status object: %s", a)
+	Expect(a).To(Or(check.BeRefused(), check.BeExhausted()), "the cluster IP cannot be allocated")
 	said := " " + strings.ToLower(a.Status.Message) + " "
 	Expect(slices.ContainsFunc(onAllocation, func(word string) bool { return strings.Contains(said, word) })).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
 }

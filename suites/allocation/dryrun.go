@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			svc := createOnChosenPort(ctx, cp)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 
 			cp.Arrange(ctx, check.Service("internal"))
 			free := int(cp.UnusedNodePort(ctx))
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Delete(ctx, svc.Name, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name)).To(check.BeAccepted())
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocDryRunOutOfRangeRefused, "rejects a dry-run create with a clusterIP outside the Service CIDR",
@@ -92,12 +92,12 @@ var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := nodePorts(createOnChosenPort(ctx, cp))[0]
-			Expect(cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())).To(check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocDryRunNodePortOutOfRangeRefused, "rejects a dry-run create with a nodePort outside the node port range",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, _ := cp.NodePorts()
-			Expect(cp.Create(ctx, check.Service("tried", onNodePort(first-1)), check.DryRun())).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("tried", onNodePort(first-1)), check.DryRun())).To(check.BeRefusedNodePort())
 		})
 })

@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ips := []string{freeAddressOf(ctx, cp, cp.CIDRs()[0]), freeAddressOf(ctx, cp, cp.CIDRs()[1])}
 			both := []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.WithClusterIPs(ips...)}
-			Expect(cp.Create(ctx, check.Service("refused", append(both, onNodePort(80))...))).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("refused", append(both, onNodePort(80))...))).To(check.BeRefusedNodePort())
 			Expect(cp.Create(ctx, check.Service("next", both...))).To(check.BeAccepted())
 		})
 

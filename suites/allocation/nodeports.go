@@ -166,7 +166,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosenPort(ctx, cp)
 			port := nodePorts(svc)[0]
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), named, func(g Gomega) {
 				g.Expect(cp.Create(ctx, check.Service("again", onNodePort(port)))).To(check.BeAccepted())
@@ -175,7 +175,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }, Not(check.BeAccepted()))
+			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }, check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocNodePortConcurrentDynamic, "allocates distinct node ports to 32 Services created concurrently",

@@ -13,15 +13,16 @@ import (
 
 // refusals are reasons to refuse a Service whatever its address.
 var refusals = []struct {
-	name  string
-	shape check.ServiceOption
+	name     string
+	shape    check.ServiceOption
+	rejected func() OmegaMatcher
 }{
-	{"a node port that is out of range", onNodePort(80)},
-	{"an invalid port", check.WithPorts(check.Port("", corev1.ProtocolTCP, 70000, 0))},
-	{"an unsupported sessionAffinity value", check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = "Never" })},
-	{"an invalid name", check.With(func(s *corev1.Service) { s.Name = "-" + s.Name })},
-	{"a name that is already in use", check.With(func(s *corev1.Service) { s.Name = "exists" })},
-	{"a namespace that does not exist", check.InNamespace("conformance-no-such-namespace")},
+	{"a node port that is out of range", onNodePort(80), check.BeRefusedNodePort},
+	{"an invalid port", check.WithPorts(check.Port("", corev1.ProtocolTCP, 70000, 0)), check.BeRefused},
+	{"an unsupported sessionAffinity value", check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = "Never" }), check.BeRefused},
+	{"an invalid name", check.With(func(s *corev1.Service) { s.Name = "-" + s.Name }), check.BeRefused},
+	{"a name that is already in use", check.With(func(s *corev1.Service) { s.Name = "exists" }), check.BeRefused},
+	{"a namespace that does not exist", check.InNamespace("conformance-no-such-namespace"), check.BeRefused},
 }
 
 var _ = ginkgo.Describe("refused creates", func() {
@@ -30,7 +31,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
 				_, a := onFreeAddress(ctx, cp, func(ip string) check.Response {
-					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.shape))).NotTo(check.BeAccepted(), r.name)
+					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.shape))).To(r.rejected(), r.name)
 					return cp.Create(ctx, check.Service(cp.Name("next"), check.WithClusterIP(ip)))
 				})
 				Expect(a).To(check.BeAccepted(), "after a create was rejected because of %s", r.name)
@@ -41,7 +42,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
-				Expect(cp.Create(ctx, check.Service(cp.Name("refused"), r.shape))).NotTo(check.BeAccepted(), r.name)
+				Expect(cp.Create(ctx, check.Service(cp.Name("refused"), r.shape))).To(r.rejected(), r.name)
 			}
 			check.Converge(ctx, "allocation of all five addresses", reuse, func(g Gomega) {
 				for len(cp.List(ctx)) < 5 {

@@ -182,10 +182,13 @@ func (u updated) leavesFree(ctx context.Context, cp *check.ControlPlane) {
 		}
 		w := u.wants(ctx, cp, numbers[0], second)
 		a := way.send(ctx, cp, before.Name, way.metadata, way.fields+u.fields(before, w))
-		if way.stays {
+		switch {
+		case way.stays:
 			Expect(a).To(check.BeAccepted(), way.what)
-		} else {
-			Expect(a).NotTo(check.BeAccepted(), way.what)
+		case way.taken:
+			Expect(a).To(check.BeRefusedNodePort(), way.what)
+		default:
+			Expect(a).To(check.BeRefused(), way.what)
 		}
 		now := cp.Get(ctx, before.Name)
 		Expect(now).To(check.BeAccepted())

@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("release", func() {
 			Expect(kept.Service.Spec.ClusterIP).To(Equal(svc.Spec.ClusterIP))
 			Expect(kept.Service.Spec.Ports[0].NodePort).To(Equal(port))
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
-			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).NotTo(check.BeAccepted(), "node port %d is in use", port)
+			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 
 			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())

@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("restart", func() {
 			dynamic := cp.Arrange(ctx, check.Service("dynamic", manyPorts(62)))
 			cp.Restart(ctx)
 			for _, port := range []int{30063, nodePorts(dynamic)[0]} {
-				Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), onNodePort(port)))).NotTo(check.BeAccepted(), "node port %d is in use", port)
+				Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), onNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 			}
 			Expect(cp.Create(ctx, check.Service("last", manyPorts(1)))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted())
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("restart", func() {
 			}
 			port := cp.Arrange(ctx, local("first", 0)).Spec.HealthCheckNodePort
 			cp.Restart(ctx)
-			Expect(cp.Create(ctx, local("second", port))).NotTo(check.BeAccepted(), "healthCheckNodePort %d is in use", port)
+			Expect(cp.Create(ctx, local("second", port))).To(check.BeRefusedNodePort(), "healthCheckNodePort %d is in use", port)
 			cp.Arrange(ctx, local("control", 0))
 		})
 

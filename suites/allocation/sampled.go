@@ -159,7 +159,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
 			Expect(cp.Create(ctx, check.Service("first", onNodePort(port)))).To(check.BeAccepted())
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).NotTo(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, "first")).To(check.BeAccepted())
 			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), named, func(g Gomega) {
 				g.Expect(cp.Create(ctx, check.Service("again", onNodePort(port)))).To(check.BeAccepted())
@@ -169,7 +169,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a lower-band nodePort that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
-			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }, Not(check.BeAccepted()))
+			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }, check.BeRefusedNodePort())
 		})
 })
 

@@ -112,7 +112,7 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 		if next.Accepted() {
 			decided++
 			name, third := create("third", r.next(cp, which))
-			Expect(third).NotTo(check.BeAccepted(), "%d concurrent updates released %s (%s) of %s; it was then allocated to %s, which still uses it, so the request for it by %s must be rejected",
+			Expect(third).To(check.BeRefusedNodePort(), "%d concurrent updates released %s (%s) of %s; it was then allocated to %s, which still uses it, so the request for it by %s must be rejected",
 				updaters, r.what, which, owner, names[1], name)
 		}
 		for _, name := range slices.Backward(names) {

@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
 				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic"), manyPorts(1)))
 				port := nodePorts(dynamic)[0]
-				Expect(s.there.Create(ctx, check.Service(s.there.Name("duplicate"), onNodePort(port)))).NotTo(check.BeAccepted(), "node port %d is in use", port)
+				Expect(s.there.Create(ctx, check.Service(s.there.Name("duplicate"), onNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 			}
 			servers := []*check.ControlPlane{first, second}
 			const clients = 16

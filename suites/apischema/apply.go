@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -171,11 +172,15 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			for _, again := range []string{`{"name":"again","port":53,"protocol":"TCP"}`, `{"name":"again","port":53}`} {
-				Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).NotTo(check.BeAccepted(), "%s", again)
+				Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateEntry), "%s", again)
 			}
 			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNSTCP))
 		})
 })
+
+// duplicateEntry matches the 500 that kube-apiserver returns for a repeated list key (managedfields/internal/structuredmerge.go in
+// k8s.io/apimachinery, v0.37.1, line 147). The status code belongs to api-apply-client-error.
+var duplicateEntry = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
 
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 	check.It(spec.APIApplyClientError, "returns a client error for a server-side apply that does not match the schema",

@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 	check.It(spec.APIHealthCheckNodePortOutOfRange, "rejects a healthCheckNodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
 			svc := check.Service(cp.Name("outside"), healthChecked(port))
-			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "healthCheckNodePort %d", port)
+			Expect(cp.Create(ctx, svc)).To(check.BeRefusedNodePort(), "healthCheckNodePort %d", port)
 			typeNotStored(ctx, cp, svc.Name)
 		}
 	})
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		}
 		for _, port := range taken {
 			svc := check.Service(cp.Name("second"), healthChecked(port))
-			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "healthCheckNodePort %d", port)
+			Expect(cp.Create(ctx, svc)).To(check.BeRefusedNodePort(), "healthCheckNodePort %d", port)
 			typeNotStored(ctx, cp, svc.Name)
 		}
 	})
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		for _, c := range casesOf(cp, healthCheckless) {
 			svc := check.Service(cp.Name("unchecked"), c.option)
 			svc.Spec.HealthCheckNodePort = port
-			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), c.what)
+			Expect(cp.Create(ctx, svc)).To(check.BeRefused(), c.what)
 			typeNotStored(ctx, cp, svc.Name)
 		}
 	})

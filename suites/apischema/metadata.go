@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
@@ -280,7 +281,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service with a resourceVersion",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("versioned", check.With(func(s *corev1.Service) { s.ResourceVersion = "1" })))
-			Expect(a).NotTo(check.BeAccepted())
+			Expect(a).To(check.BeRefusedOver(namesResourceVersion))
 			objectAbsent(ctx, cp, "versioned")
 		})
 
@@ -288,7 +289,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for name, version := range map[string]string{"zero": "0", "text": "abc"} {
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
-				Expect(a).NotTo(check.BeAccepted(), "resourceVersion %q", version)
+				Expect(a).To(check.BeRefusedOver(namesResourceVersion), "resourceVersion %q", version)
 				objectAbsent(ctx, cp, name)
 			}
 		})
@@ -333,3 +334,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			objectAbsentAfter(ctx, cp, "precious", "it was deleted")
 		})
 })
+
+// namesResourceVersion matches the 500 that kube-apiserver returns for a new object with a resourceVersion (storage/etcd3/store.go
+// in k8s.io/apiserver, v0.37.1, lines 297-299). The status code belongs to api-resource-version-client-error.
+var namesResourceVersion = regexp.MustCompile(`(?i)resource ?version`)

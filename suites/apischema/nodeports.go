@@ -37,7 +37,7 @@ func nodePortsOf(ports ...int32) check.ServiceOption {
 func nodePortTaken(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("second"), nodePortOf(port)))
-	Expect(a).NotTo(check.BeAccepted(), "node port %d must be in use: %s", port, because)
+	Expect(a).To(check.BeRefusedNodePort(), "node port %d must be in use: %s", port, because)
 }
 
 // nodePortFree demands that another Service can have the node port.
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 	check.It(spec.APINodePortOutOfRange, "rejects a new Service with a nodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range nodePortsOutside(cp) {
 			svc := check.Service(cp.Name("outside"), nodePortOf(port))
-			Expect(cp.Create(ctx, svc)).NotTo(check.BeAccepted(), "node port %d", port)
+			Expect(cp.Create(ctx, svc)).To(check.BeRefusedNodePort(), "node port %d", port)
 		}
 	})
 
@@ -142,7 +142,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		for _, port := range nodePortsOutside(cp) {
 			wanted := svc.DeepCopy()
 			wanted.Spec.Ports[0].NodePort = port
-			Expect(cp.Update(ctx, wanted)).NotTo(check.BeAccepted(), "node port %d", port)
+			Expect(cp.Update(ctx, wanted)).To(check.BeRefusedNodePort(), "node port %d", port)
 		}
 		typeUnchanged(ctx, cp, svc)
 	})
@@ -151,7 +151,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		taken := cp.Arrange(ctx, check.Service("owner", nodePortOf(0))).Spec.Ports[0].NodePort
 		nodePortTaken(ctx, cp, taken, "a Service in the same namespace uses it")
 		elsewhere := check.Service("second", check.InNamespace(cp.NewNamespace(ctx)), nodePortOf(taken))
-		Expect(cp.Create(ctx, elsewhere)).NotTo(check.BeAccepted(), "a Service in another namespace uses node port %d", taken)
+		Expect(cp.Create(ctx, elsewhere)).To(check.BeRefusedNodePort(), "a Service in another namespace uses node port %d", taken)
 	})
 
 	check.It(spec.APINodePortInUse, "rejects an update to a nodePort that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
@@ -159,13 +159,13 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		svc := cp.Arrange(ctx, check.Service("second", nodePortOf(0)))
 		wanted := svc.DeepCopy()
 		wanted.Spec.Ports[0].NodePort = taken
-		Expect(cp.Update(ctx, wanted)).NotTo(check.BeAccepted())
+		Expect(cp.Update(ctx, wanted)).To(check.BeRefusedNodePort())
 		typeUnchanged(ctx, cp, svc)
 	})
 
 	check.It(spec.APINodePortDistinct, "rejects a new Service with the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
-		Expect(cp.Create(ctx, check.Service("twice", nodePortsOf(port, port)))).NotTo(check.BeAccepted())
+		Expect(cp.Create(ctx, check.Service("twice", nodePortsOf(port, port)))).To(check.BeRefusedNodePort())
 		typeNotStored(ctx, cp, "twice")
 	})
 
@@ -173,7 +173,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		svc := cp.Arrange(ctx, check.Service("twice", nodePortsOf(0, 0)))
 		wanted := svc.DeepCopy()
 		wanted.Spec.Ports[1].NodePort = svc.Spec.Ports[0].NodePort
-		Expect(cp.Update(ctx, wanted)).NotTo(check.BeAccepted())
+		Expect(cp.Update(ctx, wanted)).To(check.BeRefusedNodePort())
 		typeUnchanged(ctx, cp, svc)
 	})
 
@@ -321,7 +321,7 @@ var _ = ginkgo.Describe("a request that is refused", func() {
 	check.It(spec.APINodePortRefusedWhole, "leaves a requested nodePort free when a create is rejected because another one is in use", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		cp.Arrange(ctx, check.Service("owner", nodePortOf(ports[1])))
-		Expect(cp.Create(ctx, check.Service("refused", nodePortsOf(ports...)))).NotTo(check.BeAccepted())
+		Expect(cp.Create(ctx, check.Service("refused", nodePortsOf(ports...)))).To(check.BeRefusedNodePort())
 		nodePortFree(ctx, cp, ports[0], "the Service that requested it was rejected")
 	})
 

@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("publishNotReadyAddresses", func() {
 		a := cp.MergePatch(ctx, "peers", `{"spec":{"publishNotReadyAddresses":false}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(a.Service.Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
-		Expect(cp.MergePatch(ctx, "peers", `{"spec":{"publishNotReadyAddresses":"true"}}`)).NotTo(check.BeAccepted(), "a string instead of a boolean")
+		Expect(cp.MergePatch(ctx, "peers", `{"spec":{"publishNotReadyAddresses":"true"}}`)).To(check.BeRefused(), "a string instead of a boolean")
 		a = typeCreate(ctx, cp, "text", `"publishNotReadyAddresses":"true"`)
 		Expect(a).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "a string instead of a boolean")
 	})

@@ -99,7 +99,7 @@ func typeChangeClaim(ctx context.Context, cp *check.ControlPlane, nodePort int32
 // typeChangeNodePortHeld demands that the node port is in use.
 func typeChangeNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
 	ginkgo.GinkgoHelper()
-	Expect(typeChangeClaim(ctx, cp, nodePort)).NotTo(check.BeAccepted(), "node port %d should be in use", nodePort)
+	Expect(typeChangeClaim(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
 }
 
 // reuse bounds how long another check may have a node port between the look at it and the look at all Services.

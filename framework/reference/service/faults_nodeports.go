@@ -2,6 +2,7 @@ package service
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -35,7 +36,18 @@ var nodePortFaults = []wrong{
 	})},
 
 	{rulebook.Fault("node-port-server-error", "A request for an unavailable node port returns a server error.", spec.APINodePortClientError), func(b *book) {
-		nodePortRefused.In(b).Replace(func(_ *corev1.Service, _ int, err error) error { return apierrors.NewInternalError(err) })
+		nodePortRefused.In(b).Replace(func(_ *corev1.Service, _ int, err error) error { return portServerError(err) })
+	}},
+	{rulebook.Fault("node-port-out-of-range-crash", "A node port outside the range crashes the request handler, which returns an unrelated server error.",
+		spec.APINodePortOutOfRange), func(b *book) {
+		nodePortRefused.In(b).Wrap(func(right nodePortRefusing) nodePortRefusing {
+			return func(svc *corev1.Service, i int, err error) error {
+				if isOutOfPortRange(err) {
+					return apierrors.NewInternalError(errors.New("runtime error: index out of range"))
+				}
+				return right(svc, i, err)
+			}
+		})
 	}},
 	{rulebook.Fault("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptNodePort(isOutOfPortRange)},
 	{rulebook.Fault("node-port-twice", "A node port that belongs to another Service is accepted.",
@@ -147,6 +159,11 @@ func acceptNodePort(reason func(error) bool) func(*book) {
 	}
 }
 
+// portServerError reports an unavailable node port with the wrong status code, but for the right reason.
+func portServerError(err error) error {
+	return apierrors.NewInternalError(fmt.Errorf("failed to allocate the node port: %w", err))
+}
+
 func isInUse(err error) bool { return errors.Is(err, allocator.ErrAllocated) }
 
 func isOutOfPortRange(err error) bool {
@@ -165,7 +182,7 @@ var healthCheckFaults = []wrong{
 
 	{rulebook.Fault("health-check-server-error", "A request for an unavailable healthCheckNodePort returns a server error.",
 		spec.APIHealthCheckNodePortClientError), func(b *book) {
-		healthCheckPortRefused.In(b).Replace(func(_ *corev1.Service, err error) error { return apierrors.NewInternalError(err) })
+		healthCheckPortRefused.In(b).Replace(func(_ *corev1.Service, err error) error { return portServerError(err) })
 	}},
 	{rulebook.Fault("health-check-any-number", "A health check node port outside the range is accepted.",
 		spec.APIHealthCheckNodePortOutOfRange), func(b *book) {
