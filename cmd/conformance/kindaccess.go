@@ -27,7 +27,7 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 		return err == nil
 	}
 	servers, err := kindcluster.OpenServers(ctx, t.ofKind, runner.NewRunID(), filepath.Dir(t.kubeconfig))
-	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {
+	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.SmallServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {
 		o.Servers = servers
 	}
 	if links, err := kindcluster.OpenLinks(t.ofKind); opened("low-MTU links", err, spec.NarrowLinks) {

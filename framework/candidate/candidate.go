@@ -112,12 +112,12 @@ func (i Implementation) String() string {
 	return i.Name + " " + i.Version
 }
 
-// Has reports whether the candidate offers the capability.
+// Has reports whether the candidate offers the capability. One that lets checks choose the Service CIDR also has a small one.
 func (d *Description) Has(c spec.Capability) bool {
 	if slices.Contains(spec.DataPlaneCapabilities, c) {
 		return slices.Contains(d.Capabilities, spec.DataPlane) && !slices.Contains(d.Lacks, c)
 	}
-	return slices.Contains(d.Capabilities, c)
+	return slices.Contains(d.Capabilities, c) || c == spec.SmallServiceCIDR && d.Has(spec.ChosenServiceCIDR)
 }
 
 // Request says which control plane a check needs.

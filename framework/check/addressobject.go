@@ -59,8 +59,13 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 	})
 	if unmet != "" {
 		failLater(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet})
+		return
 	}
+	ShownFree()
 }
+
+// ShownFree credits spec.AllocFreedStaysFree to a check that has seen a released address go to another Service.
+func ShownFree() { note(func(l *ledger) { l.decided = append(l.decided, spec.AllocFreedStaysFree) }) }
 
 // settles bounds how long an address may be taken before its Service can be seen.
 const settles = 5 * time.Second

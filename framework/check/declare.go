@@ -100,8 +100,8 @@ func SingleStack() Option {
 	return func(d *Declaration) { d.needs = append(d.needs, spec.SingleStack) }
 }
 
-// Exclusive gives the check a control plane of its own, whose range holds nothing but the "kubernetes" Service. For checks
-// that fill a range, count its addresses or observe the order in which they are handed out.
+// Exclusive gives the check a control plane of its own, on which nobody else creates Services. For checks that fill a
+// range, count its addresses or observe their order. On a disposable cluster, a few other Services may already exist.
 func Exclusive() Option {
 	return func(d *Declaration) {
 		d.exclusive = true
@@ -225,6 +225,7 @@ func (d Declaration) declare(turn int, body any) {
 		return
 	}
 	d.Timeout = setup.timeoutOf(&d)
+	d.exclusive = d.exclusive && !d.sharesInstead(setup.Candidate)
 	labels := ginkgo.Label(d.Suite)
 	for _, id := range d.Requirements {
 		labels = append(labels, string(id))

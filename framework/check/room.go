@@ -4,14 +4,31 @@ import (
 	"context"
 	"math/big"
 	"net/netip"
+	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // room is how many times the need of a check must be free in a range that it shares. Others have to find something at
 // the same time. A /24 has room for 64.
 const room = 3
+
+// PreferExclusive is Exclusive where the candidate offers that. Elsewhere, as on a cluster in use, the check shares the
+// control plane, so it must be sound and harmless beside other clients.
+func PreferExclusive() Option { return func(d *Declaration) { d.exclusive = true } }
+
+// sharesInstead reports whether the check prefers a control plane of its own, and cannot have one.
+func (d *Declaration) sharesInstead(c candidate.Candidate) bool {
+	if !d.exclusive || c == nil || slices.Contains(d.needs, spec.ExhaustibleRange) {
+		return false
+	}
+	what := c.Describe()
+	return !what.Has(spec.ExhaustibleRange)
+}
 
 // NeedAddresses leaves out a check that takes n addresses at a time of a range that is nearly full. Others could get
 // none, and a refusal would be no fault.

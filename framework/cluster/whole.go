@@ -17,6 +17,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
+// fillableBits are the host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
+const fillableBits = 12
+
 // describeOwn adds what a check can have for itself.
 func (c *Cluster) describeOwn() {
 	add := func(all ...spec.Capability) {
@@ -28,6 +31,9 @@ func (c *Cluster) describeOwn() {
 	}
 	if c.options.Disposable {
 		add(spec.ExhaustibleRange)
+		if len(c.cidrs) > 0 && c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() <= fillableBits {
+			add(spec.SmallServiceCIDR)
+		}
 		if c.description.Has(spec.ServiceCIDRAPI) {
 			add(spec.ManageServiceCIDRs)
 		}
@@ -63,8 +69,8 @@ const putBackWithin = 2 * time.Minute
 // emptyWithin bounds how long the Services of earlier checks may take to go.
 const emptyWithin = time.Minute
 
-// whole leases the cluster to one check alone. Its range holds nothing but the Service "kubernetes": the Service of the
-// DNS is set aside meanwhile. Where other Services have addresses, they are of somebody, and no check may have the range.
+// whole leases the cluster to one check alone. The DNS Service is set aside meanwhile, because checks request its address.
+// Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context) (candidate.ControlPlane, error) {
 	back, err := c.turn.own(ctx)
 	if err != nil {
@@ -74,7 +80,7 @@ func (c *Cluster) whole(ctx context.Context) (candidate.ControlPlane, error) {
 		back()
 		return nil, err
 	}
-	if err := c.onlyKubernetes(ctx); err != nil {
+	if err := c.awaitEarlierChecks(ctx); err != nil {
 		err = errors.Join(err, c.putBack(context.WithoutCancel(ctx)))
 		back()
 		return nil, err
@@ -144,8 +150,8 @@ func (c *Cluster) putBack(ctx context.Context) error {
 	return nil
 }
 
-// onlyKubernetes waits until no Service but "kubernetes" has an address. The error is an *UnavailableError where others have Services.
-func (c *Cluster) onlyKubernetes(ctx context.Context) error {
+// awaitEarlierChecks waits until no Service of an earlier check has an address.
+func (c *Cluster) awaitEarlierChecks(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, emptyWithin)
 	defer cancel()
 	for {
@@ -153,26 +159,15 @@ func (c *Cluster) onlyKubernetes(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("list the Services: %w", err)
 		}
-		var of, ours []string
-		for _, svc := range list.Items {
-			switch name := svc.Namespace + "/" + svc.Name; {
-			case name == corev1.NamespaceDefault+"/kubernetes" || svc.Spec.ClusterIP == "" || svc.Spec.ClusterIP == corev1.ClusterIPNone:
-			case strings.HasPrefix(svc.Namespace, "conformance-"):
-				ours = append(ours, name)
-			default:
-				of = append(of, name)
-			}
-		}
-		slices.Sort(of)
-		switch {
-		case len(of) > 0:
-			return candidate.UnavailableHere("a cluster without other Services", "the check needs exclusive use of the Service CIDR, but %d other Services use it, such as %s", len(of), of[0])
-		case len(ours) == 0:
+		i := slices.IndexFunc(list.Items, func(svc corev1.Service) bool {
+			return strings.HasPrefix(svc.Namespace, "conformance-") && svc.Spec.ClusterIP != "" && svc.Spec.ClusterIP != corev1.ClusterIPNone
+		})
+		if i < 0 {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the Service %s of an earlier check still exists: %w", ours[0], context.Cause(ctx))
+			return fmt.Errorf("the Service %s/%s of an earlier check still exists: %w", list.Items[i].Namespace, list.Items[i].Name, context.Cause(ctx))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -71,20 +71,26 @@ func TestTheDNSOfAKilledRunIsPutBack(t *testing.T) {
 	}
 }
 
-func TestARangeInWhichOthersHaveAddressesIsForNoCheckAlone(t *testing.T) {
+func TestOtherServicesStayWhileACheckHasTheRange(t *testing.T) {
 	c := disposable(t, serviceOf("shop", "web", "10.96.0.77"))
-	_, err := c.ControlPlane(t.Context(), candidate.Request{Exclusive: true, ServiceCIDRs: c.cidrs})
-	if !candidate.IsUnavailable(err) || !strings.Contains(err.Error(), "shop/web") {
-		t.Errorf("error %v", err)
-	}
-	if dnsOf(t, c) == "" {
-		t.Error("the DNS was not put back")
-	}
-	shared, err := c.ControlPlane(t.Context(), candidate.Request{}) // nothing is held
+	lease, err := c.ControlPlane(t.Context(), candidate.Request{Exclusive: true, ServiceCIDRs: c.cidrs})
 	if err != nil {
 		t.Fatal(err)
 	}
-	shared.Release()
+	defer lease.Release()
+	if _, err := c.client.CoreV1().Services("shop").Get(t.Context(), "web", metav1.GetOptions{}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestADisposableClusterIsFilledUpToASlash20(t *testing.T) {
+	for cidr, want := range map[string]bool{"10.96.0.0/24": true, "10.96.0.0/20": true, "10.96.0.0/19": false, "fd00::/112": false} {
+		c := disposable(t)
+		c.cidrs = []netip.Prefix{netip.MustParsePrefix(cidr)}
+		if c.describeOwn(); c.description.Has(spec.SmallServiceCIDR) != want {
+			t.Errorf("%s: want %t, have %v", cidr, want, c.description.Capabilities)
+		}
+	}
 }
 
 func TestWhatAClusterCannotOfferIsNotJudgedAndSaysWhatWould(t *testing.T) {

@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("bands", func() {
 		declareStatedFill(cidr, check.Timeout(fillTimeout))
 	}
 	check.It(spec.AllocUpperBandFirst, "allocates the whole upper band, then the whole lower band, then rejects further Services", check.Exclusive(), decidedByFill, decidedByAny,
-		check.Also(spec.AllocDynamicSkipsStatic), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),
+		check.Also(spec.AllocDynamicSkipsStatic), check.Needs(spec.SmallServiceCIDR), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			if len(cp.CIDRs()) == 1 && statedOf(cp.CIDR().String()) != nil { // --service-cidr has put it in the place of the others
 				check.DoesNotBind("another check fills %s, to test its documented band sizes", cp.CIDR())
@@ -34,13 +34,13 @@ var _ = ginkgo.Describe("bands", func() {
 			f := fillRange(ctx, cp)
 			f.followBands()
 			check.Deciding(func() { f.beCompleteIn(check.Upper) }, spec.AllocDynamicSkipsStatic)
-			f.beRefused()
+			f.beRefused(ctx, cp)
 		})
 	for _, cidr := range check.ServiceCIDRMatrix(check.FillSlow) {
-		declareStatedFill(cidr, check.Slow(), check.Timeout(slowFillTimeout))
+		declareStatedFill(cidr, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(slowFillTimeout))
 	}
 
-	check.It(spec.AllocBandOffsetMaximum, "allocates IPv6 cluster IPs dynamically only above the first 256 addresses of a /112", check.Exclusive(), check.OnServiceCIDR("fd00:10:96::/112"),
+	check.It(spec.AllocBandOffsetMaximum, "allocates IPv6 cluster IPs dynamically only above the first 256 addresses of a /112", check.PreferExclusive(), check.OnServiceCIDR("fd00:10:96::/112"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			beAboveStaticBand(ctx, cp, netip.MustParseAddr("fd00:10:96::100"))
 		})
@@ -57,20 +57,16 @@ var _ = ginkgo.Describe("bands", func() {
 		if large.band != large.id {
 			also = append(also, large.band)
 		}
-		check.It(large.id, "assigns the last address of "+large.cidr+" on request and allocates across its upper band", check.Exclusive(), check.OnServiceCIDR(large.cidr),
+		check.It(large.id, "assigns the last address of "+large.cidr+" on request and allocates across its upper band", check.PreferExclusive(), check.OnServiceCIDR(large.cidr),
 			check.Also(also...),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				last := check.BandsOf(cp.CIDR()).Last
-				check.Deciding(func() {
-					a := cp.Create(ctx, check.Service("last", check.WithClusterIP(last.String())))
-					Expect(a).To(check.BeAccepted())
-					Expect(clusterIP(a)).To(Equal(last))
-				}, large.id)
+				check.Deciding(func() { beAllocatable(ctx, cp, check.BandsOf(cp.CIDR()).Last) }, large.id)
 				spread := spec.AllocDynamicRandom
 				if large.id == spec.AllocRangeIPv664 { // that they come from all over the range is what is said of a /64 itself
 					spread = large.id
 				}
 				beRandom(ctx, cp, []spec.ID{large.band}, spread)
+				check.Shown(spec.AllocDynamicRandom)
 			})
 	}
 	check.It(spec.AllocDynamicRandom, "allocates cluster IPs of a large Service CIDR at random, from across the upper band only", check.Exclusive(),
@@ -86,8 +82,8 @@ func beRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, sprea
 	b := check.BandsOf(cp.CIDR())
 	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // of so many none is in one of the four quarters
 	n := max(int(math.Ceil(missed)), check.OrderedBy())
-	if b.DynamicCount().Cmp(big.NewInt(int64(4*n))) < 0 {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at least a /23", "Service CIDR %s is too small to sample", cp.CIDR())
+	if b.DynamicCount().Cmp(big.NewInt(int64(3*n))) < 0 {
+		check.LeaveUnjudged(check.ByAnotherRange+" of at least a /24", "Service CIDR %s is too small to sample", cp.CIDR())
 	}
 	addrs := sample(ctx, cp, n)
 	check.Deciding(func() {
@@ -109,8 +105,10 @@ func beRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, sprea
 // What every fill decides at once, each with a message of its own: of a range that has bands, and of any.
 var (
 	decidedByFill = check.Also(spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetFormula)
-	decidedByAny  = check.Also(
-		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicInRange, spec.AllocDynamicFree, spec.AllocUnique, spec.AllocExhaustedRefused)
+	decidedByAny  = check.Option(func(d *check.Declaration) {
+		check.Also(spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicInRange, spec.AllocDynamicFree, spec.AllocUnique, spec.AllocExhaustedRefused)(d)
+		check.Aside(spec.AllocExhaustedOthersUnaffected)(d)
+	})
 )
 
 // declareUndividedFill declares the check that fills a range which is too small for bands: it tells nothing of these.
@@ -125,7 +123,7 @@ func declareUndividedFill(stated *stated, options ...check.Option) {
 			f := fillRange(ctx, cp)
 			f.beSound()
 			check.Deciding(func() { f.beComplete(); f.haveSize(stated.numbers) }, stated.sizes...)
-			f.beRefused()
+			f.beRefused(ctx, cp)
 		})...)
 }
 
@@ -161,7 +159,7 @@ func declareStatedFill(cidr string, options ...check.Option) {
 			if len(stated.bands) > 0 {
 				check.Deciding(func() { f.haveBands(stated.numbers) }, stated.bands...)
 			}
-			f.beRefused()
+			f.beRefused(ctx, cp)
 		})...)
 }
 
@@ -190,22 +188,30 @@ func (f *fill) beSound() {
 	check.Deciding(f.beDistinct, spec.AllocUnique)
 }
 
-// beRefused demands that the create after the last address was refused.
-func (f *fill) beRefused() {
+// beRefused asserts that the create after the last address was rejected, and that a Service without a cluster IP is not.
+func (f *fill) beRefused(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() { Expect(f.refusal).To(check.BeExhausted()) }, spec.AllocExhaustedRefused)
+	if cp.Claims(spec.FeatureHeadlessService) {
+		check.Deciding(func() {
+			Expect(cp.Create(ctx, check.Service("headless", check.Unserved(), check.Headless()))).To(check.BeAccepted(), "while %s is exhausted", f.cidr)
+		}, spec.AllocExhaustedOthersUnaffected)
+	}
 }
 
-// sample creates n Services one after the other and returns their addresses in that order.
-func sample(ctx context.Context, cp *check.ControlPlane, n int) []netip.Addr {
+// sample returns the addresses of at least n Services, the first of them in order of allocation. It deletes each at once where
+// keeping them would crowd the Service CIDR or other clients.
+func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
-	addrs := make([]netip.Addr, n)
-	for i := range addrs {
+	if b := check.BandsOf(cp.CIDR()); !cp.Has(spec.ExhaustibleRange) || b.DynamicCount().Cmp(big.NewInt(int64(4*n))) < 0 {
+		addrs = churnAddresses(ctx, cp, n, sampleClients)
+	}
+	for len(addrs) < n {
 		a := cp.Create(ctx, check.Service(cp.Name("sample"), check.Unserved()))
 		Expect(a).To(check.BeAccepted())
-		addrs[i] = clusterIP(a)
+		addrs = append(addrs, clusterIP(a))
 	}
-	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", n, addrs[:min(n, 8)]), cp.CIDR(), addrs, 0)
+	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), addrs, 0)
 	return addrs
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -117,4 +118,19 @@ func atFreeAddress(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 		}
 	}
 	return answer, !cp.AddressesInUse(ctx, cidr)[address]
+}
+
+// beAllocatable asserts that an address is assigned on request, unless another Service has it, which shows the same.
+func beAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
+	ginkgo.GinkgoHelper()
+	a, free := atFreeAddress(ctx, cp, cp.CIDR(), addr, func() check.Response {
+		return cp.Create(ctx, check.Service(cp.Name("requested"), check.Unserved(), check.WithClusterIP(addr.String())))
+	})
+	if !free {
+		check.Record(addr.String(), "already allocated to another Service")
+		check.Asserted()
+		return
+	}
+	Expect(a).To(check.BeAccepted())
+	Expect(clusterIP(a)).To(Equal(addr))
 }

@@ -24,6 +24,23 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		})
 
+	check.It(spec.AllocDryRunCreateKeepsNothing, "leaves a requested clusterIP and a lower-band nodePort free after a dry-run create",
+		func(ctx context.Context, cp *check.ControlPlane) {
+			port := int(cp.UnusedNodePort(ctx))
+			_, a := onFreeAddress(ctx, cp, func(ip string) check.Response {
+				svc := check.Service("tried", check.WithClusterIP(ip))
+				if cp.Claims(spec.FeatureNodePort) {
+					onNodePort(port)(svc)
+				}
+				if a := cp.Create(ctx, svc, check.DryRun()); !a.Accepted() {
+					return a
+				}
+				Expect(cp.Get(ctx, "tried").Code).To(Equal(404), "the status code of a GET for a Service created in a dry run")
+				return cp.Create(ctx, svc)
+			})
+			Expect(a).To(check.BeAccepted(), "a dry-run create, and then the same create")
+		})
+
 	check.It(spec.AllocDryRunCreateKeepsNothing, "consumes no address of a small Service CIDR on repeated dry-run creates", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for range 6 {

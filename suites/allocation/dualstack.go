@@ -41,8 +41,15 @@ func belongsToOne(ctx context.Context, cp *check.ControlPlane, family corev1.IPF
 }
 
 var _ = ginkgo.Describe("dual-stack allocation", func() {
-	check.It(spec.AllocDualStackEachFamily, "allocates a dual-stack Service one cluster IP from the upper band of each Service CIDR", check.Exclusive(), check.DualStack(),
+	check.It(spec.AllocDualStackEachFamily, "allocates a dual-stack Service one cluster IP from the upper band of each Service CIDR", check.PreferExclusive(), check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
+			if !cp.Has(spec.ExhaustibleRange) {
+				for _, cidr := range cp.CIDRs() {
+					if check.BandsOf(cidr).Offset > 0 {
+						freeAddresses(ctx, cp, cidr).haveRoom()
+					}
+				}
+			}
 			for range 8 {
 				a := cp.Create(ctx, check.Service(cp.Name("dual"), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 				Expect(a).To(check.BeAccepted())

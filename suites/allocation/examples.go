@@ -2,6 +2,7 @@ package allocation
 
 import (
 	"context"
+	"maps"
 	"math/big"
 	"net/netip"
 	"slices"
@@ -60,7 +61,7 @@ var workedExamples = []workedExample{
 			spec.AllocExample16Offset, spec.AllocExample16StaticEnd, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocBandOffsetMaximum,
 		}},
 		staticStart: "10.96.0.1", start: spec.AllocExample16StaticStart,
-		rangeEnds: []spec.ID{spec.AllocExample16RangeEnd},
+		rangeEnds: []spec.ID{spec.AllocExample16RangeEnd, spec.AllocExample16Size},
 	},
 }
 
@@ -99,10 +100,13 @@ const slowFillTimeout = 30 * time.Minute
 var _ = ginkgo.Describe("worked examples", func() {
 	for i := range workedExamples {
 		e := &workedExamples[i]
-		check.It(e.start, "treats "+e.staticStart+" to "+e.staticEnd+" as the static band of "+e.cidr+", which ends at "+e.rangeEnd, check.Exclusive(),
-			check.Also(e.boundaries()...), check.OnServiceCIDR(e.cidr), e.haveBoundaries)
+		title := "treats " + e.staticStart + " to " + e.staticEnd + " as the static band of " + e.cidr + ", which ends at " + e.rangeEnd
+		if e.end == "" {
+			title = "treats " + e.staticStart + " as the first and " + e.rangeEnd + " as the last usable address of " + e.cidr
+		}
+		check.It(e.start, title, check.PreferExclusive(), check.Also(e.boundaries()...), check.OnServiceCIDR(e.cidr), e.haveBoundaries)
 	}
-	check.It(spec.AllocBandOffsetMaximum, "caps the static band of 10.96.0.0/16 at 10.96.1.0 and allocates dynamically only above it", check.Exclusive(),
+	check.It(spec.AllocBandOffsetMaximum, "allocates a sample of 10.96.0.0/16 above 10.96.1.0, partly from what an uncapped static band would cover", check.PreferExclusive(),
 		check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			beAboveStaticBand(ctx, cp, netip.MustParseAddr("10.96.1.0"))
@@ -120,22 +124,20 @@ func (e *workedExample) boundaries() []spec.ID {
 // haveBoundaries: the last address can be named, but not the one after it. Both addresses at the end of the static band can be
 // named, and a dynamic one lies above it. The Service "kubernetes" has the first address, and the one before it is none of the range.
 func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPlane) {
-	name := func(addr netip.Addr) {
-		ginkgo.GinkgoHelper()
-		a := cp.Create(ctx, check.Service(cp.Name("boundary"), check.WithClusterIP(addr.String())))
-		Expect(a).To(check.BeAccepted())
-		Expect(clusterIP(a)).To(Equal(addr))
-	}
 	end, last, start := netip.MustParseAddr(e.staticEnd), netip.MustParseAddr(e.rangeEnd), netip.MustParseAddr(e.staticStart)
 	check.Deciding(func() {
-		name(last) // before there is a dynamic Service, which could have it
+		beAllocatable(ctx, cp, last) // before there is a dynamic Service, which could have it
 		refuseAddress(ctx, cp, last.Next())
 	}, e.rangeEnds...)
 	if e.end != "" {
 		check.Deciding(func() {
-			name(end)
-			name(end.Next())
-			Expect(end.Less(clusterIP(cp.Create(ctx, check.Service("dynamic"))))).To(BeTrue(), "a dynamically allocated cluster IP is above the static band")
+			beAllocatable(ctx, cp, end)
+			beAllocatable(ctx, cp, end.Next())
+			a := cp.Create(ctx, check.Service("dynamic"))
+			if !end.Less(clusterIP(a)) {
+				freeAddresses(ctx, cp, cp.CIDR()).haveRoom() // others may have filled the dynamic band
+			}
+			Expect(end.Less(clusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the static band: %s", a)
 		}, e.end)
 	}
 	check.Deciding(func() {
@@ -156,7 +158,7 @@ func (f *fill) haveSize(n numbers) {
 // haveEnd demands the last address that is stated.
 func (f *fill) haveEnd(n numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(slices.MaxFunc(f.all(), netip.Addr.Compare)).To(Equal(netip.MustParseAddr(n.rangeEnd)), "the highest address allocated from %s", f.cidr)
+	Expect(slices.MaxFunc(slices.AppendSeq(f.all(), maps.Keys(f.before)), netip.Addr.Compare)).To(Equal(netip.MustParseAddr(n.rangeEnd)), "the highest address allocated from %s", f.cidr)
 }
 
 // haveBands demands the bands that are stated, if there are any.
@@ -168,32 +170,34 @@ func (f *fill) haveBands(n numbers) {
 	all, end := f.all(), netip.MustParseAddr(n.staticEnd)
 	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }
 	dynamic := slices.IndexFunc(all, inStatic)
-	for addr := range f.before {
-		Expect(inStatic(addr)).To(BeTrue(), "%s, which was already in use, is in the static band", addr)
-	}
-	Expect(dynamic+len(f.reserved)).To(Equal(n.dynamic), "addresses allocated or reserved before the first allocation from the static band, which ends at %s", end)
-	Expect(slices.MinFunc(all[:dynamic], netip.Addr.Compare)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
-	Expect(len(all)-dynamic+len(f.before)).To(Equal(n.offset), "addresses in the static band")
+	Expect(dynamic).To(BeNumerically(">", 0), "addresses allocated before the first one from the static band, which ends at %s", end)
+	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.before)), inStatic)
+	upper := slices.Concat(all[:dynamic], upperBefore)
+	Expect(len(upper)+len(f.reserved)).To(Equal(n.dynamic), "addresses above %s that were in use or reserved at the first allocation from the static band", end)
+	Expect(slices.MinFunc(upper, netip.Addr.Compare)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
+	Expect(len(all)+len(f.before)-len(upper)).To(Equal(n.offset), "addresses in the static band")
 }
 
-// beAboveStaticBand demands that no dynamic address lies in the static band. The sample would have one if dynamic
-// allocation used the whole range. It also demands that some lie right above the band, if a 16th of the range is more
-// than the band may have.
+// beAboveStaticBand asserts of a Service CIDR larger than a /20 that a sample stays above the static band, and reaches
+// addresses that a band of one sixteenth of the CIDR would cover.
 func beAboveStaticBand(ctx context.Context, cp *check.ControlPlane, staticEnd netip.Addr) {
 	ginkgo.GinkgoHelper()
 	size := float64(int(1) << (cp.CIDR().Addr().BitLen() - cp.CIDR().Bits()))
 	excess := size/16 - 256
-	n := check.TrialsUntil(1 / 16.0)
-	if excess > 0 {
-		n = check.TrialsUntil(excess / (size - 256))
+	// Others may have allocated much of what the sample is to reach.
+	b, limit := check.BandsOf(cp.CIDR()), check.AddressPlus(staticEnd, big.NewInt(int64(excess)))
+	below := func(addr netip.Addr) bool { return addr.Compare(limit) <= 0 }
+	for addr := range cp.AddressesInUse(ctx, cp.CIDR()) {
+		if b.InDynamic(addr) && below(addr) {
+			excess--
+		}
 	}
-	addrs := sample(ctx, cp, n)
+	if excess < 256 {
+		check.LeaveUnjudged(check.ByFreeRange, "only %.0f addresses are free between %s and %s", excess, staticEnd, limit)
+	}
+	addrs := sample(ctx, cp, check.TrialsUntil(excess/(size-256)))
 	for _, addr := range addrs {
 		Expect(staticEnd.Less(addr)).To(BeTrue(), "dynamically allocated address %s is above the static band, which ends at %s", addr, staticEnd)
 	}
-	if excess > 0 {
-		limit := check.AddressPlus(staticEnd, big.NewInt(int64(excess)))
-		below := func(addr netip.Addr) bool { return addr.Compare(limit) <= 0 }
-		Expect(slices.ContainsFunc(addrs, below)).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the static band ends, and %s, where it would end if its size were not capped", n, staticEnd, limit)
-	}
+	Expect(slices.ContainsFunc(addrs, below)).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the static band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }

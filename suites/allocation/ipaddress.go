@@ -67,12 +67,14 @@ var _ = ginkgo.Describe("IPAddress", func() {
 
 	check.It(spec.AllocIPAddressDuplicateRefused, "rejects an IPAddress for an address that a Service already uses",
 		func(ctx context.Context, cp *check.ControlPlane) {
+			needToCreateIPAddresses(ctx, cp)
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(ip, foreign()))).To(check.BeRefusedWith(409, metav1.StatusReasonAlreadyExists))
 		})
 
 	check.It(spec.AllocIPAddressName, "requires the name of an IPAddress to be an IP address in canonical form",
 		func(ctx context.Context, cp *check.ControlPlane) {
+			needToCreateIPAddresses(ctx, cp)
 			for _, name := range []string{"a", "10.96.0", "010.0.0.1", "fd00:0::1", "::ffff:10.0.0.1"} {
 				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign()), check.DryRun())
 				Expect(a).To(check.BeInvalid("metadata.name"), "name %q", name)
@@ -85,6 +87,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 
 	check.It(spec.AllocIPAddressParent, "requires an IPAddress to have a complete and immutable parentRef",
 		func(ctx context.Context, cp *check.ControlPlane) {
+			needToCreateIPAddresses(ctx, cp)
 			name := randomAddress(cp, netip.MustParsePrefix("192.0.2.0/24")).String()
 			for _, incomplete := range []func(*networkingv1.IPAddress){
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef = nil },
@@ -94,8 +97,13 @@ var _ = ginkgo.Describe("IPAddress", func() {
 				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign(), incomplete), check.DryRun())
 				Expect(a).To(check.BeInvalid(), "request body %s", ipAddress(name, foreign(), incomplete))
 			}
-			reserve(ctx, cp, name, foreign())
-			a := cp.Do(ctx, "PATCH", ipAddresses+"/"+name, "application/merge-patch+json", []byte(`{"spec":{"parentRef":{"name":"other"}}}`))
+			var options []check.RequestOption
+			if cp.Has(spec.ManageServiceCIDRs) {
+				reserve(ctx, cp, name, foreign())
+			} else {
+				name, options = cp.Arrange(ctx, check.Service("parent")).Spec.ClusterIP, append(options, check.DryRun())
+			}
+			a := cp.Do(ctx, "PATCH", ipAddresses+"/"+name, "application/merge-patch+json", []byte(`{"spec":{"parentRef":{"name":"other"}}}`), options...)
 			Expect(a).To(check.BeInvalid())
 		})
 
@@ -136,6 +144,24 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
 		})
 })
+
+// needToCreate ends the check as not tested if a cluster in use forbids even a dry-run create of a valid object. Creating
+// IPAddresses and ServiceCIDRs is often limited by RBAC or an admission policy.
+func needToCreate(ctx context.Context, cp *check.ControlPlane, path string, valid []byte) {
+	ginkgo.GinkgoHelper()
+	if cp.Has(spec.ManageServiceCIDRs) {
+		return
+	}
+	err := cp.Client().CoreV1().RESTClient().Post().AbsPath(path).Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type", plainJSON).Body(valid).Do(ctx).Error()
+	if check.Responded(err) != nil {
+		check.LeaveUnjudged("permission to write "+path, "the cluster rejects a dry-run create: %v", err)
+	}
+}
+
+func needToCreateIPAddresses(ctx context.Context, cp *check.ControlPlane) {
+	ginkgo.GinkgoHelper()
+	needToCreate(ctx, cp, ipAddresses, ipAddress("192.0.2.10", foreign()))
+}
 
 // referTo demands that the IPAddress of an address refers to the Service, and says its family and who made it.
 func referTo(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service, ip string) {

@@ -94,15 +94,9 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(slices.Min(ports)).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
 		})
 
-	check.It(spec.AllocNodePortBandOffset, "allocates all other ports of the default node port range before the 86 lowest", check.NodePorts(defaultPorts), check.Slow(), check.Timeout(slowFillTimeout),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			const size, perService = 2768 - 86, 149 // 18 Services exhaust the upper band
-			var ports []int
-			for range size / perService {
-				ports = append(ports, nodePorts(cp.Arrange(ctx, check.Service(cp.Name("upper"), manyPorts(perService))))...)
-			}
-			wholeUpperBand(ctx, cp, ports, portsFrom(30086, size))
-		})
+	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
+		check.Aside(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused, spec.AllocNodePortExhaustedOthersUnaffected, spec.AllocNodePortRefusedCreateLeaksNothing),
+		check.Slow(), check.Timeout(slowFillTimeout), fillDefaultPorts)
 
 	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"), check.Slow(),
 		func(ctx context.Context, cp *check.ControlPlane) {
@@ -194,22 +188,6 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			}
 		})
 })
-
-// wholeUpperBand demands that the ports that were handed out are the upper band. One of another band is in order if none of the upper band is free any more: on a server
-// that others use, a request that failed may have left some taken, which is a matter of other requirements.
-func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
-	ginkgo.GinkgoHelper()
-	sorted := slices.Sorted(slices.Values(ports))
-	Expect(slices.Compact(slices.Clone(sorted))).To(HaveLen(len(ports)), "distinct node ports allocated")
-	other := slices.DeleteFunc(sorted, func(port int) bool { return slices.Contains(upper, port) })
-	var free []int
-	for _, port := range upper {
-		if len(other) > 0 && !slices.Contains(ports, port) && cp.Create(ctx, check.Service(cp.Name("named"), check.Unserved(), onNodePort(port))).Accepted() {
-			free = append(free, port)
-		}
-	}
-	Expect(free).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
-}
 
 // manyPorts makes the Service one of type NodePort with n ports, none of which names its node port.
 func manyPorts(n int) check.ServiceOption {

@@ -148,5 +148,7 @@ func becomesFree(ctx context.Context, cp *check.ControlPlane, ip string, object 
 	})
 	if again {
 		cp.StaysFree(ctx, ip)
+		return
 	}
+	check.ShownFree()
 }

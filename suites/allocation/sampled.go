@@ -3,7 +3,10 @@ package allocation
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math"
 	"math/big"
+	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
@@ -26,24 +29,32 @@ const (
 	samplePorts   = 32
 	// largestSample bounds how many addresses or ports are looked at. A /16 whose bands are free takes 5,295.
 	largestSample = 6000
-	// quickSample is what is looked at unless the run asks for slow checks, where other checks have the range for themselves.
+	// quickSample is what is looked at unless the run asks for slow checks, where other checks can fill a Service CIDR.
 	quickSample = 1000
+	// sampleNames is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
+	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues a name only once, so this bounds the backlog that delays others.
+	sampleNames = 32
+	// mostHeld bounds how many statically allocated addresses the sample has to avoid.
+	mostHeld = 64
 )
 
 var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocUpperBandFirst, "allocates cluster IPs only from the upper band while Services are repeatedly created and deleted", check.OnEachServiceCIDR("10.96.0.0/24"),
-		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom), check.Long(), check.Timeout(fillTimeout),
-		check.AloneUnless(spec.ExhaustibleRange), // only there are samples large, and other checks would prolong the churn
+		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom),
+		check.Aside(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic), check.Long(), check.Timeout(fillTimeout),
+		check.AloneUnless(spec.SmallServiceCIDR), // only there are samples large, and other checks would prolong the churn
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := primaryRange(cp)
 			b := check.BandsOf(cidr)
 			free := freeAddresses(ctx, cp, cidr)
 			n := free.sampleSize()
-			if n > quickSample && cp.Has(spec.ExhaustibleRange) && !check.SlowAsked() {
+			if n > quickSample && cp.Has(spec.SmallServiceCIDR) && !check.SlowAsked() {
 				check.LeaveUnjudged(check.BySlow, "it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 			}
-			addrs := comeAndGo(ctx, cp, n, sampleClients, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
-				func(svc *corev1.Service) []netip.Addr { return []netip.Addr{clusterIP(check.Response{Service: svc})} })
+			held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.upper/8))
+			taken := cp.AddressesInUse(ctx, cidr)
+			addrs := churnAddresses(ctx, cp, n, sampleClients)
+			maps.Copy(taken, cp.AddressesInUse(ctx, cidr))
 			different := distinct(addrs)
 			check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses (%d distinct), starting with %v", len(addrs), len(different), addrs[:min(len(addrs), 8)]), cidr, different, 0)
 			check.Deciding(func() {
@@ -57,15 +68,24 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				}
 			}, spec.AllocDynamicNotNetworkOrBroadcast)
 			check.Deciding(func() {
+				for _, addr := range held {
+					Expect(slices.Contains(different, addr)).To(BeFalse(), "%s was allocated dynamically while another Service had it", addr)
+				}
+			}, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
+			bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
+			bounds.record()
+			check.Deciding(func() {
 				if slices.ContainsFunc(addrs, b.InStatic) {
 					freeAddresses(ctx, cp, cidr).haveRoom() // others may have filled the upper band meanwhile
 				}
 				for _, addr := range addrs {
 					Expect(addr).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.upper)
 				}
-			}, spec.AllocUpperBandFirst)
+			}, bounds.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
+			check.Deciding(bounds.reachStaticBand, spec.AllocBandOffsetFormula)
 			check.Deciding(func() {
-				if free.upper > int(b.DynamicCount().Int64())/2 { // or whole quarters may be taken
+				// Whole quarters may be taken. Whether all of a CIDR beyond a /16 is used is a requirement of its own.
+				if lastNameable(b).IsValid() && free.upper > int(b.DynamicCount().Int64())/2 {
 					beSpread(cidr, addrs)
 				}
 				beInNoOrder(addrs[:check.OrderedBy()])
@@ -73,16 +93,18 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		})
 
 	check.It(spec.AllocNodePortUpperBandFirst, "allocates node ports only from the upper band while Services are repeatedly created and deleted", check.Also(spec.AllocNodePortRandom), check.Long(),
-		check.Timeout(fillTimeout),
+		check.Aside(spec.AllocNodePortBandOffset), check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
 			lower := check.NodePortBand(first, last)
 			if lower == 0 {
 				check.DoesNotBind("the node port range %d-%d is too small to be split into bands", first, last)
 			}
+			taken := map[int]bool{}
 			room := func() freeNumbers {
 				free := freeNumbers{what: fmt.Sprintf("node port range %d-%d", first, last), lower: lower, upper: last - first + 1 - lower}
 				for port := range cp.NodePortsInUse(ctx) {
+					taken[int(port)] = true
 					switch i := int(port) - first; {
 					case i < 0 || int(port) > last:
 					case i < lower:
@@ -97,14 +119,17 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			ports := comeAndGo(ctx, cp, free.sampleSize(), 1, func() *corev1.Service {
 				return check.Service(cp.Name("sample"), check.Unserved(), manyPorts(samplePorts))
 			}, nodePorts)
-			inLower := func(port int) bool { return port < first+lower }
+			after := room()
+			bounds := portSample(free.what, first, last, ports, slices.Collect(maps.Keys(taken)))
+			bounds.record()
 			check.Deciding(func() {
-				if slices.ContainsFunc(ports, inLower) {
-					room().haveRoom()
+				if slices.Min(ports) < first+lower {
+					after.haveRoom()
 				}
 				Expect(slices.Min(ports)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 					len(ports), free.lower, free.upper)
-			}, spec.AllocNodePortUpperBandFirst)
+			}, bounds.aboutStaticBand(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
+			check.Deciding(bounds.reachStaticBand, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				head := slices.Clone(ports[:check.OrderedBy()])
 				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were allocated in ascending order: %v", head)
@@ -118,7 +143,15 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := primaryRange(cp)
 			b := check.BandsOf(cidr)
-			for _, addr := range []netip.Addr{b.StaticLast, b.DynamicFirst, lastNameable(b)} {
+			used := cp.AddressesInUse(ctx, cidr)
+			static, dynamic := b.StaticLast, b.DynamicFirst // or the free addresses nearest to them
+			for used[static] && b.InStatic(static.Prev()) {
+				static = static.Prev()
+			}
+			for used[dynamic] && b.InDynamic(dynamic.Next()) {
+				dynamic = dynamic.Next()
+			}
+			for _, addr := range slices.Compact([]netip.Addr{static, dynamic, lastNameable(b)}) {
 				if !addr.IsValid() {
 					continue
 				}
@@ -129,7 +162,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 					continue
 				}
 				nameable := spec.AllocStaticUpperBand
-				if addr == b.StaticLast {
+				if b.InStatic(addr) {
 					nameable = spec.AllocStaticWholeLowerBand
 				}
 				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
@@ -206,10 +239,10 @@ func freeAddresses(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 	if b.Offset == 0 {
 		check.DoesNotBind("the Service CIDR %s is too small to be split into bands", cidr)
 	}
-	if !b.Usable.IsInt64() {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "Service CIDR %s is too large to verify its bands by sampling", cidr)
+	free := freeNumbers{what: "Service CIDR " + cidr.String(), lower: b.Offset, upper: math.MaxInt32}
+	if b.DynamicCount().Cmp(big.NewInt(math.MaxInt32)) < 0 { // more makes no difference to a sample
+		free.upper = int(b.DynamicCount().Int64())
 	}
-	free := freeNumbers{what: "Service CIDR " + cidr.String(), lower: b.Offset, upper: int(b.DynamicCount().Int64())}
 	for addr := range cp.AddressesInUse(ctx, cidr) {
 		switch {
 		case b.InStatic(addr):
@@ -229,18 +262,36 @@ func (f freeNumbers) haveRoom() {
 	}
 }
 
-// sampleSize is how many have to be handed out until one of the lower band is among them, if there are no bands.
+// sampleSize is how many have to be handed out until one of the lower band is among them, if there are no bands. Beyond a /16
+// that takes too long, and the bounds of the band offset are wider.
 func (f freeNumbers) sampleSize() int {
 	ginkgo.GinkgoHelper()
 	f.haveRoom()
 	if f.lower <= 0 {
 		check.LeaveUnjudged(check.ByFreeRange, "the static band of the %s is full", f.what)
 	}
-	n := check.TrialsUntil(float64(f.lower) / float64(f.lower+f.upper))
-	if n > largestSample {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /16", "the %s has %d free values in its static band and %d in its dynamic band, so the sample would need %d allocations", f.what, f.lower, f.upper, n)
+	n := check.TrialsUntil(float64(f.lower) / (float64(f.lower) + float64(f.upper)))
+	return max(min(n, largestSample), check.OrderedBy())
+}
+
+// holdUpperAddresses requests up to n random addresses of the upper band, and returns those that it got.
+func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (held []netip.Addr) {
+	ginkgo.GinkgoHelper()
+	for range n {
+		addr := randomAddress(cp, cp.CIDR())
+		if clusterIP(cp.Create(ctx, check.Service(cp.Name("held"), check.Unserved(), check.WithClusterIP(addr.String())))) == addr {
+			held = append(held, addr)
+		}
 	}
-	return max(n, check.OrderedBy())
+	return held
+}
+
+// churnAddresses is comeAndGo for cluster IPs. Dry runs cannot replace it: kube-apiserver returns the network address for them
+// (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
+func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
+	ginkgo.GinkgoHelper()
+	return comeAndGo(ctx, cp, n, clients, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
+		func(svc *corev1.Service) []netip.Addr { return []netip.Addr{clusterIP(check.Response{Service: svc})} })
 }
 
 // comeAndGo creates Services and deletes each at once, until at least n addresses or ports were handed out. The first of them, as many as tell an
@@ -249,9 +300,18 @@ func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients in
 	ginkgo.GinkgoHelper()
 	var mu sync.Mutex
 	var all []T
-	once := func() bool {
-		svc := service()
+	names := make([][]string, clients) // of deleted Services, the oldest first
+	once := func(client int) bool {
+		svc, own := service(), &names[client]
+		if len(*own) == sampleNames {
+			svc.Name, *own = (*own)[0], (*own)[1:]
+		}
 		a := cp.Create(ctx, svc)
+		if a.Code == http.StatusConflict { // a controller's finalizer still holds the previous one
+			svc = service()
+			a = cp.Create(ctx, svc)
+		}
+		*own = append(*own, svc.Name)
 		Expect(a).To(check.BeAccepted())
 		mu.Lock()
 		all = append(all, of(a.Service)...)
@@ -261,12 +321,12 @@ func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients in
 		return !enough
 	}
 	for len(all) < check.OrderedBy() {
-		once()
+		once(0)
 	}
 	var stop atomic.Bool
-	check.Concurrently(clients, func(int) {
+	check.Concurrently(clients, func(client int) {
 		defer stop.Store(true)
-		for !stop.Load() && once() {
+		for !stop.Load() && once(client) {
 		}
 	})
 	return all

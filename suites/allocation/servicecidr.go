@@ -292,6 +292,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocServiceCIDRValidation, "requires spec.cidrs of a ServiceCIDR to be one canonical CIDR or one of each IP family",
 		func(ctx context.Context, cp *check.ControlPlane) {
+			needToCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), "10.97.0.0/24", "fd00::/112"))
 			for _, cidrs := range [][]string{
 				{}, {""}, {"10.97.0.0"}, {"10.97.0.1/24"}, {"010.97.0.0/24"}, {"FD00::/112"}, {"10.97.0.0/33"},
 				{"10.97.0.0/24", "10.98.0.0/24"}, {"10.97.0.0/24", "fd00::/112", "10.98.0.0/24"},

@@ -2,9 +2,11 @@ package allocation
 
 import (
 	"context"
+	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -39,7 +41,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 					cp := servers[i%2]
 					answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
 				})
-				Expect(winners(answers)).To(HaveLen(1), "Services created with cluster IP %s", ip)
+				Expect(oneWon(answers, check.BeRefused()).Spec.ClusterIP).To(Equal(ip))
 			}
 		})
 
@@ -53,7 +55,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 				answers[i] = cp.Create(ctx, check.Service(cp.Name("full")))
 			})
 			owner := map[string]string{}
-			for _, svc := range winners(answers) {
+			for _, svc := range createdThroughBoth(answers) {
 				ip := svc.Spec.ClusterIP
 				Expect(ip).NotTo(BeEmpty(), "the cluster IP of %s", svc.Name)
 				Expect(owner[ip]).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
@@ -98,7 +100,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 				answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), manyPorts(2)))
 			})
 			owner := map[int]string{}
-			for _, svc := range winners(answers) {
+			for _, svc := range createdThroughBoth(answers) {
 				for _, port := range nodePorts(svc) {
 					Expect(owner[port]).To(BeEmpty(), "node port %d belongs to %s and to %s", port, owner[port], svc.Name)
 					owner[port] = svc.Name
@@ -122,6 +124,22 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			check.Record("Services created while the second API server was starting", "%d", len(services))
 		})
 })
+
+// createdThroughBoth returns the Services of creates that went to two API servers in turn, with room for all of them. A create
+// may lose a race, but the Services show a shared record only if each server accepted most of its requests.
+func createdThroughBoth(answers []check.Response) []*corev1.Service {
+	ginkgo.GinkgoHelper()
+	var through [2][]check.Response
+	for i, a := range answers {
+		through[i%2] = append(through[i%2], a)
+	}
+	for server, sent := range through {
+		if i := slices.IndexFunc(sent, func(a check.Response) bool { return !a.Accepted() }); i >= 0 {
+			Expect(len(winners(sent))).To(BeNumerically(">", len(sent)/2), "of %d concurrent creates, those that API server %d accepted; the first rejection: %s", len(sent), server+1, sent[i])
+		}
+	}
+	return winners(answers)
+}
 
 // shared is a range with 61 addresses besides that of the Service "kubernetes".
 const shared = "10.96.0.0/26"

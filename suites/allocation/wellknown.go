@@ -6,10 +6,12 @@ import (
 	"math/big"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -26,12 +28,39 @@ func dnsService(cp *check.ControlPlane) *corev1.Service {
 }
 
 func tenthAddress(cp *check.ControlPlane) string {
-	return check.AddressPlus(cp.CIDR().Addr(), big.NewInt(10)).String()
+	return check.AddressPlus(primaryRange(cp).Addr(), big.NewInt(10)).String()
+}
+
+// needTenthAddress ends the check as not tested unless the tenth address is free.
+func needTenthAddress(ctx context.Context, cp *check.ControlPlane) {
+	ginkgo.GinkgoHelper()
+	if owner := tenthOwner(ctx, cp); owner != "" {
+		check.LeaveUnjudged(check.ByFreeRange, "Service %s uses %s", owner, tenthAddress(cp))
+	}
+}
+
+// tenthOwner is the Service that has the tenth address, as "namespace/name", or "".
+func tenthOwner(ctx context.Context, cp *check.ControlPlane) string {
+	ginkgo.GinkgoHelper()
+	tenth := netip.MustParseAddr(tenthAddress(cp))
+	if !cp.CIDR().Contains(tenth) {
+		check.LeaveUnjudged(check.ByAnotherRange+" of at least a /28", "Service CIDR %s has no tenth address", cp.CIDR())
+	}
+	return cp.AddressOwners(ctx, cp.CIDR())[tenth]
+}
+
+// assignTenthAddress asserts that an ordinary Service in a new namespace gets the tenth address on request.
+func assignTenthAddress(ctx context.Context, cp *check.ControlPlane) {
+	ginkgo.GinkgoHelper()
+	a := cp.Create(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
+	Expect(a).To(check.BeAccepted())
+	Expect(a.Service.Spec.ClusterIP).To(Equal(tenthAddress(cp)))
 }
 
 var _ = ginkgo.Describe("well-known addresses", func() {
 	check.It(spec.AllocDNSManifest, "creates the cluster DNS Service with clusterIP 10.96.0.10 as its manifest specifies", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
+			needTenthAddress(ctx, cp)
 			sent := dnsService(cp)
 			a := cp.Create(ctx, sent)
 			Expect(a).To(check.BeAccepted())
@@ -43,25 +72,39 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			Expect(got.Labels).To(Equal(sent.Labels))
 		})
 
-	check.It(spec.AllocDNSAddressNotReserved, "keeps the tenth address free for the DNS Service while dynamic allocation fills the upper band", check.Exclusive(),
+	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address on request to an ordinary Service after dynamic allocation has filled the upper band", check.Exclusive(),
 		check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			b := check.BandsOf(cp.CIDR())
-			for range b.DynamicCount().Int64() {
+			needTenthAddress(ctx, cp)
+			for range freeAddresses(ctx, cp, cp.CIDR()).upper {
 				cp.Arrange(ctx, check.Service(cp.Name("earlier")))
 			}
-			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeAccepted())
+			assignTenthAddress(ctx, cp)
 		})
 
-	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.Exclusive(), check.OnEachServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := cp.Create(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
-			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.ClusterIP).To(Equal(tenthAddress(cp)))
+			// A disposable cluster frees the address only of a DNS Service in kube-system. An owner elsewhere shows that it is not reserved.
+			if owner := tenthOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
+				check.Record(tenthAddress(cp), "already allocated to %s", owner)
+				check.Asserted()
+				return
+			}
+			needTenthAddress(ctx, cp)
+			assignTenthAddress(ctx, cp)
+		})
+
+	check.It(spec.AllocDNSAddressConflict, "rejects a DNS Service that requests the statically assigned clusterIP of another Service",
+		func(ctx context.Context, cp *check.ControlPlane) {
+			dns := dnsService(cp)
+			dns.Spec.ClusterIP = createOnChosen(ctx, cp, primaryRange(cp), check.InNamespace(cp.NewNamespace(ctx))).Spec.ClusterIP
+			Expect(cp.Create(ctx, dns)).To(check.BeRefused())
+			Expect(cp.Get(ctx, dns.Name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
 		})
 
 	check.It(spec.AllocDNSAddressConflict, "rejects the DNS Service when another Service already uses its clusterIP", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
+			needTenthAddress(ctx, cp)
 			cp.Arrange(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeRefused())
 			Expect(cp.Get(ctx, "kube-dns").Code).To(Equal(404), "the status code of a GET for the rejected Service")

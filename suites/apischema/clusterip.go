@@ -87,9 +87,11 @@ func clusterIPObstacle(ctx context.Context, cp *check.ControlPlane, ip string) s
 // clusterIPFreed demands that an address is free that a Service held. object is that which stood for it while it did.
 func clusterIPFreed(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
 	ginkgo.GinkgoHelper()
+	check.Asserted()
 	var obstacle string
 	for range 2 { // the object may go between the refusal and the look at it
 		if obstacle = clusterIPObstacle(ctx, cp, ip); obstacle == "" {
+			check.ShownFree()
 			return
 		}
 		if cp.TakenAgain(ctx, ip, object) {

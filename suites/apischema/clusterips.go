@@ -74,7 +74,13 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsFromClusterIP, "initializes clusterIPs from the requested clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIPs).To(Equal([]string{ip}))
+		Expect(a.Service.Spec.ClusterIPs).To(Equal([]string{ip}), "in the response")
+		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(Equal([]string{ip}), "as stored")
+		// Allocation also fills in clusterIPs. None is not allocated, so only the initialization can put it there.
+		if cp.Claims(spec.FeatureHeadlessService) {
+			cp.Arrange(ctx, check.Service("headless", check.Headless()))
+			Expect(typeStored(ctx, cp, "headless").Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
+		}
 	})
 
 	check.It(spec.APIClusterIPsFirst, "rejects clusterIPs whose first entry does not match clusterIP", func(ctx context.Context, cp *check.ControlPlane) {

@@ -181,7 +181,11 @@ var _ = ginkgo.Describe("a change of the type", func() {
 			if from == to {
 				text = fmt.Sprintf("keeps the fields and allocations of a Service on a patch that leaves its type %s", from)
 			}
-			check.It(spec.APITypeChange, text, check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
+			var aside []spec.ID
+			if to == corev1.ServiceTypeExternalName && from != to { // only this change releases the cluster IP
+				aside = append(aside, spec.AllocFreedStaysFree)
+			}
+			check.It(spec.APITypeChange, text, check.Aside(aside...), func(ctx context.Context, cp *check.ControlPlane) {
 				before := cp.Arrange(ctx, typeChangeService("a", from))
 				typeChangeDemandFields(cp, before, from)
 				object := cp.AddressObject(ctx, before.Spec.ClusterIP)

@@ -65,7 +65,7 @@ var addressWrongs = []addressWrong{
 		spec.AllocExample16Size), offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
 	ofAddresses(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
 		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
-		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper), offsetOf(noOffset)),
+		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum), offsetOf(noOffset)),
 
 	// Which band is used.
 	ofAddresses(rulebook.Fault("lower-band-first", "Dynamic allocation uses the static band before the dynamic band.",
@@ -186,6 +186,8 @@ var addressWrongs = []addressWrong{
 var portWrongs = []portWrong{
 	ofPorts(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
 		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), offsetOf(noOffset)),
+	ofPorts(rulebook.Fault("node-port-band-too-large", "The static band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
+		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
 	ofPorts(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the static band before the dynamic band.",
 		spec.AllocNodePortUpperBandFirst), lowerFirst),
 	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the dynamic band is full.",

@@ -373,6 +373,17 @@ func (a *addresses) anyFull(family corev1.IPFamily) bool {
 
 // What can be wrong with the ranges.
 var addressFaults = []wrong{
+	{rulebook.Fault("tenth-address-for-dns-only", "Only a Service named kube-dns can request 10.96.0.10.",
+		spec.AllocDNSAddressNotReserved, spec.AllocStaticWholeLowerBand), func(b *book) {
+		clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
+			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
+				if chosen == "10.96.0.10" && svc.Name != "kube-dns" {
+					return "", refuseClusterIP(svc, "failed to allocate IP %s: it is reserved for DNS", chosen)
+				}
+				return right(t, svc, family, chosen)
+			}
+		})
+	}},
 	{rulebook.Fault("chosen-both-refused", "Creating a dual-stack Service that requests both cluster IPs fails as if they were already allocated.",
 		spec.APIClusterIPsChosen, spec.AllocStaticExact), chosenBoth},
 	{rulebook.Fault("service-cidr-ipv6-poison", "One oversized IPv6 Service CIDR breaks allocation from all IPv6 Service CIDRs.",

@@ -1,0 +1,95 @@
+package allocation
+
+import (
+	"context"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// portsPerService lets 18 Services exhaust the upper band of the default node port range.
+const portsPerService = 149
+
+// fillDefaultPorts tests with one fill everything that needs an exhausted node port range, so that a cluster with the default
+// range can show it. Other Services may have ports, and earlier requests may have leaked some that are released at any time.
+func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
+	used := cp.NodePortsInUse(ctx)
+	free := func(ports []int) []int { return slices.DeleteFunc(ports, func(p int) bool { return used[int32(p)] }) }
+	lower, upper := free(portsFrom(30000, 86)), free(portsFrom(30086, 2768-86))
+	needing := func(n int) *corev1.Service { return check.Service(cp.Name("fill"), check.Unserved(), manyPorts(n)) }
+
+	var ports []int
+	for part := range slices.Chunk(upper, portsPerService) {
+		ports = append(ports, nodePorts(cp.Arrange(ctx, needing(len(part))))...)
+	}
+	wholeUpperBand(ctx, cp, ports, upper)
+
+	// One port at a time, so that no rejected create has anything to release.
+	var last, late *corev1.Service
+	var refusal check.Response
+	for range len(lower) + 1 {
+		late = needing(1)
+		if refusal = cp.Create(ctx, late); !refusal.Accepted() {
+			break
+		}
+		last, ports = refusal.Service, append(ports, nodePorts(refusal.Service)...)
+	}
+	check.Deciding(func() {
+		Expect(last).NotTo(BeNil(), "a node port is allocated after the upper band is exhausted: %s", refusal)
+		for _, port := range lower {
+			if slices.Contains(ports, port) || refusal.Accepted() {
+				continue
+			}
+			if a := cp.Create(ctx, check.Service("skipped", check.Unserved(), onNodePort(port))); a.Accepted() { // otherwise it has leaked
+				Expect(cp.Delete(ctx, "skipped")).To(check.BeAccepted())
+				Expect(cp.Create(ctx, needing(1))).To(check.BeAccepted(), "node port %d is free", port)
+			}
+		}
+	}, spec.AllocNodePortLowerBandAfterUpper)
+	check.Deciding(func() {
+		Expect(refusal).To(check.BeExhausted())
+		Expect(cp.Get(ctx, late.Name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
+	}, spec.AllocNodePortExhaustedRefused)
+	check.Deciding(func() {
+		Expect(cp.Create(ctx, check.Service("plain", check.Unserved()))).To(check.BeAccepted())
+	}, spec.AllocNodePortExhaustedOthersUnaffected)
+
+	allocateAgain := func(what string) {
+		ginkgo.GinkgoHelper()
+		check.Converge(ctx, what, reuse, func(g Gomega) {
+			a := cp.Create(ctx, needing(1))
+			g.Expect(a).To(check.BeAccepted())
+			last = a.Service
+		})
+	}
+	check.Deciding(func() {
+		Expect(cp.Delete(ctx, last.Name)).To(check.BeAccepted())
+		allocateAgain("reuse of the only free node port")
+		Expect(cp.Delete(ctx, last.Name)).To(check.BeAccepted())
+	}, spec.AllocNodePortExhaustedRefused)
+	check.Deciding(func() {
+		Expect(cp.Create(ctx, needing(portsPerService))).To(check.BeExhausted())
+		allocateAgain("allocation of the only free node port after a create that needed more")
+	}, spec.AllocNodePortRefusedCreateLeaksNothing)
+}
+
+// wholeUpperBand demands that the ports that were handed out are the upper band. One of another band is in order if none of the upper band is free any more: on a server
+// that others use, a request that failed may have left some taken, which is a matter of other requirements.
+func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
+	ginkgo.GinkgoHelper()
+	sorted := slices.Sorted(slices.Values(ports))
+	Expect(slices.Compact(slices.Clone(sorted))).To(HaveLen(len(ports)), "distinct node ports allocated")
+	other := slices.DeleteFunc(sorted, func(port int) bool { return slices.Contains(upper, port) })
+	var free []int
+	for _, port := range upper {
+		if len(other) > 0 && !slices.Contains(ports, port) && cp.Create(ctx, check.Service(cp.Name("named"), check.Unserved(), onNodePort(port))).Accepted() {
+			free = append(free, port)
+		}
+	}
+	Expect(free).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
+}

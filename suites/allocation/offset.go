@@ -1,0 +1,140 @@
+package allocation
+
+import (
+	"math"
+	"math/big"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// smallestBand is the lower limit in the band offset formulas.
+const smallestBand = 16
+
+// bandSample bounds the band offset of a range that cannot be filled. Cluster IPs and node ports are given as positions,
+// which count from 0 at the first usable value. The positions of an IPv6 CIDR do not fit an int.
+type bandSample struct {
+	what      string
+	size      float64   // the number of usable values
+	offset    float64   // according to the formula
+	allocated []float64 // dynamically, starting with those of a single client
+	taken     []float64 // by other Services, at the start or the end of the sample
+}
+
+// addressSample converts the addresses of a Service CIDR to a bandSample.
+func addressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample {
+	b := check.BandsOf(cidr)
+	first := new(big.Int).SetBytes(b.First.AsSlice())
+	positions := func(addrs []netip.Addr) []float64 {
+		all := make([]float64, len(addrs))
+		for i, addr := range addrs {
+			n := new(big.Int).SetBytes(addr.AsSlice())
+			all[i], _ = n.Sub(n, first).Float64()
+		}
+		return all
+	}
+	size, _ := b.Usable.Float64()
+	return &bandSample{"Service CIDR " + cidr.String(), size, float64(b.Offset), positions(allocated), positions(taken)}
+}
+
+// portSample converts the ports of a node port range to a bandSample.
+func portSample(what string, first, last int, allocated, taken []int) *bandSample {
+	positions := func(ports []int) []float64 {
+		all := make([]float64, len(ports))
+		for i, port := range ports {
+			all[i] = float64(port - first)
+		}
+		return all
+	}
+	return &bandSample{what, float64(last - first + 1), float64(check.NodePortBand(first, last)), positions(allocated), positions(taken)}
+}
+
+// atMost is the upper bound of the band offset: the lowest allocated value is not in the static band.
+func (s *bandSample) atMost() float64 { return slices.Min(s.allocated) }
+
+// gap is the longest run of free values at the start of the dynamic band that the sample skips with this probability.
+func (s *bandSample) gap(probability float64) float64 {
+	return math.Floor(check.ShareMissed(len(s.allocated), probability) * (s.size - s.offset))
+}
+
+// freeBelowLowest counts the free values from a position up to the lowest allocated one.
+func (s *bandSample) freeBelowLowest(from float64) float64 {
+	lowest := s.atMost()
+	free := lowest - from
+	for _, p := range s.taken {
+		if p >= from && p < lowest {
+			free--
+		}
+	}
+	return free
+}
+
+// atLeast is the lower bound of the band offset. It is wrong with at most this probability if allocation is uniform.
+func (s *bandSample) atLeast(probability float64) float64 {
+	bound := s.atMost() - s.gap(probability)
+	for _, p := range slices.Backward(slices.Sorted(slices.Values(s.taken))) {
+		if p >= bound-1 && p < s.atMost() {
+			bound--
+		}
+	}
+	return max(0, bound)
+}
+
+// looksUniform reports whether the sample has no fixed order and reaches every quarter of the dynamic band. An allocator
+// need not be random, and only a random one is bound to come near the start of the band.
+func (s *bandSample) looksUniform() bool {
+	var reached [4]bool
+	for _, p := range s.allocated {
+		if p >= s.offset {
+			reached[min(3, int(4*(p-s.offset)/(s.size-s.offset)))] = true
+		}
+	}
+	head := slices.Clone(s.allocated[:check.OrderedBy()])
+	ascending := slices.IsSorted(head)
+	slices.Reverse(head)
+	return !slices.Contains(reached[:], false) && !ascending && !slices.IsSorted(head)
+}
+
+// record adds the bounds to the evidence.
+func (s *bandSample) record() {
+	const name = "band offset"
+	if !s.looksUniform() {
+		check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and no lower bound because they are not uniformly random",
+			s.offset, s.what, len(s.allocated), s.atMost())
+		return
+	}
+	check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and at least %.0f with 99%% confidence (at least %.0f with an error probability of %g)",
+		s.offset, s.what, len(s.allocated), s.atMost(), s.atLeast(0.01), s.atLeast(check.FalseAlarm), check.FalseAlarm)
+}
+
+// aboutStaticBand returns the requirements that are decided by whether the sample stays out of the static band. A sample
+// that never leaves that band shows the wrong order of the bands, and nothing about their size. minimum are the
+// requirements on the smallest size.
+func (s *bandSample) aboutStaticBand(order, size spec.ID, minimum ...spec.ID) []spec.ID {
+	switch lowest := s.atMost(); {
+	case slices.Max(s.allocated) < s.offset:
+		return []spec.ID{order}
+	case lowest >= smallestBand && lowest < s.offset:
+		return []spec.ID{order, size}
+	}
+	return append([]spec.ID{order, size}, minimum...)
+}
+
+// reachStaticBand asserts that a uniform sample comes as near to the static band as it must if that band is no larger than
+// the formula says.
+func (s *bandSample) reachStaticBand() {
+	ginkgo.GinkgoHelper()
+	if !s.looksUniform() {
+		return
+	}
+	// Other clients may have held a few of the skipped values in between.
+	allowed := s.gap(check.FalseAlarm) + sampleClients
+	Expect(s.freeBelowLowest(s.offset)).To(BeNumerically("<=", allowed),
+		"free values at the start of the dynamic band of the %s that %d random allocations all skipped: the band offset should be %.0f, but appears to be about %.0f",
+		s.what, len(s.allocated), s.offset, s.atMost())
+}
