@@ -87,7 +87,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if n.account(&s); len(s.cases) == 0 && len(cases) > 0 {
 		return all
 	}
-	within = Bounded(n.Patiently(within))
+	within = n.unlessKnownToFail(Bounded(n.Patiently(within)))
 	outcomes, failed, held := n.await(ctx, what, within, s.cases)
 	n.noteProbes(what, within, cases, failed, outcomes)
 	var elsewhere []int
@@ -107,6 +107,20 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		n.account(&rest)
 	}
 	return all
+}
+
+// unlessKnownToFail shortens a wait that is known to be in vain: that of a check which kube-proxy is expected to fail,
+// once its set-up works. Such a check has one requirement, so a wait that is too short accuses no other.
+func (n *Network) unlessKnownToFail(within time.Duration) time.Duration {
+	shorten := false
+	note(func(l *ledger) {
+		d := current.declared
+		shorten = l.pastSetUp && len(d.Requirements) == 1 && slices.Contains(setup.ExpectedToFail, d.Name)
+	})
+	if shorten && within == n.Patiently(ConvergenceBound) && n.what.Has(spec.KubeProxy) {
+		return within / 4
+	}
+	return within
 }
 
 // credit records that a case has held.
