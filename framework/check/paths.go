@@ -259,6 +259,7 @@ func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
 // SourceIP returns the address that a client is seen from if nothing translates it. The pod must answer on BackendPort.
 func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
+	n.sendable([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
 	if known := AddressOf(n.what.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known
 	}

@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			list("two endpoints are added and one removed", pods[2], pods[0])
 		})
 
-	check.It(spec.ProxyEndpointAdded, "sends external IP and load balancer IP traffic to added endpoints and none to removed ones",
+	check.It(spec.ProxyEndpointAdded, "sends external IP and load balancer IP traffic to added endpoints and none to removed ones", check.Needs(spec.RoutedClient),
 		check.Also(spec.ProxyEndpointRemoved, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))

@@ -30,7 +30,7 @@ func throughEach(net *check.Network, addresses []netip.Addr, want check.Want) []
 }
 
 var _ = ginkgo.Describe("a load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerReachable, "routes traffic for each load balancer IP to the Service's endpoints from every node",
+	check.It(spec.ProxyLoadBalancerReachable, "routes traffic for each load balancer IP to the Service's endpoints from every node", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced()))
@@ -39,7 +39,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Expect(ctx, "load balancer ingress addresses are set", throughEach(net, addresses, check.AnsweredByEach(all...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerReachable, "routes a load balancer IP to the Service whose status currently lists it", check.Long(),
+	check.It(spec.ProxyLoadBalancerReachable, "routes a load balancer IP to the Service whose status currently lists it", check.Needs(spec.RoutedClient), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one, two := net.Backends(ctx, "one", net.Node(0), net.Node(1)), net.Backends(ctx, "two", net.Node(0), net.Node(1))
 			first, second := net.Expose(ctx, exposed("one", balanced())), net.Expose(ctx, exposed("two", balanced()))
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				throughEach(net, b, check.AnsweredByEach(one...)), throughEach(net, a, check.AnsweredByEach(two...))...)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerClientAddressAltered, "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster",
+	check.It(spec.ProxyLoadBalancerClientAddressAltered, "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced()))
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Expect(ctx, "a load balancer IP is set", cases...)
 		})
 
-	check.It(spec.ProxyLoadBalancerWithoutNodePorts, "serves a load balancer IP when allocateLoadBalancerNodePorts is false",
+	check.It(spec.ProxyLoadBalancerWithoutNodePorts, "serves a load balancer IP when allocateLoadBalancerNodePorts is false", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			cluster := net.Expose(ctx, exposed("cluster", selecting("app"), balanced(), withoutNodePorts()))
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				calls(check.Outside(net.Node(1)), b, onlyBy(len(all), second...)))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP",
+	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "apart"}, Ports: []candidate.PodPort{
@@ -119,7 +119,7 @@ func notBy(pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("ipMode", func() {
-	check.It(spec.ProxyLoadBalancerIPModeVIP, "serves a load balancer IP with ipMode VIP on every node",
+	check.It(spec.ProxyLoadBalancerIPModeVIP, "serves a load balancer IP with ipMode VIP on every node", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced()))
@@ -161,7 +161,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 				arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerIPModeProxy, "applies an update of a load balancer IP's ipMode from VIP to Proxy and back", check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP),
+	check.It(spec.ProxyLoadBalancerIPModeProxy, "applies an update of a load balancer IP's ipMode from VIP to Proxy and back", check.Needs(spec.RoutedClient), check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			client := net.ClientPod(ctx, net.Node(2))

@@ -66,7 +66,7 @@ var _ = ginkgo.Describe("a Service", func() {
 			net.Expect(ctx, "another Service reuses its cluster IP", paths(exactlyBy(4, next...))...)
 		})
 
-	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Long(),
+	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Needs(spec.RoutedClient), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			held := check.With(func(s *corev1.Service) { s.Finalizers = []string{keeping, keeping + "-longer"} })

@@ -24,7 +24,7 @@ func beside(name string, options ...check.ServiceOption) *corev1.Service {
 }
 
 var _ = ginkgo.Describe("two Services on different ports of one external IP", func() {
-	check.It(spec.ProxyExternalIPShared, "keeps the policies, endpoints and deletion of two Services on one external IP independent", check.Long(),
+	check.It(spec.ProxyExternalIPShared, "keeps the policies, endpoints and deletion of two Services on one external IP independent", check.Needs(spec.RoutedClient), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("two Services on different ports of one external IP", fu
 })
 
 var _ = ginkgo.Describe("two Services on different ports of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", check.Long(),
+	check.It(spec.ProxyLoadBalancerAddressShared, "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", check.Needs(spec.RoutedClient), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
@@ -177,7 +177,7 @@ func otherFamilyThan(a netip.Addr) netip.Addr {
 }
 
 var _ = ginkgo.Describe("an ingress address of another family", func() {
-	check.It(spec.ProxyLoadBalancerOtherFamily, "keeps serving Services when one has a load balancer IP of the other IP family",
+	check.It(spec.ProxyLoadBalancerOtherFamily, "keeps serving Services when one has a load balancer IP of the other IP family", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			ingress := net.ExternalAddress()
@@ -195,7 +195,7 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 })
 
 var _ = ginkgo.Describe("an external IP of another family", func() {
-	check.It(spec.ProxyExternalIPOtherFamily, "keeps serving Services when one has an external IP of the other IP family",
+	check.It(spec.ProxyExternalIPOtherFamily, "keeps serving Services when one has an external IP of the other IP family", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()

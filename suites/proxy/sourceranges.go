@@ -50,7 +50,7 @@ func turnedAway() check.Want {
 }
 
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
-	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Long(),
+	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			inside := net.ClientPod(ctx, net.Node(2))
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, each), untouched)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerSourceRanges, "enforces loadBalancerSourceRanges with externalTrafficPolicy Local",
+	check.It(spec.ProxyLoadBalancerSourceRanges, "enforces loadBalancerSourceRanges with externalTrafficPolicy Local", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			clients, own := neighbours(ctx, net, net.Node(0), all[0])
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				calls(clients[0], a, check.AnsweredByEach(first...)), calls(clients[1], a, turnedAway())...)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR",
+	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			clients, own := neighbours(ctx, net, net.Node(0), all[0])
