@@ -8,6 +8,8 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -20,6 +22,13 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	own := cp.ownNodePorts()
 	var free, tried []int32
 	var refusal Response
+	if !claimed(spec.FeatureDryRun) { // the stored Services then tell which ports are free
+		used := cp.NodePortsInUse(ctx)
+		if free = slices.DeleteFunc(slices.Clone(own), func(port int32) bool { return used[port] }); len(free) < n {
+			Abort("only %d of the node ports that this check may request are free, but it needs %d", len(free), n)
+		}
+		return free[:n]
+	}
 	for _, port := range own {
 		if len(free) == n {
 			break

@@ -57,7 +57,11 @@ func statusAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...stri
 
 var _ = ginkgo.Describe("conditions", func() {
 	check.It(spec.APIStatusConditions, "stores status.conditions as they were written", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), typeLoadBalancer()} {
+		types := []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP)}
+		if cp.Claims(spec.FeatureLoadBalancer) {
+			types = append(types, typeLoadBalancer())
+		}
+		for _, o := range types {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("service"), o))
 			svc.Status.Conditions = []metav1.Condition{
 				{Type: "example.com/Ready", Status: metav1.ConditionFalse, Reason: "NoCapacity", Message: "wait", ObservedGeneration: 3,

@@ -275,6 +275,9 @@ var _ = ginkgo.Describe("a change of the type", func() {
 			corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort, corev1.ServiceTypeClusterIP,
 			corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeClusterIP,
 		} {
+			if typ == corev1.ServiceTypeLoadBalancer && !cp.Claims(spec.FeatureLoadBalancer) {
+				continue
+			}
 			a := cp.MergePatch(ctx, "a", typeChangePatch(was, typ, ""))
 			Expect(a).To(check.BeAccepted(), "from %s to %s", was, typ)
 			Expect(a.Service.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "from %s to %s", was, typ)
