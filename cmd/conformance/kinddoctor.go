@@ -22,7 +22,7 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	}
 	findings := []preflight.Finding{checksFinding(p, nil)}
 	if len(clusters) > 0 {
-		findings[0] = finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnableOn(f, p, clusters)), nil)
+		findings[0] = finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnableOn(p, clusters)), nil)
 	}
 	for _, c := range clusters {
 		text := fmt.Sprintf("a %d-node cluster with Service CIDR %s", 1+c.Workers+c.Spares, spec.ServiceCIDRs(c.ServiceCIDRs))
@@ -34,14 +34,14 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	if p.Traffic {
 		findings = append(findings, agentFinding(ctx))
 	}
-	return append(findings, kindFindings(ctx, f, p, clusters)...), nil
+	return append(findings, kindFindings(ctx, p, clusters)...), nil
 }
 
 // kindFindings are what both doctor and a run check before anything is created.
-func kindFindings(ctx context.Context, f *runFlags, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
+func kindFindings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
 	most, traffic := 0, 0
 	for _, c := range clusters {
-		most = max(most, trafficNodes(f, &c))
+		most = max(most, trafficNodes(&c))
 	}
 	for _, d := range p.Declarations {
 		if d.Traffic {
@@ -50,21 +50,16 @@ func kindFindings(ctx context.Context, f *runFlags, p *pipeline.Plan, clusters [
 	}
 	if p.Traffic && most > 0 && most < 3 {
 		findings = append(findings, preflight.Finding{Name: "nodes", Severity: preflight.Warning,
-			Detail: fmt.Sprintf("only %d can carry test traffic, so checks that need three will not run", most), Fix: "use two untainted workers to run them"})
+			Detail: fmt.Sprintf("only %d can carry test traffic, so checks and paths that need more are left out", most), Fix: "use two workers without a NoExecute taint to test them"})
 	}
 	return append(findings, preflight.Kind(ctx, clusters, traffic)...)
 }
 
-// trafficNodes is how many nodes of a cluster can run the pods of any check.
-func trafficNodes(f *runFlags, c *kindcluster.Options) int {
-	if f.given.Changed("toleration") {
-		return 1 + c.Workers
-	}
-	return 1 + c.Workers - c.TaintedWorkers()
-}
+// trafficNodes is how many nodes of a cluster can run the pods of any check. On kind they tolerate NoSchedule taints.
+func trafficNodes(c *kindcluster.Options) int { return 1 + c.Workers - c.TaintedWorkers() }
 
 // runnableOn counts the selected checks that at least one of the clusters is expected to have the capabilities for.
-func runnableOn(f *runFlags, p *pipeline.Plan, clusters []kindcluster.Options) (n int) {
+func runnableOn(p *pipeline.Plan, clusters []kindcluster.Options) (n int) {
 	runs := map[string]int{}
 	note := func(what *candidate.Description, traffic bool) {
 		for _, d := range p.Runnable(what) {
@@ -74,7 +69,7 @@ func runnableOn(f *runFlags, p *pipeline.Plan, clusters []kindcluster.Options) (
 		}
 	}
 	for i := range clusters {
-		what := expectedOf(f, &clusters[i])
+		what := expectedOf(&clusters[i])
 		note(&what, false)
 		if len(clusters[i].ServiceCIDRs) == 1 { // only the per-check API servers have both families
 			what.Capabilities = slices.DeleteFunc(what.Capabilities, func(c spec.Capability) bool { return c == spec.DualStack })
@@ -90,17 +85,18 @@ func runnableOn(f *runFlags, p *pipeline.Plan, clusters []kindcluster.Options) (
 }
 
 // expectedOf describes a cluster that does not exist yet. It has every capability that its options do not rule out.
-func expectedOf(f *runFlags, c *kindcluster.Options) candidate.Description {
+func expectedOf(c *kindcluster.Options) candidate.Description {
 	mode, proxy := candidate.ProxyModeCapability(cmp.Or(c.ProxyMode, candidate.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
 	lacks := map[spec.Capability]bool{
 		spec.VirtualClock: true, spec.PodObjects: true, spec.SCTP: true,
 		spec.IPTablesMode: true, spec.NFTablesMode: true, spec.IPVS: true,
 		spec.KubeProxy: !proxy, spec.ProxyMetrics: !proxy, spec.ProxyStops: !proxy || c.Spares > 0,
 		spec.OwnNodes: c.Spares == 0, spec.ProxyConfiguration: c.Spares == 0,
-		spec.ThreeNodes: trafficNodes(f, c) < 3,
+		spec.TwoNodes: trafficNodes(c) < 2, spec.ThreeNodes: trafficNodes(c) < 3,
 	}
 	return candidate.Description{
 		Version: "v" + kindconfig.Version(c.Images()[0]).String(), Disposable: true,
 		Capabilities: slices.DeleteFunc(slices.Clone(spec.Capabilities), func(c spec.Capability) bool { return lacks[c] && c != mode }),
+		Lacks:        slices.DeleteFunc(slices.Clone(spec.DataPlaneCapabilities), func(c spec.Capability) bool { return !lacks[c] }),
 	}
 }

@@ -90,13 +90,13 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return runnableOn(f, p, clusters)
+		return runnableOn(p, clusters)
 	}
 	if got := count("--focus proxy-sctp-forwarded"); got != 0 {
 		t.Errorf("%d checks of SCTP, which kind does not offer", got)
 	}
 	all, singleStack, oneNode := count("--suite proxy"), count("--suite proxy --service-cidr 10.96.0.0/16"), count("--suite proxy --workers 0")
-	if singleStack >= all || oneNode >= all || oneNode == 0 {
-		t.Errorf("%d checks, %d on a single-stack cluster, %d on one node", all, singleStack, oneNode)
+	if twoNodes := count("--suite proxy --workers 1"); singleStack >= all || twoNodes >= all || oneNode >= twoNodes || oneNode == 0 {
+		t.Errorf("%d checks, %d on a single-stack cluster, %d on two nodes, %d on one", all, singleStack, twoNodes, oneNode)
 	}
 }

@@ -67,7 +67,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	if err != nil {
 		return nil, err
 	}
-	if err := heed(p.Out, kindFindings(ctx, f, p, clusters)); err != nil {
+	if err := heed(p.Out, kindFindings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
 	}
 	return f.onClusters(p, t.how(f), func(o clusterrun.Options) (*clusterrun.Run, error) {

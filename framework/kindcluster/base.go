@@ -72,7 +72,7 @@ func (o *Options) Images() (images []string) {
 	return images
 }
 
-// TaintedWorkers is the number of workers that Base registers with a taint that keeps pods away.
+// TaintedWorkers is the number of workers that Base registers with a NoExecute taint, which test pods do not tolerate.
 func (o *Options) TaintedWorkers() (n int) {
 	c := o.base()
 	for i, p := range nodePatches(c) {

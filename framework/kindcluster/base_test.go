@@ -127,7 +127,7 @@ func TestWeAddOnlyWhatFitsTheConfiguration(t *testing.T) {
 	o := fromConfig(t, header+`nodes:
 - {role: control-plane, labels: {topology.kubernetes.io/zone: east}}
 - {role: control-plane}
-- {role: worker, kubeadmConfigPatches: ["kind: JoinConfiguration\nnodeRegistration: {taints: [{key: gpu, effect: NoSchedule}]}"]}
+- {role: worker, kubeadmConfigPatches: ["kind: JoinConfiguration\nnodeRegistration: {taints: [{key: gpu, effect: NoExecute}]}"]}
 kubeadmConfigPatches: ["kind: ClusterConfiguration\netcd: {external: {endpoints: [x]}}"]
 `, "")
 	c := parsed(t, o)

@@ -111,12 +111,9 @@ func (p Patches) NodeLabels() string {
 	return p.Text(p.Registration, "nodeRegistration", "kubeletExtraArgs", "node-labels")
 }
 
-// Tainted reports whether a patch registers the node with a taint that keeps pods away.
+// Tainted reports whether a patch registers the node with a NoExecute taint.
 func (p Patches) Tainted() bool {
 	taints, _ := p.Value(p.Registration, "nodeRegistration", "taints").([]any)
 	flag := p.Text(p.Registration, "nodeRegistration", "kubeletExtraArgs", "register-with-taints")
-	return strings.Contains(flag, ":No") || slices.ContainsFunc(taints, func(t any) bool {
-		effect := child(t, "effect")
-		return effect == "NoSchedule" || effect == "NoExecute"
-	})
+	return strings.Contains(flag, ":NoExecute") || slices.ContainsFunc(taints, func(t any) bool { return child(t, "effect") == "NoExecute" })
 }
