@@ -63,7 +63,7 @@ func found(d spec.Declarable, value string) { check.Record(string(d), "%s", valu
 // samples are the basic requirements of each profile. It counts as working if all of them pass.
 var samples = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
-	spec.FeatureDryRun:              {spec.AllocDryRunCreateKeepsNothing},
+	spec.FeatureDryRun:              {spec.APIDryRunCreate},
 	spec.FeatureDualStack:           {spec.ProxyDualStackAddresses},
 	spec.FeatureEndpointControllers: {spec.ProxySelectorAllLabels},
 	spec.FeatureExternalIPs:         {spec.ProxyExternalIPReachable},
