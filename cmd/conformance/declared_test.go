@@ -21,6 +21,7 @@ func TestWeakDeclarationsStillCatchFaults(t *testing.T) {
 		{"load-balancers: none", "load-balancers-of-any-class", spec.ProxyLoadBalancerClassIgnored},
 		{"hairpin: not-served", "backends-shut-out", spec.ProxyClusterIPReachable},
 		{"host-access: not-served", "host-services-told-apart-by-port-only", spec.ProxyEqualPortsSeparate},
+		{"node-port-loopback: not-served, host-access: served", "node-port-loopback-on-one-node", spec.ProxyNodePortLoopbackDeclared},
 		{"proxy-health: none", "drain-stops-serving", spec.ProxyNodeDrainHealth},
 	} {
 		t.Run(c.fault, func(t *testing.T) {

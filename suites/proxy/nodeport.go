@@ -70,24 +70,30 @@ var _ = ginkgo.Describe("a node port", func() {
 	check.It(spec.ProxyNodePortLoopbackDeclared, "serves node ports on the loopback address, or does not, as declared",
 		func(ctx context.Context, net *check.Network) {
 			declared := net.Declared(spec.NodePortLoopback)
-			switch {
-			case net.PrimaryFamily() != corev1.IPv4Protocol:
+			if net.PrimaryFamily() != corev1.IPv4Protocol {
 				check.LeaveUnjudged(check.ByAnotherRange+" (IPv4)", "the check uses the IPv4 loopback address")
-			case declared == "":
-				check.LeaveUnjudged(check.ByImplementation, "the check depends on %s, which is not declared", spec.NodePortLoopback)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			want := check.AnsweredBy(pods...)
-			if declared == "not-served" {
-				want = turnedAway()
+			loopback, served := onLoopback(uint16(svc.Spec.Ports[0].NodePort)), declared == "served"
+			if declared == "" { // then every node must do what the first one does
+				settled(ctx, net, pods[0], check.Host(net.Node(0)))
+				first := net.Send(ctx, candidate.Probe{From: check.Host(net.Node(0)), To: loopback, Protocol: corev1.ProtocolTCP, Count: 3})[0]
+				served = !check.NotBy(pods...).Met(first)
+			}
+			want := turnedAway()
+			if served {
+				want = check.AnsweredBy(pods...)
 			}
 			// That the node serves the Service shows at its address.
 			cases := toNodePorts(net, svc, check.AnsweredBy(pods...), check.Host(net.Node(0)), check.Host(net.Node(2)))
 			for _, i := range []int{0, 2} {
-				cases = append(cases, check.Case{From: check.Host(net.Node(i)), To: onLoopback(uint16(svc.Spec.Ports[0].NodePort)), Want: want})
+				cases = append(cases, check.Case{From: check.Host(net.Node(i)), To: loopback, Want: want})
 			}
 			net.Expect(ctx, "the Service is created", cases...)
+			if declared == "" {
+				check.LeaveUnjudged(check.ByImplementation, "the check depends on %s, which is not declared", spec.NodePortLoopback)
+			}
 		})
 
 	check.It(spec.ProxyNodePortClusterIP, "serves the cluster IP of a NodePort Service",

@@ -196,6 +196,13 @@ var nodePortFaults = []wrong{
 	})},
 	{rulebook.Fault("node-port-loopback-not-served", "In iptables mode, node ports are unreachable on loopback addresses, contrary to the declaration.",
 		spec.ProxyNodePortLoopbackDeclared), nodePortsIf(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
+	{rulebook.Fault("node-port-loopback-on-one-node", "Node ports are reachable on loopback addresses on only one node.",
+		spec.ProxyNodePortLoopbackDeclared), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
+		if a.IsLoopback() && !n.Own {
+			return n.Name == "node-1"
+		}
+		return right
+	})},
 	{rulebook.Fault("node-port-on-one-node", "Node ports are reachable on only one node.",
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortReachable),
 		nodePortsIf(func(n *Node, _ netip.Addr, right bool) bool { return right && n.Name[len(n.Name)-1] == '1' })},
