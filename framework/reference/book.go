@@ -39,6 +39,7 @@ var (
 
 	// A connection ends with the life that it was opened in.
 	terminatingLives = rulebook.Rule(registry, "pod-lives-while-terminating", func(life int) int { return life }, spec.ProxyTerminatingConnectionsKept)
+	unreadyLives     = rulebook.Rule(registry, "pod-lives-while-unready", func(life int) int { return life }, spec.ProxyBackendChangeLossless)
 )
 
 // Rules for packets.

@@ -244,6 +244,9 @@ func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 // SetReady implements candidate.DataPlane.
 func (d *dataPlane) SetReady(_ context.Context, name candidate.PodName, ready bool) error {
 	return d.withPod(name, func(p *pod) error {
+		if !ready {
+			p.life = unreadyLives.In(d.world.book).Do(p.life)
+		}
 		return d.world.changePod(p, func(o *corev1.Pod) { o.Status.Conditions = readiness(ready) })
 	})
 }

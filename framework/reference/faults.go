@@ -196,6 +196,8 @@ var podFaults = []wrong{
 		spec.ProxyUnreadyEndpointAvoided), func(b *book) { probeDecides.In(b).Replace(func(bool) bool { return true }) }},
 	{rulebook.Fault("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
 		spec.ProxyTerminatingConnectionsKept), func(b *book) { terminatingLives.In(b).Replace(func(life int) int { return life + 1 }) }},
+	{rulebook.Fault("unready-connections-cut", "Connections to a Pod are broken as soon as it stops serving.",
+		spec.ProxyBackendChangeLossless), func(b *book) { unreadyLives.In(b).Replace(func(life int) int { return life + 1 }) }},
 }
 
 // What can be wrong with packets.

@@ -11,7 +11,7 @@ import (
 // What can be wrong with single ways from a client to an endpoint: all others are open.
 var wayFaults = []wrong{
 	{rulebook.Fault("host-backend-outside", "External clients cannot reach host-network endpoints.",
-		spec.ProxyEveryWay), closed(func(w *way) bool { return w.byOutside() && w.to.HostNetwork })},
+		spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable), closed(func(w *way) bool { return w.byOutside() && w.to.HostNetwork })},
 	{rulebook.Fault("host-backend-own-pods", "A Pod cannot reach a host-network endpoint on its own node through a cluster IP.",
 		spec.ProxyEveryWay), closed(func(w *way) bool { return w.byPod() && w.home() && w.to.HostNetwork && w.kind == proxy.ClusterIP })},
 	{rulebook.Fault("host-own-node-port", "A node cannot reach a local endpoint through its own node port.",

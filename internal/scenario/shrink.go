@@ -88,6 +88,13 @@ var simplifications = []edit{
 			s.Probes[i].From, s.Probes[i].To, s.Probes[i].At = FromPod, ToClusterIP, 0
 		}
 	}),
+	inEveryState(func(s *State) { // a node port shows whether the failure needs an external IP
+		for i := range s.Probes {
+			if p, v := &s.Probes[i], s.Service(s.Probes[i].Service); v != nil && p.To == ToExternal && p.From.External() {
+				v.Type, p.To, p.At = cmp.Or(v.Type, corev1.ServiceTypeNodePort), ToNodePort, p.Node
+			}
+		}
+	}),
 	inEveryState(func(s *State) {
 		for i := range s.Probes {
 			s.Probes[i].From = FromPod

@@ -290,21 +290,21 @@ var _ = ginkgo.Describe("session affinity", func() {
 			}
 		})
 
-	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod is deleted", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
+	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod is deleted", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
 			loseBackend(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 
-	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod becomes unready", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
+	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod becomes unready", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
 			loseBackend(ctx, net, svc, pods, "a pod becomes unready", func(pod candidate.Pod, _ []candidate.Pod) { net.SetReady(ctx, pod, false) })
 		})
 
-	check.It(spec.ProxyAffinityBackendLost, "moves only the clients pinned to a pod that leaves the Service but still backs another Service", check.KeepsTimeline(), check.Also(spec.ProxyAffinityClientIP),
+	check.It(spec.ProxyAffinityBackendLost, "moves only the clients pinned to a pod that leaves the Service but still backs another Service", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			keeper := net.Expose(ctx, exposed("keeper", withoutSelector()))
@@ -353,5 +353,5 @@ func loseBackend(ctx context.Context, net *check.Network, svc *corev1.Service, p
 	}, spec.ProxyAffinityBackendLost)
 	check.Deciding(func() {
 		stay(ctx, net, "the pod that other clients were pinned to is removed or unready", fromEach(stayers, onNode(net, 0, svc), corev1.ProtocolTCP), kept)
-	}, spec.ProxyAffinityClientIP)
+	}, spec.ProxyAffinityBackendAdded)
 }

@@ -30,7 +30,7 @@ func agree(ctx context.Context, net *check.Network, svc *corev1.Service, what st
 		var slicesSay, objectSays []string
 		for _, s := range slicesNaming(ctx, net, svc) {
 			for _, e := range s.Endpoints {
-				slicesSay = append(slicesSay, e.Addresses[0]+" ready "+state(e.Conditions.Ready))
+				slicesSay = append(slicesSay, e.Addresses[0]+" ready "+state(e.Conditions.Ready, true))
 			}
 		}
 		yes, no := objectAddresses(endpointsObject(ctx, net, svc))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -17,26 +18,35 @@ import (
 // there must be settled before.
 func unbroken(ctx context.Context, net *check.Network, to netip.AddrPort, want check.Want, change func(), clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
-	var cases []check.Case
-	for _, c := range clients {
-		cases = append(cases, check.Case{From: c, To: to, Want: want})
-	}
-	everyShot(ctx, net, change, cases...)
+	everyShot(ctx, net, change, connections(eachWay(to, want, clients...))...)
 }
 
 // everyShot demands that every single shot of the cases is as they want while something changes: each client sends one after the other. Of a case with a
 // connection each shot is a request on it.
 func everyShot(ctx context.Context, net *check.Network, change func(), cases ...check.Case) {
 	ginkgo.GinkgoHelper()
-	eachShot(ctx, net, change, net.WithinClaims(cases...)...)
+	if cases = net.WithinClaims(cases...); len(cases) == 0 {
+		change()
+		return
+	}
+	Expect(losses(ctx, net, change, cases...)).To(BeEmpty(), "traffic during the change")
 }
 
-// eachShot is everyShot of cases that can all be judged.
-func eachShot(ctx context.Context, net *check.Network, change func(), cases ...check.Case) {
+// lossless is everyShot for a check in which a loss counts against another requirement than the change itself.
+func lossless(ctx context.Context, net *check.Network, id spec.ID, change func(), cases ...check.Case) {
+	ginkgo.GinkgoHelper()
+	cases = net.WithinClaims(check.About(id, cases...)...)
+	if lost := losses(ctx, net, change, cases...); len(cases) > 0 {
+		check.AssertAbout(id, strings.Join(lost, "\n"))
+	}
+}
+
+// losses sends the cases throughout a change, and describes each one that had an unexpected outcome.
+func losses(ctx context.Context, net *check.Network, change func(), cases ...check.Case) (lost []string) {
 	ginkgo.GinkgoHelper()
 	if len(cases) == 0 {
 		change()
-		return
+		return nil
 	}
 	c, what := cases[0], "connections"
 	if c.Connection != "" {
@@ -44,7 +54,7 @@ func eachShot(ctx context.Context, net *check.Network, change func(), cases ...c
 	}
 	outcomes := net.During(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: c.Protocol, Path: c.Path, SourcePort: c.SourcePort, Connection: c.Connection}, func() {
 		ginkgo.GinkgoHelper()
-		eachShot(ctx, net, change, cases[1:]...)
+		lost = losses(ctx, net, change, cases[1:]...)
 	})
 	failed := map[string]int{}
 	for _, o := range outcomes {
@@ -56,12 +66,13 @@ func eachShot(ctx context.Context, net *check.Network, change func(), cases ...c
 	if len(failed) > 0 {
 		net.PodsLive(ctx)
 		net.Diagnose(ctx, c.To)
+		lost = append(lost, fmt.Sprintf("%s from the %s to %s, out of %d, that were not %s: %v", what, c.From, c.To, len(outcomes), c.Want.Text, failed))
 	}
-	Expect(failed).To(BeEmpty(), "%s from the %s to %s, out of %d, that were not %s", what, c.From, c.To, len(outcomes), c.Want.Text)
+	return lost
 }
 
 var _ = ginkgo.Describe("while backends change", func() {
-	check.It(spec.ProxyBackendChangeTransparent, "answers every connection to a cluster IP while its endpoints are replaced one by one", check.KeepsTimeline(),
+	check.It(spec.ProxyBackendChangeTransparent, "answers every connection to a cluster IP while its endpoints are replaced one by one", check.KeepsTimeline(), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2), net.Node(0))
 			svc := exposeSelectorless(ctx, net, "app")
@@ -71,16 +82,16 @@ var _ = ginkgo.Describe("while backends change", func() {
 			settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2)))
 			// The pods that leave go on answering. A connection that one of them answers late is not lost, and need not
 			// be elsewhere yet.
-			unbroken(ctx, net, check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), func() {
+			lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
 				for last := 2; last < len(pods); last++ { // one comes and one goes, as in a rolling update
 					slice.Endpoints = net.Slice(svc, pods[last-1:last+1]...).Endpoints
 					slice = net.UpdateSlice(ctx, slice)
 					net.Expect(ctx, "a backend is replaced", clusterIPCalls(svc, exactlyBy(4, pods[last-1:last+1]...), callers...)...)
 				}
-			}, clients[0], clients[2])
+			}, connections(toClusterIP(svc, check.AnsweredBy(pods...), clients[0], clients[2]))...)
 		})
 
-	check.It(spec.ProxyBackendChangeTransparent, "keeps established connections to an endpoint while other endpoints are added and removed", check.KeepsTimeline(),
+	check.It(spec.ProxyBackendChangeTransparent, "keeps established connections to an endpoint while other endpoints are added and removed", check.KeepsTimeline(), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
@@ -94,7 +105,7 @@ var _ = ginkgo.Describe("while backends change", func() {
 				slice.Endpoints = net.Slice(svc, listed...).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 				fresh := clusterIPCalls(svc, exactlyBy(3, listed...), clients[0], check.Host(net.Node(2)), clients[2])
-				net.Expect(ctx, fmt.Sprintf("the Service has %d endpoints", len(listed)), append(fresh, kept...)...)
+				net.Expect(ctx, fmt.Sprintf("the Service has %d endpoints", len(listed)), append(fresh, check.About(spec.ProxyBackendChangeLossless, kept...)...)...)
 			}
 		})
 

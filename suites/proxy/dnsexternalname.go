@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), aliasWithin(missing)))
 		})
 
-	check.It(spec.ProxyDNSExternalName, "returns no records for subdomains of an ExternalName Service's name",
+	check.It(spec.ProxyDNSExternalNameNoSubdomains, "returns no records for subdomains of an ExternalName Service's name",
 		func(ctx context.Context, net *check.Network) {
 			net.Expose(ctx, exposed(net.Namespace(), withoutSelector()))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(externalHost)))

@@ -116,21 +116,21 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), onNodePorts(), internalLocal, externalLocal)
-			internally := check.Unanswered()
-			externally := check.Unanswered()
 			var cases []check.Case
 			for i, f := range bothFamilies { // the first node has an endpoint of one family, the second node one of the other
 				net.CreateSlice(ctx, sliceOf(net, svc, f, pods[i]))
 				to, without := atFamily(svc, f), 1-i
+				none := check.NotBy(pods[without])
 				cases = slices.Concat(cases,
 					eachWay(to, onlyBy(2, pods[i]), clients[i], check.Host(net.Node(i))),
-					once(eachWay(to, internally, clients[without], clients[2])),
+					once(dropped(spec.ProxyInternalLocalDrops, eachWay(to, none, clients[without], clients[2])...)),
 					[]check.Case{
 						{From: check.Outside(net.Node(i)), To: onNodePortOf(net, i, svc, 0, f), Want: onlyBy(2, pods[i])},
 						{From: check.Outside(net.Node(i)), To: onNodePortOf(net, i, svc, 1, f), Protocol: corev1.ProtocolUDP, Want: onlyBy(2, pods[i])},
-						{From: check.Outside(net.Node(without)), To: onNodePortOf(net, without, svc, 0, f), Want: externally, Shots: 1},
-						{From: check.Outside(net.Node(2)), To: onNodePortOf(net, 2, svc, 0, f), Want: externally, Shots: 1},
-					})
+					},
+					dropped(spec.ProxyExternalLocalDrops,
+						check.Case{From: check.Outside(net.Node(without)), To: onNodePortOf(net, without, svc, 0, f), Want: none, Shots: 1},
+						check.Case{From: check.Outside(net.Node(2)), To: onNodePortOf(net, 2, svc, 0, f), Want: none, Shots: 1}))
 			}
 			net.Expect(ctx, "the Service is created", cases...)
 		})

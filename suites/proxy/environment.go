@@ -40,18 +40,12 @@ func about(variables map[string]string, prefix string) map[string]string {
 	return found
 }
 
-// serving demands the variables that tell of a Service and its ports; of a port that has a name, that as well.
+// serving demands the variables that have the address and the first port of a Service.
 func serving(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	told := about(variables, prefix)
 	g.Expect(told).To(HaveKeyWithValue(prefix+"_SERVICE_HOST", svc.Spec.ClusterIP), "address of Service %s", svc.Name)
 	g.Expect(told).To(HaveKeyWithValue(prefix+"_SERVICE_PORT", fmt.Sprint(svc.Spec.Ports[0].Port)), "first port of Service %s", svc.Name)
-	for _, p := range svc.Spec.Ports {
-		if p.Name != "" {
-			name := prefix + "_SERVICE_PORT_" + strings.ToUpper(strings.ReplaceAll(p.Name, "-", "_"))
-			g.Expect(told).To(HaveKeyWithValue(name, fmt.Sprint(p.Port)), "port %s of Service %s", p.Name, svc.Name)
-		}
-	}
 }
 
 // linking demands the variables that Docker would give for a link to a container at the address of the Service.
@@ -106,6 +100,25 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				begins(ctx, net, "Services of both families are created (link variables)", candidate.Pod{}, each(linking))
 			}, spec.ProxyEnvironmentContainerLinks)
 		})
+
+	check.It(spec.ProxyEnvironmentPortNames, "sets an environment variable for each named port of a Service", func(ctx context.Context, net *check.Network) {
+		svc := net.Expose(ctx, check.Service("app", check.WithPorts(
+			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("web-ui-2", corev1.ProtocolTCP, 81, check.BackendPort))))
+		has := func(what string) {
+			ginkgo.GinkgoHelper()
+			begins(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) {
+				for _, p := range svc.Spec.Ports {
+					name := "APP_SERVICE_PORT_" + strings.ToUpper(strings.ReplaceAll(p.Name, "-", "_"))
+					g.Expect(about(variables, "APP")).To(HaveKeyWithValue(name, fmt.Sprint(p.Port)), "port %s of Service %s", p.Name, svc.Name)
+				}
+			})
+		}
+		has("a Service is created")
+		if net.Claims(spec.FeatureUDP) {
+			svc = net.Change(ctx, svc.Name, `{"spec":{"ports":[{"name":"web","port":82,"targetPort":8080},{"name":"log","protocol":"UDP","port":514,"targetPort":8080}]}}`)
+			has("its ports are changed")
+		}
+	})
 
 	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
@@ -166,19 +179,25 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
-		app, server := net.Expose(ctx, exposed("app")), serviceOfAPIServer(ctx, net)
+		app := net.Expose(ctx, exposed("app"))
 		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
 		// The node knows the Service now.
 		begins(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "KUBERNETES", server)
 			hosts := []string{}
 			for name := range variables {
-				if strings.HasSuffix(strings.ToUpper(name), "_SERVICE_HOST") {
+				if strings.HasSuffix(strings.ToUpper(name), "_SERVICE_HOST") && !strings.EqualFold(name, "KUBERNETES_SERVICE_HOST") {
 					hosts = append(hosts, name)
 				}
 			}
-			g.Expect(hosts).To(ConsistOf("KUBERNETES_SERVICE_HOST"), "Service address variables")
+			g.Expect(hosts).To(BeEmpty(), "address variables of other Services than kubernetes")
 			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of Service %s", app.Name)
+		})
+	})
+
+	check.It(spec.ProxyEnvironmentAPIServerAlways, "sets environment variables for the kubernetes Service even when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
+		server := serviceOfAPIServer(ctx, net)
+		begins(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
+			serving(g, variables, "KUBERNETES", server)
 		})
 	})
 
@@ -217,7 +236,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentReferences, "expands references to Service environment variables in a container's env entries", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, exposed("app"))
 		referring := candidate.Pod{Variables: map[string]string{
-			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT_TCP)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",
+			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",
 		}}
 		begins(ctx, net, "a Service is created", referring, func(g Gomega, variables map[string]string) {
 			ip := app.Spec.ClusterIP

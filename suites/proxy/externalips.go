@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 				append(silent(two, exposedPort), toClusterIP(svc, check.AnsweredBy(pods...), clients...)...)...)
 		})
 
-	check.It(spec.ProxyExternalIPReachable, "does not expose the ports of host processes on an external IP or load balancer IP", check.Needs(spec.RoutedClient),
+	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on an external IP or load balancer IP", check.Needs(spec.RoutedClient), check.Claiming(spec.FeatureExternalIPs),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			programs, number := hostBackends(ctx, net, "program")

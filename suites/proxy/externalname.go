@@ -34,6 +34,26 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			net.Expect(ctx, "a Service of type ExternalName is created, and then others", cases...)
 		})
 
+	check.It(spec.ProxyExternalNameNotProxied, "does not expose the pods of an ExternalName Service that has ports, a selector and an EndpointSlice",
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			port := firstHostPort + net.Rand().IntN(hostPorts)
+			alias := net.Expose(ctx, check.Service("app", check.ExternalName(externalHost), selecting("app"),
+				check.WithPorts(check.Port("", corev1.ProtocolTCP, int32(port), check.BackendPort))))
+			net.CreateSlice(ctx, net.Slice(alias, pods...))
+			// It has no address of its own, unless the API server wrongly gave it a cluster IP.
+			addresses := []netip.Addr{nodeAddress(net, 0), nodeAddress(net, 1)}
+			if a, err := netip.ParseAddr(alias.Spec.ClusterIP); err == nil {
+				addresses = append(addresses, a)
+			}
+			settled(ctx, net, pods[0], clients...)
+			var cases []check.Case
+			for _, a := range addresses {
+				cases = append(cases, connections(eachWay(netip.AddrPortFrom(a, uint16(port)), notBy(pods...), clients...))...)
+			}
+			net.Expect(ctx, "a Service of type ExternalName is created, and then another", cases...)
+		})
+
 	check.It(spec.ProxyExternalNameStopsProxying, "stops proxying a Service when its type becomes ExternalName and resumes when it changes back",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))

@@ -175,8 +175,8 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				clusterIPCalls(cluster, both, clients[:2]...),
 				arrivals(net, 0, cluster, nil, both), arrivals(net, 1, cluster, nil, both),
 				clusterIPCalls(local, here, clients[0]), arrivals(net, 0, local, nil, here),
-				clusterIPCalls(local, check.Unanswered(), clients[1]),
-				arrivals(net, 1, local, nil, check.Unanswered()))...)
+				dropped(spec.ProxyInternalLocalDrops, clusterIPCalls(local, check.NotBy(alone), clients[1])...),
+				dropped(spec.ProxyExternalLocalDrops, arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
 			net.SetReady(ctx, alone, true)
 			three := check.AnsweredByEach(ready, alone, far)
 			net.Expect(ctx, "a backend becomes ready", slices.Concat(
@@ -184,6 +184,16 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				clusterIPCalls(local, onlyBy(len(pods), alone), clients[1]), arrivals(net, 1, local, nil, onlyBy(len(pods), alone)))...)
 		})
 })
+
+// dropped is for cases that reach a node without a usable endpoint under a Local policy. They rule out the node's own
+// pods, which is what the check is about. That no other node answers either counts against the requirement drops.
+func dropped(drops spec.ID, cases ...check.Case) []check.Case {
+	silent := check.About(drops, cases...)
+	for i := range silent {
+		silent[i].Want = check.Unanswered()
+	}
+	return append(silent, cases...)
+}
 
 // apartFromSecond is the third node or, if there are only two, the first.
 func apartFromSecond(net *check.Network) string {

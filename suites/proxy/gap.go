@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
 			for _, svc := range []*corev1.Service{stays, changes, goes} {
 				net.Expect(ctx, "the Services are created", toClusterIP(svc, each, inside...)...)
 			}
-			unbroken(ctx, net, check.ServiceAddress(stays, exposedPort), by, func() { net.Restart(ctx) }, inside...)
+			lossless(ctx, net, spec.ProxyRestartKeepsTraffic, func() { net.Restart(ctx) }, connections(toClusterIP(stays, by, inside...))...)
 			comes := net.Expose(ctx, exposed("comes", selecting("app")))
 			slice.Endpoints = net.Slice(changes, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)

@@ -30,7 +30,10 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			id, options = group.Dimension().Requirement, append(options, check.Versions(group.Dimension().Versions))
 		case coverage.Provisioned:
 			id, options = spec.ProxyLoadBalancerCreated, []any{check.Timeout(balancersTimeout)}
+		case coverage.Pairs:
+			name = "generated: routes traffic correctly for pairs of field values, group " + group.Subject
 		case coverage.Triples:
+			name = "generated: routes traffic correctly for triples of field values, group " + group.Subject
 			options = append(options, check.Slow())
 		}
 		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{func(ctx context.Context, net *check.Network) {

@@ -40,7 +40,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	if st.env.AwaitIngress != nil {
 		each = 0 // each attempt would provision a load balancer
 	}
-	slices.SortStableFunc(all, func(a, b finding) int { return b.weight() - a.weight() })
+	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Or(b.weight()-a.weight(), a.detour()-b.detour()) })
 	var tried []spec.ID
 	for _, f := range all {
 		if slices.Contains(tried, f.requirement) {
@@ -50,9 +50,13 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if each > 0 {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
-		if !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
-			last := f.scenario.States[len(f.scenario.States)-1]
-			probe := fmt.Sprintf("# then connect %s", last.Probes[0])
+		id := oracle.OutsideCore(f.scenario, f.requirement)
+		if id == "" {
+			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
+			continue
+		}
+		if f.requirement = id; !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
+			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
 			diagnosed = append(diagnosed, check.Finding{
 				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
 			})
@@ -65,6 +69,16 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
 }
+
+// detour is 1 for a failure on an external IP. Another failure of the same requirement says more about the cause.
+func (f *finding) detour() int {
+	if lastProbe(f.scenario).To == scenario.ToExternal {
+		return 1
+	}
+	return 0
+}
+
+func lastProbe(s scenario.Scenario) scenario.Probe { return s.States[len(s.States)-1].Probes[0] }
 
 // shrink observes without controls, so it keeps the level of the requirement. If a smaller scenario breaks one of a
 // higher level, a full test has to confirm that.
@@ -132,6 +146,9 @@ func (st *stage) admit(current, smaller scenario.Scenario) bool {
 	after, specified := expect(smaller)
 	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
 		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current)
+	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) {
+		return false
+	}
 	return specified && !special && st.supports(after.Requirements()...)
 }
 

@@ -106,7 +106,17 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			each := check.AnsweredByEach(all...)
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0]), // the policy is in force
-				check.Essential(append(arrivals(net, 0, svc, addresses, each), arrivals(net, 2, svc, addresses, each)...)...),
+				check.Essential(append(arrivals(net, 0, svc, addresses, each), arrivals(net, 2, svc, addresses, each)...)...))...)
+		})
+
+	check.It(spec.ProxyInternalLocalFromCluster, "does not apply internalTrafficPolicy Local to a pod's traffic to node ports, external IPs and load balancer IPs",
+		func(ctx context.Context, net *check.Network) {
+			first, _, all := lopsided(ctx, net, "app")
+			clients := clientPods(ctx, net)
+			svc, addresses := exposeOutside(ctx, net, "app", internalLocal)
+			each := check.AnsweredByEach(all...)
+			net.Expect(ctx, "the Service is created", slices.Concat(
+				check.About(spec.ProxyInternalLocalNodeEndpoints, clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0])...), // the policy is in force
 				calls(clients[2], addresses, each),
 				[]check.Case{{From: clients[2], To: onNode(net, 0, svc), Want: each}})...)
 		})

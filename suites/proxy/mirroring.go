@@ -50,7 +50,7 @@ func mirrors(ctx context.Context, net *check.Network, svc *corev1.Service, what 
 		got := []string{}
 		for _, s := range found {
 			for _, e := range s.Endpoints {
-				got = append(got, e.Addresses[0]+" ready "+state(e.Conditions.Ready))
+				got = append(got, e.Addresses[0]+" ready "+state(e.Conditions.Ready, true))
 			}
 		}
 		g.Expect(differences(got, want)).To(BeEmpty(), "mirrored endpoints")

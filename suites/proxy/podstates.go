@@ -178,7 +178,7 @@ func readiness(found []discoveryv1.EndpointSlice, address string) []string {
 	for _, s := range found {
 		for _, e := range s.Endpoints {
 			if slices.Contains(e.Addresses, address) {
-				said = append(said, state(e.Conditions.Ready))
+				said = append(said, state(e.Conditions.Ready, true))
 			}
 		}
 	}

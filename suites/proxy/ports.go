@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyCapturesPort, "does not expose the ports of host processes on a cluster IP",
+	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on a cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			programs, number := hostBackends(ctx, net, "program")

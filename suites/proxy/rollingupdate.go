@@ -49,20 +49,20 @@ func (r *rolling) fresh(want check.Want) []check.Case {
 
 // replace replaces the pod of the i-th node as a rolling update does. The next one becomes ready. Then the old one is
 // deleted, goes on answering for a while and ends. Which of the pods answers is left to the proxies; the requirement is
-// about whether one does.
-func (r *rolling) replace(ctx context.Context, net *check.Network, i int, lossless spec.ID) {
+// about whether one does. A single lost connection counts only against proxy-backend-change-lossless.
+func (r *rolling) replace(ctx context.Context, net *check.Network, i int, served spec.ID) {
 	ginkgo.GinkgoHelper()
 	old := r.pods[i]
 	next := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: old.Node, Labels: old.Labels, Unready: true})
 	all := append(slices.Clone(r.pods), next)
 	check.Deciding(func() {
-		everyShot(ctx, net, func() {
+		lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
 			net.SetReady(ctx, next, true)
 			net.Terminate(ctx, old)
 			r.pods[i] = next
 			net.Expect(ctx, "a new pod is ready and the pod it replaces is terminating", r.fresh(onlyBy(len(all), r.pods...))...)
 		}, r.fresh(check.AnsweredBy(all...))...)
-	}, lossless)
+	}, served)
 	check.Deciding(func() {
 		net.ExpectNow(ctx, "a pod with open connections is terminating", r.held...)
 	}, spec.ProxyTerminatingConnectionsKept)
@@ -72,17 +72,18 @@ func (r *rolling) replace(ctx context.Context, net *check.Network, i int, lossle
 	// No connection to the old pod is under way here.
 	current := check.AnsweredBy(r.pods...)
 	check.Deciding(func() {
-		everyShot(ctx, net, func() {
+		lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
 			net.Remove(ctx, old)
 			lists(ctx, net, r.svc, "the terminating pod has exited", r.pods...)
 			net.Expect(ctx, "the terminating pod has exited, then another Service is created",
 				append(r.fresh(current), caughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
 		}, r.fresh(current)...)
-	}, lossless)
+	}, served)
 }
 
 var _ = ginkgo.Describe("a rolling update", func() {
-	check.It(spec.ProxyBackendChangeTransparent, "loses no connection during a rolling update with internalTrafficPolicy Local", check.KeepsTimeline(), check.Also(spec.ProxyTerminatingConnectionsKept),
+	check.It(spec.ProxyBackendChangeTransparent, "loses no connection during a rolling update with internalTrafficPolicy Local", check.KeepsTimeline(),
+		check.Also(spec.ProxyTerminatingConnectionsKept), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", internalLocal))
@@ -96,7 +97,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 		})
 
 	check.It(spec.ProxyTerminatingDrains, "loses no connection in a rolling update or scale-down with externalTrafficPolicy Local", check.KeepsTimeline(),
-		check.Also(spec.ProxyTerminatingConnectionsKept),
+		check.Also(spec.ProxyTerminatingConnectionsKept), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts(), externalLocal))

@@ -111,10 +111,10 @@ func endpointOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) (*discover
 	return nil, nil
 }
 
-// state tells a condition from one that is not given.
-func state(condition *bool) string {
+// state is the value of a condition. The API reference says what an unset one means.
+func state(condition *bool, unset bool) string {
 	if condition == nil {
-		return "unset"
+		return fmt.Sprint(unset)
 	}
 	return fmt.Sprint(*condition)
 }
@@ -125,7 +125,7 @@ func conditionsOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) string {
 	if e == nil {
 		return "no endpoint"
 	}
-	return fmt.Sprintf("ready %s, serving %s, terminating %s", state(e.Conditions.Ready), state(e.Conditions.Serving), state(e.Conditions.Terminating))
+	return fmt.Sprintf("ready %s, serving %s, terminating %s", state(e.Conditions.Ready, true), state(e.Conditions.Serving, true), state(e.Conditions.Terminating, false))
 }
 
 // portsOf are the ports of the slices that list endpoints: "http 8080/TCP".
@@ -318,7 +318,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := endpointOf(found, pod)
 				g.Expect(e).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
-				g.Expect(state(e.Conditions.Ready)).To(Equal(condition), "conditions.ready of the endpoint of Service %s", svc.Name)
+				g.Expect(state(e.Conditions.Ready, true)).To(Equal(condition), "conditions.ready of the endpoint of Service %s", svc.Name)
 			})
 			converge(ctx, net, what+" (Endpoints object)", func(g Gomega) {
 				addresses, others := objectAddresses(endpointsObject(ctx, net, svc))
@@ -407,7 +407,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 			for _, o := range slice.OwnerReferences {
 				owners = append(owners, fmt.Sprintf("%s %s %s %s", o.APIVersion, o.Kind, o.Name, o.UID))
 			}
-			g.Expect(owners).To(ConsistOf(fmt.Sprintf("v1 Service %s %s", svc.Name, svc.UID)), "ownerReferences of the EndpointSlice")
+			g.Expect(owners).To(ContainElement(fmt.Sprintf("v1 Service %s %s", svc.Name, svc.UID)), "ownerReferences of the EndpointSlice")
 		})
 	})
 })

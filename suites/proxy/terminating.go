@@ -72,12 +72,14 @@ type mixed struct {
 	mixture
 	ready, draining candidate.Pod
 	services        []*corev1.Service
+	// local are the pods on the first node.
+	local []candidate.Pod
 }
 
 func newMixed(ctx context.Context, net *check.Network, which mixture, readyElsewhere bool, options ...check.ServiceOption) *mixed {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(0), net.Node(1))
-	m := &mixed{mixture: which, ready: pods[0], draining: pods[1]}
+	m := &mixed{mixture: which, ready: pods[0], draining: pods[1], local: pods[:4]}
 	var mixes []int
 	for mix := range allMixes {
 		if mix&which.has == which.has && mix&which.lacks == 0 {
@@ -112,12 +114,25 @@ func newMixed(ctx context.Context, net *check.Network, which mixture, readyElsew
 func (m *mixed) expect(ctx context.Context, net *check.Network, i int, internal, external check.Want) {
 	ginkgo.GinkgoHelper()
 	client := net.ClientPod(ctx, net.Node(i))
-	var cases []check.Case
+	m.await(ctx, net, client, append(m.internal(client, internal), m.external(net, external)...))
+}
+
+func (m *mixed) internal(client candidate.Client, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
-		cases = append(cases,
-			check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: internal},
-			check.Case{From: check.Outside(net.Node(0)), To: onNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: external})
+		cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: want})
 	}
+	return cases
+}
+
+func (m *mixed) external(net *check.Network, want check.Want) (cases []check.Case) {
+	for _, svc := range m.services {
+		cases = append(cases, check.Case{From: check.Outside(net.Node(0)), To: onNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
+	}
+	return cases
+}
+
+func (m *mixed) await(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
+	ginkgo.GinkgoHelper()
 	// That nobody answers says nothing of proxies that have not come to these Services yet.
 	cases = append(cases, caughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
 	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.mixture), cases...)
@@ -133,8 +148,9 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, true, internalLocal, externalLocal)
-			m.expect(ctx, net, 0,
-				check.Unanswered(), check.Unanswered())
+			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.local...)
+			m.await(ctx, net, client, append(
+				dropped(spec.ProxyInternalLocalDrops, m.internal(client, none)...), dropped(spec.ProxyExternalLocalDrops, m.external(net, none)...)...))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one",
@@ -182,8 +198,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			// A pod that is gone is as silent as what is demanded: the node must have followed.
 			lists(ctx, net, svc, "the last pod on a node has exited", pods[1])
 			settled(ctx, net, pods[1], check.Host(net.Node(0)))
-			none := check.Unanswered()
-			net.Expect(ctx, "the last pod on a node has exited", arrivals(net, 0, svc, addresses, none)...)
+			net.Expect(ctx, "the last pod on a node has exited", check.About(spec.ProxyExternalLocalDrops, arrivals(net, 0, svc, addresses, check.Unanswered())...)...)
 		})
 
 	check.It(spec.ProxyTerminatingHealthCheckFails, "returns 503 on healthCheckNodePort but keeps serving when all of a node's pods are terminating",
@@ -249,8 +264,8 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				want       check.Want
 			}{
 				{"serving-unset", discoveryv1.EndpointConditions{Ready: new(false), Terminating: new(true)}, check.AnsweredBy(pods...)},
-				{"serving-false", discoveryv1.EndpointConditions{Ready: new(false), Serving: new(false), Terminating: new(true)}, check.ConnectionRefused()},
-				{"terminating-unset", discoveryv1.EndpointConditions{Ready: new(false)}, check.ConnectionRefused()},
+				{"serving-false", discoveryv1.EndpointConditions{Ready: new(false), Serving: new(false), Terminating: new(true)}, check.Unanswered()},
+				{"terminating-unset", discoveryv1.EndpointConditions{Ready: new(false)}, check.Unanswered()},
 			} {
 				svc := net.Expose(ctx, exposed(c.name, withoutSelector()))
 				slice := net.Slice(svc, pods...)
@@ -258,10 +273,11 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				net.CreateSlice(ctx, slice)
 				cases = append(cases, toClusterIP(svc, c.want, clients...)...)
 			}
+			cases = append(cases, caughtUp(ctx, net, pods[0], clients...)...)
 			net.Expect(ctx, "Services are created whose endpoints set only some of their conditions", cases...)
 		})
 
-	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to a terminating pod, even after it stops being ready", check.KeepsTimeline(),
+	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to a terminating pod, even after it stops being ready", check.KeepsTimeline(), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			// Its readiness changes while it terminates, so it has a name.
 			first := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(0), Labels: map[string]string{"app": "app"}})
@@ -294,6 +310,6 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.SetReady(ctx, first, false)
 			net.SetReady(ctx, second, false)
 			net.Expect(ctx, "no endpoint is ready, and the terminating one is not serving", fresh(check.Unanswered())...)
-			net.ExpectNow(ctx, "a pod with open connections is terminating and not serving", held(check.AnsweredBy(first))...)
+			net.ExpectNow(ctx, "a pod with open connections is terminating and not serving", check.About(spec.ProxyBackendChangeLossless, held(check.AnsweredBy(first))...)...)
 		})
 })

@@ -104,41 +104,58 @@ func eachOnce(all []*oneOfMany, clients []candidate.Client) []check.Case {
 	return cases
 }
 
+// exposeThousand creates the Services, and waits until each is served.
+func exposeThousand(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*oneOfMany {
+	ginkgo.GinkgoHelper()
+	all, began := make([]*oneOfMany, thousand), time.Now()
+	byWriters(thousand, func(i int) { all[i] = exposeOneOfMany(ctx, net, pods, i) })
+	if slices.Contains(all, nil) { // the goroutine has failed the check
+		check.Abort("a Service could not be created")
+	}
+	check.Record("size", "%d Services with %d endpoints each, created in %s", thousand, tenEndpoints, time.Since(began).Round(time.Second/10))
+	check.Deciding(func() {
+		net.ExpectWithin(ctx, "1,000 Services with 10 endpoints each are created", thousandBound, eachOnce(all, clients)...)
+	}, spec.ProxyManyServices)
+	return all
+}
+
+// changeThousand updates, adds and deletes one Service each. Every node must follow each change within the bound.
+func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
+	ginkgo.GinkgoHelper()
+	const next = thousand
+	changed, last := all[net.Rand().IntN(thousand-1)], all[thousand-1]
+	changed.replace(ctx, net, pods, next)
+	net.ExpectWithin(ctx, "the endpoints of one of 1,000 Services are replaced", bound, changed.exactly(clients...)...)
+	added := exposeOneOfMany(ctx, net, pods, next)
+	net.ExpectWithin(ctx, "a Service is added to the existing 1,000", bound, added.exactly(clients...)...)
+	all[thousand-1] = added
+	net.Unexpose(ctx, last.svc.Name)
+	net.ExpectWithin(ctx, "one of 1,000 Services is deleted", bound, once(last.calls(check.NotBy(last.pods...), clients...))...)
+}
+
 var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
-	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Disruptive("it creates a thousand Services"), check.Also(spec.ProxyScale),
+	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Disruptive("it creates a thousand Services"),
 		check.Slow(), check.Alone(), check.Timeout(10*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, thousand)
 			pods, clients := podsOfMany(ctx, net), clientPods(ctx, net)
-			all, began := make([]*oneOfMany, thousand), time.Now()
-			byWriters(thousand, func(i int) { all[i] = exposeOneOfMany(ctx, net, pods, i) })
-			if slices.Contains(all, nil) { // the goroutine has failed the check
-				check.Abort("a Service could not be created")
+			all := exposeThousand(ctx, net, pods, clients)
+			some := []*oneOfMany{all[0], all[thousand-1]}
+			for range 10 {
+				some = append(some, all[net.Rand().IntN(thousand)])
 			}
-			check.Record("size", "%d Services with %d endpoints each, created in %s", thousand, tenEndpoints, time.Since(began).Round(time.Second/10))
-			check.Deciding(func() {
-				net.ExpectWithin(ctx, "1,000 Services with 10 endpoints each are created", thousandBound, eachOnce(all, clients)...)
-				some := []*oneOfMany{all[0], all[thousand-1]}
-				for range 10 {
-					some = append(some, all[net.Rand().IntN(thousand)])
-				}
-				for _, m := range some {
-					net.ExpectNow(ctx, "1,000 Services exist", m.exactly(clients...)...)
-				}
-			}, spec.ProxyManyServices)
-			const next = thousand
-			changed, last := all[net.Rand().IntN(thousand-1)], all[thousand-1]
-			check.Deciding(func() {
-				changed.replace(ctx, net, pods, next)
-				net.Expect(ctx, "the endpoints of one of 1,000 Services are replaced", changed.exactly(clients...)...)
-				added := exposeOneOfMany(ctx, net, pods, next)
-				net.Expect(ctx, "a Service is added to the existing 1,000", added.exactly(clients...)...)
-				all[thousand-1] = added
-				net.Unexpose(ctx, last.svc.Name)
-				net.Expect(ctx, "one of 1,000 Services is deleted", once(last.calls(check.NotBy(last.pods...), clients...))...)
-			}, spec.ProxyScale)
-			check.Deciding(func() {
-				net.ExpectNow(ctx, "a few of the 1,000 Services have changed", eachOnce(all, clients)...)
-			}, spec.ProxyManyServices)
+			for _, m := range some {
+				net.ExpectNow(ctx, "1,000 Services exist", m.exactly(clients...)...)
+			}
+			changeThousand(ctx, net, all, pods, clients, thousandBound)
+			net.ExpectNow(ctx, "a few of the 1,000 Services have changed", eachOnce(all, clients)...)
+		})
+
+	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Disruptive("it creates a thousand Services"),
+		check.Slow(), check.Alone(), check.Timeout(10*time.Minute), check.Aside(spec.ProxyManyServices),
+		func(ctx context.Context, net *check.Network) {
+			net.NeedAddresses(ctx, thousand)
+			pods, clients := podsOfMany(ctx, net), clientPods(ctx, net)
+			changeThousand(ctx, net, exposeThousand(ctx, net, pods, clients), pods, clients, check.ConvergenceBound)
 		})
 })

@@ -43,19 +43,27 @@ func programsAnswer(net *check.Network, programs []candidate.Pod, number int, cl
 }
 
 // everyWay are calls of every client to every address of a Service that exposeOutside has made: pods and hosts of three nodes to all of them, clients outside
-// to those for them.
+// to those for them. Only the cluster IP is the subject of the check; each other address decides its own requirement.
 func everyWay(net *check.Network, svc *corev1.Service, addresses []netip.Addr, want check.Want, clients []candidate.Client) []check.Case {
 	inside := append(slices.Clone(clients), hosts(net)...)
 	cases := toClusterIP(svc, want, inside...)
 	for _, c := range append(inside, outsiders(net)...) {
 		for i := range 3 {
 			for k := range 2 {
-				cases = append(cases, check.Case{From: c, To: onNodePort(net, i, svc, k), Protocol: inTurn(k), Want: want})
+				cases = append(cases, check.Case{From: c, To: onNodePort(net, i, svc, k), Protocol: inTurn(k), Want: want, Decides: spec.ProxyNodePortReachable})
 			}
 		}
-		cases = append(cases, calls(c, addresses, want)...)
 	}
-	return cases
+	return slices.Concat(cases,
+		reachable(addresses, spec.ProxyLoadBalancerFromCluster, want, inside...), reachable(addresses, spec.ProxyLoadBalancerReachable, want, outsiders(net)...))
+}
+
+// reachable are calls to the addresses of exposeOutside that decide whether the external IP is reachable, and the given
+// requirement for the load balancer IP.
+func reachable(addresses []netip.Addr, balancer spec.ID, want check.Want, clients ...candidate.Client) []check.Case {
+	return append(
+		check.About(spec.ProxyExternalIPReachable, toOutside(addresses[:1], want, clients...)...),
+		check.About(balancer, toOutside(addresses[1:], want, clients...)...)...)
 }
 
 var _ = ginkgo.Describe("every client", func() {
@@ -73,14 +81,25 @@ var _ = ginkgo.Describe("every client", func() {
 		net.Expect(ctx, "a Service with a host-network endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
 	})
 
+	check.It(spec.ProxyNodePortReachable, "routes external clients to a hostNetwork pod through the node port of every node", func(ctx context.Context, net *check.Network) {
+		program, number := hostBackend(ctx, net, "program", net.Node(1))
+		svc := net.Expose(ctx, check.Service("program", onNodePorts(), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number))))
+		var cases []check.Case
+		for i := range 3 {
+			cases = append(cases, check.Case{From: check.Outside(net.Node(i)), To: onNodePort(net, i, svc, 0), Want: check.AnsweredBy(program)})
+		}
+		net.Expect(ctx, "a Service with a host-network endpoint is created", cases...)
+	})
+
 	check.It(spec.ProxyEveryWayLocal, "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
 			want := check.AnsweredBy(pods...)
 			inside := append(slices.Clone(clients), hosts(net)...)
-			cases := append(toClusterIP(svc, want, inside...), toOutside(addresses, want, inside...)...)
-			cases = append(cases, calls(check.Outside(net.Node(0)), addresses, want)...)
+			cases := slices.Concat(toClusterIP(svc, want, inside...),
+				check.About(spec.ProxyExternalLocalFromCluster, toOutside(addresses, want, inside...)...),
+				reachable(addresses, spec.ProxyLoadBalancerReachable, want, check.Outside(net.Node(0))))
 			for _, c := range append(inside, outsiders(net)...) {
 				for k := range 2 {
 					cases = append(cases, check.Case{From: c, To: onNodePort(net, 0, svc, k), Protocol: inTurn(k), Want: want})

@@ -78,7 +78,7 @@ var wrongs = []wrong{
 	{rulebook.Fault("dns-dangling-alias-hidden", "An address query for an ExternalName Service returns nothing if its in-cluster target has no records.",
 		spec.ProxyDNSExternalNameDangling), func(b *book) { danglingAliasTold.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-alias-of-names-below", "Subdomains of an ExternalName Service's DNS name also get CNAME records.",
-		spec.ProxyDNSExternalName), func(b *book) {
+		spec.ProxyDNSExternalNameNoSubdomains), func(b *book) {
 		nothingBelowAlias.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return aliasOfExternalName.In(z.book).Do(z, q) })
 	}},
 	{rulebook.Fault("dns-alias-with-selector-hidden", "An ExternalName Service with a selector has no CNAME record.",

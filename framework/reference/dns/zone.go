@@ -127,7 +127,7 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 var nameCompared = rulebook.Rule(registry, "dns-name-compared", strings.ToLower, spec.ProxyDNSCaseInsensitive)
 
 // An alias is a name alone.
-var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalName)
+var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalNameNoSubdomains)
 
 // The name of a Service is name.namespace.svc in the domain of the cluster, whatever character it begins with.
 var serviceFound = rulebook.Rule(registry, "dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {

@@ -73,7 +73,7 @@ var (
 	// Every pod is told of the API server, whether it wants service links or not.
 	apiServerTold = rulebook.Rule(registry, "environment-of-api-server", func(_ *candidate.Pod, svc *corev1.Service) bool {
 		return isAPIServer(svc)
-	}, spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentDisabled)
+	}, spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways)
 
 	serviceLinksOn = rulebook.Rule(registry, "environment-with-service-links", func(pod *candidate.Pod) bool {
 		return !pod.WithoutServiceLinks

@@ -25,9 +25,9 @@ var wrongs = []wrong{
 	{rulebook.Fault("environment-remembered", "Environment variables are still set for deleted Services.",
 		spec.ProxyEnvironmentCurrent), func(b *book) { currentServices.In(b).Replace(remembering()) }},
 	{rulebook.Fault("environment-without-api-server", "Pods in other namespaces get no environment variables for the \"kubernetes\" Service.",
-		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentDisabled), func(b *book) { apiServerTold.In(b).Off() }},
+		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { apiServerTold.In(b).Off() }},
 	{rulebook.Fault("environment-links-off-for-all", "Setting enableServiceLinks to false also removes the variables for the \"kubernetes\" Service.",
-		spec.ProxyEnvironmentDisabled), func(b *book) {
+		spec.ProxyEnvironmentAPIServerAlways), func(b *book) {
 		apiServerTold.In(b).Wrap(func(right telling) telling {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return !pod.WithoutServiceLinks && right(pod, svc) }
 		})
@@ -66,7 +66,7 @@ var wrongs = []wrong{
 		portOfService.In(b).Replace(func(ports []corev1.ServicePort) corev1.ServicePort { return ports[len(ports)-1] })
 	}},
 	{rulebook.Fault("environment-port-names-missing", "Named ports of a Service have no environment variables.",
-		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentNames), func(b *book) { serviceVariables.Find(b, namedPortsWritten).Off() }},
+		spec.ProxyEnvironmentPortNames), func(b *book) { serviceVariables.Find(b, namedPortsWritten).Off() }},
 	{rulebook.Fault("environment-container-links-missing", "Environment variables in the format of Docker links are not set.",
 		spec.ProxyEnvironmentContainerLinks), func(b *book) { serviceVariables.Find(b, containerLinksWritten).Off() }},
 	{rulebook.Fault("environment-unbracketed", "In environment variables, an IPv6 address followed by a port is not enclosed in brackets.",

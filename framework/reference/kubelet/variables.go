@@ -31,7 +31,7 @@ var (
 				v[variableName.In(r.book).Do(svc.Name)+"_SERVICE_PORT_"+variableName.In(r.book).Do(p.Name)] = number(p)
 			}
 		}
-	}, spec.ProxyEnvironmentClusterIP)
+	}, spec.ProxyEnvironmentPortNames)
 
 	// Docker gave such variables to a container for another one that it was linked with.
 	containerLinksWritten = rule.New("environment-container-links", func(r *Rules, v variables, svc *corev1.Service, ports []corev1.ServicePort) {

@@ -200,7 +200,7 @@ func (c *connection) unclaimed() Answer {
 // Rules for what no Service claims. They are those of the nftables mode, and here of every mode.
 var (
 	// The addresses of Services are none of the node, whose programs listen on every address that it has.
-	takenForNode = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyCapturesPort, spec.ProxyExternalIPReachable, spec.ProxyExternalIPOfNode)
+	takenForNode = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
 
 	unusedPort = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
 

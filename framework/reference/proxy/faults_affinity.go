@@ -45,7 +45,7 @@ var affinityFaults = []wrong{
 	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",
 		spec.ProxyAffinityClientIP), affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
 	{rulebook.Fault("affinity-lost-with-new-endpoints", "Adding an endpoint resets session affinity for all clients.",
-		spec.ProxyAffinityBackendAdded, spec.ProxyAffinityClientIP),
+		spec.ProxyAffinityBackendAdded),
 		affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
 
 	// How long it lasts.

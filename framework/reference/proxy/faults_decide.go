@@ -87,11 +87,11 @@ var decideFaults = []wrong{
 
 	// What no Service claims.
 	{rulebook.Fault("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
-		spec.ProxyCapturesPort), func(b *book) {
+		spec.ProxyHostPortsHidden), func(b *book) {
 		takenForNode.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
 	}},
 	{rulebook.Fault("external-addresses-of-node", "Nodes treat external IPs and load balancer IPs as local addresses, so host processes respond on them.",
-		spec.ProxyExternalIPReachable, spec.ProxyExternalIPOfNode), func(b *book) {
+		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), func(b *book) {
 		takenForNode.In(b).Replace(func(c *connection) bool {
 			for t, ds := range c.programmed.byTarget {
 				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.has(t.address) {

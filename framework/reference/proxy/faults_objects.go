@@ -32,6 +32,20 @@ var serviceFaults = []wrong{
 			return func(svc *corev1.Service) bool { return svc.Spec.Type != corev1.ServiceTypeExternalName && right(svc) }
 		})
 	}},
+	{rulebook.Fault("external-name-on-nodes", "The ports of an ExternalName Service are proxied on the addresses of the nodes.",
+		spec.ProxyExternalNameNotProxied), func(b *book) {
+		isAlias := func(svc *corev1.Service) bool { return svc.Spec.Type == corev1.ServiceTypeExternalName }
+		unserved.Find(b, externalNameLeft).Off()
+		announces.Find(b, externalIPServed).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
+			return func(o *Objects, sp *servicePort) {
+				if isAlias(sp.service.Service) {
+					o.lead(NodePort, "", sp.port.Port, sp)
+				} else {
+					right(o, sp)
+				}
+			}
+		})
+	}},
 	// Declared in package reference, which has the other half of the edit.
 	{fault.HeadlessProxied, func(b *book) { unserved.Find(b, headlessLeft).Off() }},
 	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",

@@ -3,6 +3,7 @@ package proxy
 import (
 	"slices"
 
+	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/rulebook"
 )
@@ -27,6 +28,16 @@ var policyFaults = []wrong{
 		externalLocal.In(b).Wrap(func(right asking) asking {
 			return func(c *connection) bool { return right(c) || local(c.serviceSpec(), ClusterIP) }
 		})
+	}},
+	{rulebook.Fault("internal-policy-on-internal-clients", "internalTrafficPolicy also applies to traffic from inside the cluster to a Service's other addresses.",
+		spec.ProxyInternalLocalFromCluster), func(b *book) {
+		for _, r := range []*rule.Rule[asking]{externalLocal.In(b), externalTraffic.In(b)} {
+			r.Wrap(func(right asking) asking {
+				return func(c *connection) bool {
+					return right(c) || c.Inside && local(c.serviceSpec(), ClusterIP) && !local(c.serviceSpec(), NodePort)
+				}
+			})
+		}
 	}},
 	{rulebook.Fault("internal-local-ignored", "internalTrafficPolicy Local is ignored.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyPoliciesIndependent, spec.ProxyDualStackPolicies),
@@ -107,7 +118,7 @@ var policyFaults = []wrong{
 	{rulebook.Fault("local-pods-unseen", "With a Local traffic policy, a node with several local endpoints is treated as having none.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool { return len(near) > 1 })},
 	{rulebook.Fault("unready-hides-ready", "With a Local traffic policy, one unready endpoint hides the ready endpoints on its node.",
-		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeTransparent, spec.ProxyTerminatingDrains, spec.ProxyInternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool {
+		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeLossless, spec.ProxyInternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool {
 		return slices.ContainsFunc(near, func(e *Endpoint) bool { return !e.Ready && !e.Terminating })
 	})},
 }
@@ -168,7 +179,7 @@ var selectFaults = []wrong{
 	{rulebook.Fault("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
 		spec.ProxyTerminatingAvoided), alsoReady(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
 	{rulebook.Fault("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
-		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeTransparent, spec.ProxyNodePortReachable), func(b *book) {
+		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeLossless, spec.ProxyNodePortReachable), func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right governing) governing {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.dest.kind == NodePort && c.random.IntN(4) == 0 && slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Terminating }) {

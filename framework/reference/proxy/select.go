@@ -37,7 +37,7 @@ func (c *connection) underLocal() bool {
 var (
 	internalLocal = rulebook.Rule(registry, "proxy-internal-policy", func(c *connection) bool {
 		return local(c.serviceSpec(), ClusterIP)
-	}, spec.ProxyInternalPolicyScope, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyTrafficDistributionLocalFirst)
+	}, spec.ProxyInternalPolicyScope, spec.ProxyInternalLocalFromCluster, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyTrafficDistributionLocalFirst)
 
 	externalLocal = rulebook.Rule(registry, "proxy-external-policy", func(c *connection) bool {
 		return local(c.serviceSpec(), NodePort)

@@ -62,7 +62,7 @@ var (
 	reconnected = rulebook.Rule(registry, "proxy-reconnected-follows", func(*Node) {}, spec.ProxyGapFollowed)
 
 	// An API server that was started again is followed as it was before.
-	serverMetAgain = rulebook.Rule(registry, "proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed)
+	serverMetAgain = rulebook.Rule(registry, "proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed, spec.ProxyRestartKeepsTraffic)
 
 	// Watches that the API server can no longer continue are begun anew, with everything that there is.
 	listedAnew = rulebook.Rule(registry, "proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)

@@ -29,7 +29,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 	case !minimal && p.To == scenario.ToHealth:
 		return broken
 	case !minimal:
-		return spec.ProxyEveryWay
+		return anyWay(p)
 	}
 	port, inside := v.Ports[min(p.Port, len(v.Ports)-1)], p.To == scenario.ToClusterIP
 	for _, c := range []struct {
@@ -54,8 +54,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		{len(v.Ports) > 1 && inside, spec.ProxyPortsIndependent},
 		{v.Selector != "" && port.Name != "" && inside, spec.ProxySlicePortNames},
 		{v.Type != "" && inside, spec.ProxyVIPForEveryType},
-		{len(s.States) > 1, spec.ProxyEveryWay},
-		{p.To == scenario.ToExternal && p.From == scenario.FromHost, spec.ProxyEveryWay}, // this traffic does not arrive at the node
+		{len(s.States) > 1, anyWay(p)},
 		{p.To == scenario.ToIngress && !p.From.External() && len(v.Ports) == 1, spec.ProxyLoadBalancerFromCluster},
 		{!inside, reachable[p.To]},
 		{broken == reachable[p.To], spec.ProxyEveryWay}, // the plain Service of the same batch was reachable
@@ -65,6 +64,29 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		}
 	}
 	return broken
+}
+
+// anyWay returns the requirement that the address of a probe is reachable, whatever else the Service has.
+func anyWay(p scenario.Probe) spec.ID {
+	switch {
+	case p.To == scenario.ToClusterIP:
+		return spec.ProxyEveryWay
+	case p.To == scenario.ToIngress && !p.From.External():
+		return spec.ProxyLoadBalancerFromCluster
+	}
+	return reachable[p.To]
+}
+
+// OutsideCore returns the requirement to report for the last probe of a scenario, given that external IPs are optional.
+// On one of those, a core MUST becomes the MUST of that feature. A core SHOULD has no counterpart, and becomes "".
+func OutsideCore(s scenario.Scenario, broken spec.ID) spec.ID {
+	switch {
+	case s.States[len(s.States)-1].Probes[0].To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
+		return broken
+	case isMust(broken):
+		return spec.ProxyExternalIPReachable
+	}
+	return ""
 }
 
 func hasHints(l scenario.Slice) bool {

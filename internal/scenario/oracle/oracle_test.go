@@ -35,19 +35,20 @@ func TestOutcomes(t *testing.T) {
 		backends []int
 		breaks   spec.ID
 	}{
-		"all answer":               {state("", two, fromPod), []int{0, 1}, ""},
-		"one is left out":          {state("", two, fromPod), []int{0, 0}, spec.ProxyEveryEndpointSelected},
-		"no answer":                {state("", two, fromPod), []int{0, -1}, spec.ProxyUDPForwarded},
-		"not an endpoint":          {state("", two, fromPod), []int{2}, spec.ProxyEndpointRemoved},
-		"remote under Local":       {state(`,"internalLocal":true`, two, fromPod), []int{1}, spec.ProxyInternalLocalNodeEndpoints},
-		"fallback under Local":     {state(`,"internalLocal":true`, two, fromPod+`,"node":2`), []int{1}, spec.ProxyInternalLocalDrops},
-		"draining under Local":     {state(`,"internalLocal":true`, draining+","+ready(1, ""), fromPod), []int{-1}, spec.ProxyTerminatingLocalUsed},
-		"draining beside ready":    {state("", draining+","+ready(1, ""), fromPod), []int{0}, spec.ProxyTerminatingAvoided},
-		"affinity":                 {state(`,"affinity":true`, two, fromPod), []int{0, 1}, spec.ProxyAffinityClientIP},
-		"source ranges":            {state(balanced+`,"sources":["pod-0"]`, two, toIngress), []int{0}, spec.ProxyLoadBalancerSourceRanges},
-		"within source ranges":     {state(balanced+`,"sources":["external-0"]`, two, toIngress), []int{0, 1}, ""},
-		"zone hints":               {state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[1]`)+","+ready(2, `,"zones":[2]`), fromPod), []int{2}, spec.ProxyTopologyHintsUsed},
-		"a SHOULD takes the blame": {state("", `{"pod":0}`, fromPod), []int{-1}, spec.ProxyReadyUnsetUsed},
+		"all answer":                {state("", two, fromPod), []int{0, 1}, ""},
+		"one is left out":           {state("", two, fromPod), []int{0, 0}, spec.ProxyEveryEndpointSelected},
+		"no answer":                 {state("", two, fromPod), []int{0, -1}, spec.ProxyUDPForwarded},
+		"not an endpoint":           {state("", two, fromPod), []int{2}, spec.ProxyEndpointRemoved},
+		"remote under Local":        {state(`,"internalLocal":true`, two, fromPod), []int{1}, spec.ProxyInternalLocalNodeEndpoints},
+		"fallback under Local":      {state(`,"internalLocal":true`, two, fromPod+`,"node":2`), []int{1}, spec.ProxyInternalLocalDrops},
+		"draining under Local":      {state(`,"internalLocal":true`, draining+","+ready(1, ""), fromPod), []int{-1}, spec.ProxyTerminatingLocalUsed},
+		"pod to external IP, Local": {state(`,"internalLocal":true,"external":[0]`, two, `"from":"pod","to":"`+string(scenario.ToExternal)+`"`), []int{0, 0}, spec.ProxyInternalLocalFromCluster},
+		"draining beside ready":     {state("", draining+","+ready(1, ""), fromPod), []int{0}, spec.ProxyTerminatingAvoided},
+		"affinity":                  {state(`,"affinity":true`, two, fromPod), []int{0, 1}, spec.ProxyAffinityClientIP},
+		"source ranges":             {state(balanced+`,"sources":["pod-0"]`, two, toIngress), []int{0}, spec.ProxyLoadBalancerSourceRanges},
+		"within source ranges":      {state(balanced+`,"sources":["external-0"]`, two, toIngress), []int{0, 1}, ""},
+		"zone hints":                {state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[1]`)+","+ready(2, `,"zones":[2]`), fromPod), []int{2}, spec.ProxyTopologyHintsUsed},
+		"a SHOULD takes the blame":  {state("", `{"pod":0}`, fromPod), []int{-1}, spec.ProxyReadyUnsetUsed},
 		"hairpin does not make hints a MUST": {
 			state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, `,"zones":[2]`), `"from":"backend","to":"clusterIP"`), []int{2}, spec.ProxyTopologyHintsUsed,
 		},
@@ -83,6 +84,21 @@ func TestOutcomes(t *testing.T) {
 		}
 		if got := out.Violation(answers, 0, true); specified && got != c.breaks {
 			t.Errorf("%s: breaks %q, want %q", name, got, c.breaks)
+		}
+	}
+}
+
+func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
+	to := func(kind scenario.To) scenario.Scenario {
+		return scenario.Scenario{States: []scenario.State{{Probes: []scenario.Probe{{To: kind}}}}}
+	}
+	for _, r := range spec.Default().Requirements {
+		if got := OutsideCore(to(scenario.ToClusterIP), r.ID); got != r.ID {
+			t.Errorf("%s on a cluster IP becomes %q", r.ID, got)
+		}
+		got := OutsideCore(to(scenario.ToExternal), r.ID)
+		if isMust(r.ID) != (got != "" && isMust(got)) || got != "" && spec.Default().Get(got).Profile == spec.ProfileCore {
+			t.Errorf("%s on an external IP becomes %q", r.ID, got)
 		}
 	}
 }

@@ -278,6 +278,10 @@ func (r *route) finish(local bool) {
 	if p.From == scenario.FromBackend && r.Backends.Has(p.Node) {
 		r.Premise = cmp.Or(r.Premise, spec.ProxyHairpin)
 	}
+	// With externalTrafficPolicy Local, the API reference promises the Cluster policy for this traffic.
+	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
+		r.Premise = spec.ProxyInternalLocalFromCluster
+	}
 	several := r.Backends.Len() > 1
 	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP
