@@ -750,6 +750,7 @@ const (
 	ProxySourcePortShared          ID = "proxy-source-port-shared"
 	ProxyClientAddressKept         ID = "proxy-client-address-kept"
 	ProxyHairpin                   ID = "proxy-hairpin"
+	ProxyHairpinDeclared           ID = "proxy-hairpin-declared"
 	ProxyNoEndpointsRefused        ID = "proxy-no-endpoints-refused"
 	ProxyServiceProxyName          ID = "proxy-service-proxy-name"
 	ProxyHeadlessLabel             ID = "proxy-headless-label"

@@ -173,7 +173,7 @@ func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 			check.Must(err)
 		}
 	})
-	err := excludeNode(ctx, net, node, `""`)
+	err := excludeNode(ctx, net, node, `"true"`)
 	if apierrors.IsForbidden(err) {
 		check.LeaveUnjudged("RBAC permission to patch nodes", "the check labels a node, which the current user is not permitted to do")
 	}

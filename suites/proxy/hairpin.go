@@ -13,19 +13,26 @@ import (
 )
 
 var _ = ginkgo.Describe("a backend", func() {
-	check.It(spec.ProxyHairpin, "lets a pod reach itself through every address of its Service",
+	check.It(spec.ProxyHairpin, "lets a Service's only pod reach itself through the cluster IP",
+		func(ctx context.Context, net *check.Network) {
+			pod := net.Backends(ctx, "app", net.Node(1))[0]
+			svc := net.Expose(ctx, exposed("app"))
+			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredBy(pod), check.FromPod(pod))...)
+		})
+
+	check.It(spec.ProxyHairpinDeclared, "lets a pod reach itself through every address of its Service",
 		func(ctx context.Context, net *check.Network) {
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc, addresses := exposeOutside(ctx, net, "app")
 			self, want := check.FromPod(pod), check.AnsweredBy(pod)
-			cases := append(toClusterIP(svc, want, self), toNodePorts(net, svc, want, self)...)
+			cases := append(check.About(spec.ProxyHairpin, toClusterIP(svc, want, self)...), toNodePorts(net, svc, want, self)...)
 			for _, a := range addresses {
 				cases = append(cases, eachWay(exposedAt(a), want, self)...)
 			}
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyHairpin, "lets a pod reach itself through its Service when its endpoint has no nodeName",
+	check.It(spec.ProxyEndpointWithoutNodeRemote, "lets a pod reach itself through its Service when its endpoint has no nodeName",
 		func(ctx context.Context, net *check.Network) {
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc := net.Expose(ctx, exposed("app", withoutSelector()))
@@ -34,7 +41,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			net.CreateSlice(ctx, slice)
 			want := check.AnsweredBy(pod)
 			// The other client shows that the Service is served.
-			net.Expect(ctx, "the Service is created", append(toClusterIP(svc, want, net.ClientPod(ctx, net.Node(1))), toClusterIP(svc, want, check.FromPod(pod))...)...)
+			net.Expect(ctx, "the Service is created", append(toClusterIP(svc, want, net.ClientPod(ctx, net.Node(1))), check.Essential(toClusterIP(svc, want, check.FromPod(pod))...)...)...)
 		})
 
 	check.It(spec.ProxyHairpin, "lets a pod reach itself and the other endpoints through its Service's cluster IP",

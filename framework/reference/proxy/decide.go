@@ -264,7 +264,7 @@ var (
 	}, spec.ProxyExternalLocalClientAddress)
 
 	// A pod reaches itself, as its source is rewritten.
-	hairpinAnswered = rulebook.Rule(registry, "proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin)
+	hairpinAnswered = rulebook.Rule(registry, "proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin, spec.ProxyHairpinDeclared, spec.ProxyEndpointWithoutNodeRemote)
 )
 
 // Hairpins reports whether a pod reaches itself by what was decided.

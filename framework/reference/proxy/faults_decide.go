@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/rulebook"
@@ -89,6 +90,17 @@ var decideFaults = []wrong{
 	{rulebook.Fault("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden), func(b *book) {
 		takenForNode.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
+	}},
+	{rulebook.Fault("external-addresses-expose-hosts", "Host processes respond on external IPs and load balancer IPs that belong to no node.",
+		spec.ProxyHostPortsHidden), func(b *book) {
+		takenForNode.In(b).Replace(func(c *connection) bool {
+			for t := range c.programmed.byTarget {
+				if t.address == c.To.Addr() && candidate.IsExternal(t.address) {
+					return true
+				}
+			}
+			return false
+		})
 	}},
 	{rulebook.Fault("external-addresses-of-node", "Nodes treat external IPs and load balancer IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), func(b *book) {
@@ -251,7 +263,11 @@ var seenFaults = []wrong{
 	{rulebook.Fault("hairpin-lost", "Hairpin traffic from a Pod to itself gets no response.",
 		spec.ProxyHairpin), func(b *book) { hairpinAnswered.In(b).Off() }},
 	{rulebook.Fault("hairpin-without-node-lost", "Hairpin traffic gets no response if the endpoint has no nodeName.",
-		spec.ProxyHairpin), func(b *book) { hairpinAnswered.In(b).Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
+		spec.ProxyEndpointWithoutNodeRemote), func(b *book) { hairpinAnswered.In(b).Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
+	{rulebook.Fault("hairpin-cluster-ip-only", "Hairpin traffic gets a response only through the cluster IP, although it is declared for every address.",
+		spec.ProxyHairpinDeclared), func(b *book) {
+		hairpinAnswered.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
+	}},
 }
 
 // flowKeptToo is a fault: some flows go on although they should not.

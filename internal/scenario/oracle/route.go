@@ -276,7 +276,7 @@ func (r *route) finish(local bool) {
 		return
 	}
 	if p.From == scenario.FromBackend && r.Backends.Has(p.Node) {
-		r.Premise = cmp.Or(r.Premise, spec.ProxyHairpin)
+		r.Premise = cmp.Or(r.Premise, r.hairpin())
 	}
 	// With externalTrafficPolicy Local, the API reference promises the Cluster policy for this traffic.
 	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
@@ -293,4 +293,15 @@ func (r *route) finish(local bool) {
 	case local && p.From.External():
 		r.KeepsSource, r.source = true, spec.ProxyExternalLocalClientAddress
 	}
+}
+
+// hairpin returns the requirement that the client reaches itself.
+func (r *route) hairpin() spec.ID {
+	switch {
+	case r.endpoints[r.probe.Node].Node != scenario.OwnNode:
+		return spec.ProxyEndpointWithoutNodeRemote
+	case r.probe.To != scenario.ToClusterIP:
+		return spec.ProxyHairpinDeclared
+	}
+	return spec.ProxyHairpin
 }
