@@ -134,3 +134,12 @@ func beAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.Addr)
 	Expect(a).To(check.BeAccepted())
 	Expect(clusterIP(a)).To(Equal(addr))
 }
+
+// ofType is check.OfType, with a loadBalancerClass that keeps the cluster from provisioning a load balancer.
+func ofType(t corev1.ServiceType) check.ServiceOption {
+	return func(s *corev1.Service) {
+		if s.Spec.Type = t; t == corev1.ServiceTypeLoadBalancer {
+			s.Spec.LoadBalancerClass = new("service-conformance/none")
+		}
+	}
+}

@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
 			for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-				refuseTaken(ctx, cp, first.Spec.ClusterIP, check.OfType(t))
+				refuseTaken(ctx, cp, first.Spec.ClusterIP, ofType(t))
 			}
 		})
 

@@ -23,7 +23,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the requested clusterIP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				if a := cp.Create(ctx, check.Service("unnamed", check.OfType(t))); !a.Accepted() { // that there is the type is another requirement
+				if a := cp.Create(ctx, check.Service("unnamed", ofType(t))); !a.Accepted() { // that there is the type is another requirement
 					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
 				}
 				assignExactly(ctx, cp, t)
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 func assignExactly(ctx context.Context, cp *check.ControlPlane, t corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	cidr := primaryRange(cp)
-	svc := createOnChosen(ctx, cp, cidr, check.OfType(t), check.With(func(s *corev1.Service) {
+	svc := createOnChosen(ctx, cp, cidr, ofType(t), check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{"named": s.Spec.ClusterIP}
 	}))
 	Expect(svc.Spec.ClusterIP).To(Equal(svc.Annotations["named"]), "type %s in %s", t, cidr)
