@@ -198,7 +198,7 @@ func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 		}
 		merge = append(merge, name)
 	}
-	if stdout, stderr, code := conformance(t, dir, merge...); code != report.ExitConformant || !strings.Contains(stdout, "checks            "+fmt.Sprint(len(focusOnStandIn))+" conformant") {
+	if stdout, stderr, code := conformance(t, dir, merge...); code != report.ExitConformant || !strings.Contains(stdout, fmt.Sprintf("passed        %d requirements\n", len(focusOnStandIn))) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

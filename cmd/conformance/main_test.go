@@ -192,7 +192,7 @@ func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")
 	// The requirement that fails is a SHOULD, which does not decide the exit code.
-	if code != report.ExitConformant || !strings.Contains(stdout, "1 conformant    1 non-conformant") || !strings.Contains(stdout, "1 requirement failed: alloc-freed-stays-free") {
+	if code != report.ExitConformant || !strings.Contains(stdout, "passed        1 requirement\n") || !strings.Contains(stdout, "does not fail the run: alloc-freed-stays-free") {
 		t.Errorf("exit code %d, want one requirement conformant and the other one red\n%s%s", code, stdout, stderr)
 	}
 }

@@ -57,7 +57,9 @@ type pageView struct {
 	Name         string
 	Words        []words.Phrase
 	Class        string
-	Red          []spec.ID
+	Rows         []summaryRow
+	Behaviors    []behaviorResult
+	CIDRs        []cidrPicture
 	Facts        []fact
 	Suites       []string
 	Features     []string
@@ -98,6 +100,8 @@ type checkView struct {
 	Under spec.ID
 	Said  string
 	Times string
+	// Gap is why the check did not test the requirement that it is shown under.
+	Gap   *check.Gap
 	Graph *graph
 	Bands []bandPicture
 	// Timelines are drawn once the page is in its order. NotDrawn says that there is one for which the page has no room.
@@ -126,7 +130,8 @@ func (r *Report) HTML() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := pageView{Report: r, Name: r.Title(), Red: r.reds(), Words: r.sentences(), Class: classes[r.Standing()], Facts: r.facts(), Histogram: r.histogram()}
+	v := pageView{Report: r, Name: r.Title(), Words: r.sentences(), Class: classes[r.Standing()], Facts: r.facts(), Histogram: r.histogram()}
+	v.Rows, v.Behaviors, v.CIDRs = r.summary(), r.behaviorResults(), r.cidrPictures()
 	of := map[spec.ID][]*CheckVerdict{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -171,7 +176,7 @@ func severity(class string) int {
 func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	title := spec.CheckTitle(c.Check)
 	x := checkView{CheckVerdict: c, Title: title, Under: c.home()}
-	x.Whole = x.Under == id
+	x.Whole, x.Gap = x.Under == id, c.Gap(id)
 	on := c.VerdictOn(id)
 	x.Class, x.Words = classOf(on, on == check.NonConformant && c.KnownDeviation != nil)
 	if !x.Whole {
@@ -218,14 +223,6 @@ func timesOf(all []check.Convergence) string {
 		texts = append(texts, fmt.Sprintf("%s: %.2f s", c.What, c.Seconds))
 	}
 	return strings.Join(texts, "; ")
-}
-
-// reds are the requirements that the failures go back to.
-func (r *Report) reds() (ids []spec.ID) {
-	for _, root := range r.Roots {
-		ids = append(ids, root.Requirement)
-	}
-	return ids
 }
 
 // facts are what identifies the run.

@@ -7,20 +7,22 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
 )
 
 // largestMarkdown bounds report.md: comments of forges and step summaries take no more than 64 KiB.
 const largestMarkdown = 63 << 10
 
-// Markdown renders the report for a pull request or a step summary: what is not met first, then what is undecided, then known deviations.
+// Markdown renders the report for a pull request or a step summary: the summary, then what is not met, what is undecided, and known deviations.
 func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
 	o := r.Overview()
 	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(label(r.Standing())), MarkdownText(r.Sentence()))
+	r.summaryMarkdown(&b)
 	row := func(what string, c Counts) {
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d | %d |\n", what, c.Conformant, c.NonConformant-c.KnownDeviations, c.KnownDeviations, c.Blocked, c.Unknown, c.NotJudged, c.NotApplicable)
 	}
-	b.WriteString("| | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|--:|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("## Counts\n\n| | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|--:|--:|--:|--:|--:|--:|--:|\n")
 	row("requirements", r.Summary.Requirements)
 	row("of which MUST", o.Musts)
 	row("checks", r.Summary.Checks)
@@ -32,9 +34,6 @@ func (r *Report) Markdown() ([]byte, error) {
 		fmt.Fprintf(&b, " Leaked resources: %d.", len(r.Residue.Left))
 	}
 	b.WriteString("\n")
-	if line := r.RootsLine(); line != "" {
-		fmt.Fprintf(&b, "\n%s\n", MarkdownText(line))
-	}
 	for _, e := range r.Ended {
 		fmt.Fprintf(&b, "\n%s exited unexpectedly: %s\n", MarkdownText(e.Program), MarkdownText(oneLine(e.How)))
 	}
@@ -48,7 +47,8 @@ func (r *Report) Markdown() ([]byte, error) {
 	r.listMarkdown(&b, "Unknown", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
 	r.listMarkdown(&b, "Blocked", func(v RequirementVerdict) bool { return v.Verdict == check.Blocked })
 	r.listMarkdown(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
-	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged })
+	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged && !v.OutOfScope })
+	r.listMarkdown(&b, "Out of scope", func(v RequirementVerdict) bool { return v.OutOfScope })
 	if len(r.Profiles) > 0 && b.Len() < largestMarkdown-4<<10 {
 		b.WriteString("\n## Profiles\n\n| profile | verdict | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
 		for _, p := range r.ProfileStandings() {
@@ -59,6 +59,36 @@ func (r *Report) Markdown() ([]byte, error) {
 		r.notApplicableMarkdown(&b)
 	}
 	return []byte(b.String()), nil
+}
+
+// summaryMarkdown writes the summary, the behaviors and the pictures of the Service CIDRs.
+func (r *Report) summaryMarkdown(b *strings.Builder) {
+	for _, row := range r.summary() {
+		texts := make([]string, len(row.Items))
+		for i, item := range row.Items {
+			texts[i] = MarkdownText(item.String())
+		}
+		fmt.Fprintf(b, "- **%s:** %s\n", words.Say(row.Label), strings.Join(texts, "; "))
+	}
+	b.WriteString("\n| behavior | result | passed | failed | excused | not tested |\n|---|---|--:|--:|--:|--:|\n")
+	for _, x := range r.behaviorResults() {
+		fmt.Fprintf(b, "| %s | %s | %d | %d | %d | %d |\n", words.Say(x.Name), words.Say(x.Result), x.Conformant, x.Unexcused(), x.KnownDeviations, x.NotJudged)
+	}
+	b.WriteString("\n")
+	pictures, width := r.cidrPictures(), 0
+	if len(pictures) == 0 {
+		return
+	}
+	for _, p := range pictures {
+		width = max(width, len(p.CIDR.String()))
+	}
+	b.WriteString("The addresses that one check was allocated from each Service CIDR: `#` all, `+` some, `.` none. ")
+	b.WriteString("Those that were already in use or reserved are not shown, and the bands are not drawn to scale.\n\n```text\n")
+	fmt.Fprintf(b, "%*s   %-*s upper band\n", width, "", lowerColumns, "lower")
+	for _, p := range pictures {
+		fmt.Fprintf(b, "%-*s  %s  %s\n", width, p.CIDR, p.text(), p.Words())
+	}
+	b.WriteString("```\n\n")
 }
 
 // listMarkdown writes a table of requirements, as far as there is room.
@@ -107,6 +137,8 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 			continue
 		}
 		switch {
+		case verdict == check.NotJudged && c.Gap(id) != nil:
+			return oneLine(c.Gap(id).Reason) + inBrackets(c.Gap(id).TestedBy)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
 		case verdict == check.Blocked:

@@ -1,8 +1,6 @@
 package report
 
 import (
-	"fmt"
-	"io"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -65,26 +63,4 @@ func (r *Report) whyNotApplicable(id spec.ID) string {
 		}
 	}
 	return ""
-}
-
-// listedNotApplicable bounds the list of reasons at the end of a run.
-const listedNotApplicable = 8
-
-// writeNotApplicable writes why requirements of profiles that were judged do not bind the candidate.
-func (r *Report) writeNotApplicable(w io.Writer) {
-	reasons := r.WhyNotApplicable()
-	for _, n := range reasons[:min(len(reasons), listedNotApplicable)] {
-		what := fmt.Sprintf("%d in profile %s", len(n.IDs), n.Profile)
-		if len(n.IDs) == 1 {
-			what = string(n.IDs[0])
-		}
-		fmt.Fprintf(w, "not applicable  %s: %s\n", what, oneLine(n.Why))
-	}
-	more := 0
-	for _, n := range reasons[min(len(reasons), listedNotApplicable):] {
-		more += len(n.IDs)
-	}
-	if more > 0 {
-		fmt.Fprintf(w, "not applicable  %s for other reasons: see %s\n", counted(more, "requirement"), JSONFile)
-	}
 }

@@ -26,7 +26,7 @@ func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testin
 	})
 	faces := facesOf(t, r)
 	for name, wants := range map[string][]string{
-		"text": {"ServiceDNS 1 (2 not applicable)", "not applicable  2 in profile ServiceDNS: " + why},
+		"text": {"2 requirements (not applicable: 3)"},
 		"md":   {"| ServiceDNS | conformant | 1 | 0 | 0 | 0 | 0 | 0 | 2 |", "- ServiceDNS, 2 not applicable: " + why},
 		"html": {"<li>ServiceDNS: " + why + `: <a href="#proxy-dns-headless`},
 	} {

@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -125,39 +124,20 @@ func (r *Report) WhyNotJudged() (all []Unjudging) {
 func (c *CheckVerdict) judgedBy() string { return inBrackets(c.JudgedBy) }
 
 func inBrackets(by string) string {
-	// The values of these constants are part of the released API, so they are reworded only for display.
-	switch by {
-	case "":
+	if by == "" {
 		return ""
-	case check.ByImplementation:
-		by = "a declaration in the --implementation file"
-	case check.ByFreeRange:
-		by = "more free cluster IPs or node ports"
 	}
-	return " (needs " + visible(by) + ")"
+	return " (needs " + remedy(by) + ")"
 }
 
-// listedUnjudged bounds the list of reasons at the end of a run.
-const listedUnjudged = 8
-
-// writeNotJudged writes why requirements were not judged, and what would decide them.
-func (r *Report) writeNotJudged(w io.Writer) {
-	if n := len(r.unasked(r.catalogue())); n > 0 {
-		fmt.Fprintf(w, "not tested  %s: not selected\n", counted(n, "requirement"))
+// remedy is what would test something, as people read it. The values of these constants are part of the released API, so
+// they are reworded only for display.
+func remedy(by string) string {
+	switch by {
+	case check.ByImplementation:
+		return "a declaration in the --implementation file"
+	case check.ByFreeRange:
+		return "more free cluster IPs or node ports"
 	}
-	reasons := r.WhyNotJudged()
-	for _, u := range reasons[:min(len(reasons), listedUnjudged)] {
-		what := fmt.Sprintf("%d requirements", len(u.IDs))
-		if len(u.IDs) == 1 {
-			what = string(u.IDs[0])
-		}
-		fmt.Fprintf(w, "not tested  %s: %s%s\n", what, oneLine(u.Why), inBrackets(u.By))
-	}
-	more := 0
-	for _, u := range reasons[min(len(reasons), listedUnjudged):] {
-		more += len(u.IDs)
-	}
-	if more > 0 {
-		fmt.Fprintf(w, "not tested  %s for other reasons: see %s\n", counted(more, "requirement"), JSONFile)
-	}
+	return visible(by)
 }

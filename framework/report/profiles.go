@@ -1,10 +1,7 @@
 package report
 
 import (
-	"fmt"
-	"io"
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -154,69 +151,4 @@ func (r *Report) profile(name spec.Profile) *ProfileVerdict {
 		r.Profiles = append(r.Profiles, ProfileVerdict{Profile: name, Verdict: check.NotApplicable})
 	}
 	return &r.Profiles[i]
-}
-
-// writeProfiles writes what was found by profile, if there are several, one line for each. Optional features of which
-// nothing is wrong share one line.
-func (r *Report) writeProfiles(w io.Writer) {
-	if len(r.Profiles) < 2 {
-		return
-	}
-	fmt.Fprintln(w, "profiles")
-	var well, unjudged []string
-	for _, p := range r.Profiles {
-		n := p.Requirements
-		if p.Verdict == check.NotJudged {
-			unjudged = append(unjudged, fmt.Sprintf("%s %d", p.Profile, n.NotJudged))
-			continue
-		}
-		outside := r.NotApplicableOf(p.Profile)
-		if wrong := n.NonConformant + n.Blocked + n.Unknown + n.NotJudged; wrong == 0 && spec.IsOptional(string(p.Profile)) {
-			text := fmt.Sprintf("%s %d", p.Profile, n.Conformant)
-			if outside > 0 {
-				text += fmt.Sprintf(" (%d not applicable)", outside)
-			}
-			well = append(well, text)
-			continue
-		}
-		line := fmt.Sprintf("  %-26s %-18s %4d met", p.Profile, label(p.Verdict), n.Conformant)
-		for _, c := range []struct {
-			count int
-			what  string
-		}{{n.NonConformant - n.KnownDeviations, "not met"}, {n.KnownDeviations, plural(n.KnownDeviations, "known deviation")}, {n.Blocked, "blocked"}, {n.Unknown, "unknown"}, {n.NotJudged, "not tested"}, {outside, "not applicable"}} {
-			if c.count > 0 {
-				line += fmt.Sprintf(", %d %s", c.count, c.what)
-			}
-		}
-		fmt.Fprintln(w, line)
-	}
-	if len(well) > 0 {
-		fmt.Fprintf(w, "  features, all conformant: %s\n", wrapped(well, "    ", 100))
-	}
-	if len(unjudged) > 0 {
-		fmt.Fprintf(w, "  profiles not tested: %s\n", wrapped(unjudged, "    ", 100))
-	}
-}
-
-// wrapped joins texts by commas, in lines of at most so many characters, the first of which is begun already.
-func wrapped(texts []string, indent string, width int) string {
-	var b strings.Builder
-	column := len("  features, all conformant: ")
-	for i, text := range texts {
-		if i < len(texts)-1 {
-			text += ","
-		}
-		switch {
-		case i == 0:
-		case column+1+len(text) > width:
-			b.WriteString("\n" + indent)
-			column = len(indent)
-		default:
-			b.WriteString(" ")
-			column++
-		}
-		b.WriteString(text)
-		column += len(text)
-	}
-	return b.String()
 }

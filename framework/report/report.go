@@ -358,8 +358,10 @@ func (r *Report) CutOff() int {
 }
 
 // VerdictLine is the verdict in words.
-func (r *Report) VerdictLine() string {
-	line := r.verdictOnMusts()
+func (r *Report) VerdictLine() string { return r.verdictLine(r.verdictOnMusts()) }
+
+// verdictLine adds to a verdict what else a reader must know of the run.
+func (r *Report) verdictLine(line string) string {
 	if r.Selection.ofShard() {
 		line += fmt.Sprintf("; shard %s", r.Selection.Shard)
 	}
@@ -393,6 +395,11 @@ func (r *Report) verdictOnMusts() string {
 	case r.Summary.Checks.KnownDeviations > 0:
 		but = fmt.Sprintf(" except for %d known deviations", n)
 	}
+	return r.verdictWith(but)
+}
+
+// verdictWith is the verdict, with the words that follow "conformant".
+func (r *Report) verdictWith(but string) string {
 	switch r.Standing() {
 	case check.Conformant:
 		return "conformant" + but

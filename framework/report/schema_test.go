@@ -31,6 +31,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 		Marks: []check.Mark{{At: 1, What: "w"}}, LanesLeftOut: 1, MarksLeftOut: 1,
 		Lanes: []check.Lane{{Client: "c", To: "t", Segments: []check.Segment{{To: 1.5, Answered: map[string]int{"a": 1}, Otherwise: map[string]int{"dropped": 1}}}}},
 	}})
+	full.Omitted, full.Untested = []check.Omission{{Path: "p", Reason: "r", TestedBy: "t"}}, []check.Gap{{Requirement: spec.AllocUnique, Reason: "r", TestedBy: "t"}}
 	failed := result(must, "x", check.NonConformant)
 	failed.Failure.Cases = []check.CaseSeen{{Clients: "pod a", To: []string{"10.96.0.1:80/TCP"}, Expected: "e", Observed: "o"}}
 	data, err := json.Marshal(Build(Run{

@@ -1,10 +1,12 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/words"
 	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
@@ -20,10 +22,10 @@ const listedEnded = 5
 // listedResidue bounds the list of what a run has left.
 const listedResidue = 5
 
-// shortList joins the first of the words, and says how many more there are.
-func shortList(words []string, most int) string {
-	text := strings.Join(words[:min(len(words), most)], ", ")
-	if n := len(words) - most; n > 0 {
+// shortList joins the first of the names, and says how many more there are.
+func shortList(names []string, most int) string {
+	text := strings.Join(names[:min(len(names), most)], ", ")
+	if n := len(names) - most; n > 0 {
 		text += fmt.Sprintf(" and %d more", n)
 	}
 	return text
@@ -40,26 +42,9 @@ func (r *Report) ResidueLine() string {
 	return shortList(r.Residue.Left, listedResidue)
 }
 
-// WriteSummary writes what a person wants to know at the end.
+// WriteSummary writes the closing lines of a run: whether it passed, what failed, what was not tested and what would
+// test it.
 func (r *Report) WriteSummary(w io.Writer, p Palette) {
-	row := func(what string, c Counts) {
-		known := ""
-		if c.KnownDeviations > 0 {
-			known = fmt.Sprintf(" (%d known)", c.KnownDeviations)
-		}
-		if c.Blocked > 0 {
-			known += fmt.Sprintf("  %3d blocked", c.Blocked)
-		}
-		fmt.Fprintf(w, "%-13s %5d conformant  %3d non-conformant%s  %3d unknown  %3d not tested  %3d not applicable\n", what, c.Conformant, c.NonConformant, known, c.Unknown, c.NotJudged, c.NotApplicable)
-	}
-	row("requirements", r.Summary.Requirements)
-	row("checks", r.Summary.Checks)
-	r.writeProfiles(w)
-	r.writeNotJudged(w)
-	r.writeNotApplicable(w)
-	if t := r.TimeToConsistency; t != nil {
-		fmt.Fprintf(w, "network programming latency over %s: p50 %.2f s, p99 %.2f s, max %.2f s\n", counted(t.Changes, "change"), t.P50, t.P99, t.Max)
-	}
 	for _, note := range r.ExpectationNotes {
 		fmt.Fprintf(w, "note: %s\n", visible(oneLine(note)))
 	}
@@ -78,18 +63,37 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 	if r.NotRun > 0 {
 		fmt.Fprintf(w, "%s did not run\n", counted(r.NotRun, "check"))
 	}
-	if line := r.RootsLine(); line != "" {
-		fmt.Fprintln(w, line)
-	}
 	if o := r.Overview(); r.Submitter != nil {
 		fmt.Fprintf(w, "subject: %s\nscope: %s\n", o.Title, o.Scope)
 		for _, caveat := range o.caveats() {
 			fmt.Fprintln(w, caveat)
 		}
 	}
-	colour := map[int]string{ExitConformant: p.Green, ExitNonConformant: p.Red}[r.ExitCode()]
-	if colour == "" {
-		colour = p.Yellow
+	colour := cmp.Or(map[int]string{ExitConformant: p.Green, ExitNonConformant: p.Red}[r.ExitCode()], p.Yellow)
+	fmt.Fprintf(w, "%s%s%s\n", colour, r.headline(), p.Reset)
+	for _, row := range append(r.summary(), r.behaviorsRow(), r.profilesRow()) {
+		heading := words.Say(row.Label).String()
+		for _, item := range row.Items {
+			fmt.Fprintf(w, "  %-12s  %s\n", heading, item)
+			heading = ""
+		}
 	}
-	fmt.Fprintf(w, "verdict: %s%s%s   %.1f s, seed %d\n", colour, r.VerdictLine(), p.Reset, r.Seconds, r.Seed)
+	fmt.Fprintf(w, "verdict: %s%s%s   %.1f s, seed %d\n", colour, r.verdictLine(r.verdictWith("")), p.Reset, r.Seconds, r.Seed)
+}
+
+// headline says whether the run passed.
+func (r *Report) headline() string {
+	switch code := r.ExitCode(); {
+	case code == ExitUnknown:
+		return "INCONCLUSIVE: the run did not reach a verdict"
+	case r.Verdict == Unlisted:
+		return "FAILED: an expected failure did not occur"
+	case code == ExitNonConformant:
+		return "FAILED: not every MUST requirement is met"
+	case r.Verdict == AsExpected:
+		return "PASSED: only the expected MUST requirements failed"
+	case r.Standing() == InPart:
+		return "PASSED: no MUST requirement failed, but some checks were not run"
+	}
+	return "PASSED: no MUST requirement failed"
 }

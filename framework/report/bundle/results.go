@@ -135,8 +135,8 @@ func (a *audit) published(c *report.CheckVerdict) bool {
 // result names only one deviation, but each failure that it diagnosed needs one.
 func (a *audit) universal(c *report.CheckVerdict) bool {
 	ids := []spec.ID{c.KnownDeviation.Requirement}
-	if c.Failure.Diagnosed {
-		ids = append(ids, c.Failure.Violated...)
+	if f := c.Failure; f.Diagnosed && (!f.SetUp || len(f.Violated) > 1) {
+		ids = append(ids, f.Violated...)
 	}
 	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
 		return !slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {

@@ -1,0 +1,120 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/catalogues"
+)
+
+func TestAHealthyClusterReadsAsAPass(t *testing.T) {
+	known := Expectations{BuiltIn: true, Deviations: []Expectation{
+		{Requirement: spec.AllocUpdateFreesOwn, Class: spec.DeviationBug, Universal: true},
+		{Requirement: spec.APIStatusConditionFields, Class: spec.DeviationIntended, Universal: true},
+		{Requirement: spec.ProxyAffinityTimeout, Class: spec.DeviationBug, ProxyMode: "ipvs"},
+	}}
+	results := []check.Result{
+		result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUpperBandFirst, "a", check.Conformant),
+		unjudged(spec.AllocBandOffsetFormula, "a"), unjudged(spec.AllocRecordSurvivesRestart, "a"),
+	}
+	outside := check.Omission{Path: "external clients", Reason: "there are none", TestedBy: "--outside"}
+	results[0].Omitted, results[1].Omitted = []check.Omission{outside}, []check.Omission{{Path: "hosts", Reason: "they are forbidden"}, outside}
+	for _, x := range known.Deviations {
+		results = append(results, result(x.Requirement, "a", check.NonConformant))
+	}
+	what := plainCluster()
+	what.ProxyMode = "ipvs"
+	r := Build(Run{Candidate: what, Expectations: known}, results)
+	restart := &r.Checks[slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Requirements[0] == spec.AllocRecordSurvivesRestart })]
+	restart.OutOfScope = r.Exemption(restart, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
+	faces := facesOf(t, r.recomputed(false))
+	const want = `PASSED: no MUST requirement failed, but some checks were not run
+  passed        2 requirements
+  excused       2 known Kubernetes bugs, 1 deviation that Kubernetes intends
+                only in ipvs mode, and so not in a certificate: proxy-affinity-timeout
+  not tested    1 requirement (needs --slow): alloc-band-offset-formula
+  left out      external clients, in 2 checks (needs --outside)
+                hosts, in 1 check (they are forbidden)
+  out of scope  1 needing control of components
+  behaviors     not tested: band offsets
+                passed: upper band first, conflicts (1 excused)
+                not applicable: field rules, traffic policies
+                excused: affinity timeouts
+verdict: conformant in part, 5 of 7 requirements tested   0.0 s, seed 0
+`
+	if faces["text"] != want {
+		t.Errorf("got\n%s\nwant\n%s", faces["text"], want)
+	}
+	for _, name := range []string{"md", "html"} {
+		top, _, _ := strings.Cut(faces[name], "Counts")
+		for _, want := range []string{"2 known Kubernetes bugs", "(needs --slow)", "external clients, in 2 checks", "1 needing control of components", "affinity timeouts"} {
+			if !strings.Contains(top, want) {
+				t.Errorf("%s does not open with %q", name, want)
+			}
+		}
+	}
+}
+
+func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
+	should := spec.APIStatusConditionFields
+	text := facesOf(t, Build(Run{}, []check.Result{result(spec.AllocDuplicateRefused, "a", check.NonConformant), result(should, "b", check.NonConformant)}))["text"]
+	for _, want := range []string{"FAILED: ", "1 MUST requirement: alloc-duplicate-refused\n", "does not fail the run: " + string(should), "failed: conflicts", "non-conformant: core"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the summary does not say %q:\n%s", want, text)
+		}
+	}
+}
+
+func TestEveryExemptionHasItsWords(t *testing.T) {
+	for need, exemption := range exemptWithout {
+		if !slices.ContainsFunc(exemptionWords, func(x exemptionWord) bool { return x.exemption == exemption && words.Has(x.key) }) {
+			t.Errorf("%s: the summary would not count %s", need, exemption)
+		}
+	}
+}
+
+func TestEveryBehaviorNamesRequirements(t *testing.T) {
+	for _, b := range behaviors() {
+		if !words.Has(b.Name) {
+			t.Errorf("%s has no word", b.Name)
+		}
+		for _, pattern := range b.Requirements {
+			matches := spec.Glob(pattern)
+			if !slices.ContainsFunc(spec.Default().Requirements, func(q spec.Requirement) bool { return matches(string(q.ID)) }) {
+				t.Errorf("%s: %s matches no requirement", b.Name, pattern)
+			}
+		}
+	}
+}
+
+func TestEachServiceCIDRIsPictured(t *testing.T) {
+	allocated := func(name string, v check.Verdict, cidr string, offsets ...int) check.Result {
+		r := result(spec.AllocDynamicAssigned, name, v)
+		r.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: cidr, Offsets: offsets}}}
+		return r
+	}
+	r := Build(Run{}, []check.Result{
+		allocated("few", check.Conformant, "10.96.0.0/24", 100), allocated("more", check.Conformant, "10.96.0.0/24", 17, 254, 1, 2, 16),
+		allocated("passed", check.Conformant, "10.96.0.0/16", 300, 400), allocated("failed", check.NonConformant, "10.96.0.0/16", 256),
+		allocated("small", check.Conformant, "10.96.0.0/29", 6),
+	})
+	var got []string
+	for _, p := range r.cidrPictures() {
+		got = append(got, p.CIDR.String()+" "+p.text()+" "+p.Words().String())
+	}
+	want := []string{
+		"10.96.0.0/16 |.......+|................................| 1 of 256 in the lower band, 0 of 65278 in the upper band",
+		"10.96.0.0/24 |#......+|+..............................+| 3 of 16 in the lower band, 2 of 238 in the upper band",
+		"10.96.0.0/29 |...................................######| 1 of 6; too small to have bands",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+	if faces := facesOf(t, r); strings.Count(faces["html"], `class="bands lower"`) != 2 || !strings.Contains(faces["md"], "|#......+|") {
+		t.Errorf("the reports do not show the pictures:\n%s", faces["md"])
+	}
+}
