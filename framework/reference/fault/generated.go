@@ -526,6 +526,7 @@ var PortRangeRepeated = New("node-port-given-twice", "Every eighth dynamically a
 var NodePortIgnored = New("node-port-ignored", "A requested node port is replaced with a dynamically allocated one.", spec.APINodePortChosen, spec.APINodePortChanged, spec.APILoadBalancerNodePortsExplicit, spec.AllocNodePortStaticAnyBand)
 var NodePortLeaks = New("node-port-leaks", "Node ports that an update removes are not released.", spec.APINodePortCleared, spec.APINodePortChanged)
 var NodePortLoopbackNotServed = New("node-port-loopback-not-served", "In iptables mode, node ports are unreachable on loopback addresses, contrary to the declaration.", spec.ProxyNodePortLoopbackDeclared)
+var NodePortLoopbackOnOneNode = New("node-port-loopback-on-one-node", "Node ports are reachable on loopback addresses on only one node.", spec.ProxyNodePortLoopbackDeclared)
 var PortRangeLowerBandFirst = New("node-port-lower-band-first", "Dynamic node port allocation uses the static band before the dynamic band.", spec.AllocNodePortUpperBandFirst)
 var PortRangeLowerUnused = New("node-port-lower-band-unused", "The node port range is reported as full as soon as the dynamic band is full.", spec.AllocNodePortLowerBandAfterUpper)
 var NodePortNotCleared = New("node-port-not-cleared", "Node ports survive a change to a type that has none, and are released only when the Service is deleted.", spec.APINodePortCleared, spec.APINodePortOwner, spec.APITypeChange)
