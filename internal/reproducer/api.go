@@ -43,9 +43,7 @@ func (p *plan) decideAPI(ctx context.Context, message, version string) error {
 		}
 		return true
 	}
-	if short := p.relevant(); passes(short, p.cidrs, testRuns) {
-		p.steps = short
-	} else {
+	if p.steps = p.relevant(); !passes(p.steps, p.cidrs, testRuns) {
 		return noScript("a correct server does not always pass the same requests, because they depend on its random choices")
 	}
 	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
@@ -136,29 +134,34 @@ func (p *plan) fillsRange() bool {
 	})
 }
 
-// relevant returns the steps that can influence the last one. A write to a Service cannot, if it shares no object, address
-// or node port with a later relevant step and the ranges have room to spare.
-func (p *plan) relevant() (kept []*step) {
+// relevant returns the steps that can influence the last one. A write to a Service cannot, if the ranges have room to
+// spare and no chain of shared objects, addresses and node ports leads from it to a relevant step.
+func (p *plan) relevant() []*step {
 	last := p.steps[len(p.steps)-1]
 	everything := p.needs == transcript.EmptyRanges || isCollection(last.object)
-	needed, topics := map[*step]bool{last: true}, map[string]bool{}
-	for _, s := range slices.Backward(p.steps) {
-		about := p.topics(s)
-		related := everything || isCollection(s.object) || !strings.Contains(s.object, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
-		waits := s.Seconds > 0 && s.Request.Method == http.MethodGet && !isCollection(s.object)
-		if !needed[s] && !s.fork && len(s.bands) == 0 && !(related && (s.Request.Method != http.MethodGet || waits)) {
-			continue
-		}
-		kept = append(kept, s)
-		for _, t := range about {
-			topics[t] = true
-		}
-		for _, v := range p.uses(s) {
-			needed[v.step] = true
+	needed, kept, topics := map[*step]bool{last: true}, map[*step]bool{}, map[string]bool{}
+	for before := -1; len(kept) > before; {
+		before = len(kept)
+		for _, s := range slices.Backward(p.steps) {
+			if kept[s] {
+				continue
+			}
+			about := p.topics(s)
+			related := everything || !strings.Contains(s.object, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
+			matters := s.Request.Method != http.MethodGet || s.Seconds > 0 && !isCollection(s.object)
+			if !needed[s] && !s.fork && len(s.bands) == 0 && !(related && matters) {
+				continue
+			}
+			kept[s] = true
+			for _, t := range about {
+				topics[t] = true
+			}
+			for _, v := range p.uses(s) {
+				needed[v.step] = true
+			}
 		}
 	}
-	slices.Reverse(kept)
-	return kept
+	return slices.DeleteFunc(slices.Clone(p.steps), func(s *step) bool { return !kept[s] })
 }
 
 func isCollection(object string) bool {

@@ -67,6 +67,10 @@ func TestScripts(t *testing.T) {
 			recorded("10.96.0.0/16", "", create("other", "", "10.96.5.5"), create("a", "", "10.96.7.7"), rejection(create("b", `"clusterIP":"10.96.7.7",`, "10.96.7.7"))), "",
 			[]string{"capture ip1 .spec.clusterIP", `"clusterIP":"'"$ip1"'"`, "expect status matches '^4' || bug"}, []string{"10.96.", "other", "need_", testNamespace},
 		},
+		"a request stays if it is about a Service that has the address": {
+			recorded("10.96.0.0/16", "", create("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"), exchange("PATCH", services+"/a?dryRun=All", "{}", 200, "{}"),
+				rejection(create("b", `"clusterIP":"10.96.0.7",`, "10.96.0.7"))), "", []string{"need_unused 10.96.0.7", "request PATCH"}, nil,
+		},
 		"a field is compared with its earlier value": {
 			recorded("10.96.0.0/16", "", create("a", "", "10.96.7.7"), exchange("PATCH", services+"/a", `{"spec":{"type":"NodePort"}}`, 200, `{"spec":{"clusterIP":"10.96.8.8"}}`)),
 			"expected 10.96.7.7\nobserved 10.96.8.8", []string{`expect .spec.clusterIP is "$ip1" || bug`}, []string{"10.96."},
