@@ -217,7 +217,7 @@ start_pod() {
   local try probe=null ports='[{name: tcp, containerPort: 8080}, {name: udp, containerPort: 8080, protocol: UDP}]'
   [ -z "${ready-}" ] || probe='{exec: {command: [test, -e, /tmp/ready]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 1}'
   [ "${ready-}" = false ] && unready+=" $1 "
-  for try in 1 2 3 4 5; do # a new namespace has no service account yet
+  for try in {1..12}; do # a new namespace has no service account yet
     kubectl create -n "$ns" -f - >&2 <<POD && return
 apiVersion: v1
 kind: Pod
@@ -268,7 +268,7 @@ stop_server() { kubectl exec -n "$ns" "$1" -- killall httpd || unfit "cannot sto
 
 remove_pod() { kubectl delete pod -n "$ns" "$1" --grace-period=1 --timeout=60s >&2 || unfit "cannot delete pod $1"; }
 
-# connect CLIENT HOST PORT COUNT prints a line for each connection: "POD:PORT SOURCE", refused, unreachable or dropped.
+# connect CLIENT HOST PORT COUNT TIMEOUT prints a line for each connection: "POD:PORT SOURCE", refused, unreachable or dropped.
 # It stops at the second timeout.
 connect() {
   local host=$2
@@ -276,7 +276,7 @@ connect() {
   kubectl exec -n "$ns" "$1" -- sh -c '
     timeouts=0
     for i in $(seq "$2"); do
-      answer=$(timeout 3 wget -q -Y off -O - "$1" 2>&1)
+      answer=$(timeout "$3" wget -q -Y off -O - "$1" 2>&1)
       case $?:$answer in
       0:*) echo "$answer" ;;
       *refused*) echo refused ;;
@@ -284,7 +284,7 @@ connect() {
       143:* | 124:*) echo dropped; timeouts=$((timeouts + 1)); [ $timeouts -lt 2 ] || break ;;
       *) echo "failed" ;;
       esac
-    done 2>/dev/null' - "http://$host:$3/cgi-bin/who" "$4"
+    done 2>/dev/null' - "http://$host:$3/cgi-bin/who" "$4" "$5"
 }
 
 # outcomes_allowed OWN_ADDRESS SPREAD ALLOWED... tests the lines of connect. "POD:PORT:preserved" and "POD:PORT:translated"
@@ -305,20 +305,22 @@ outcomes_allowed() {
 }
 
 # expect_connections SECONDS CLIENT HOST PORT COUNT any-of|each-of|one-of OUTCOME... waits until two rounds of
-# connections in a row have only these outcomes.
+# connections in a row have only these outcomes. A busy cluster loses a connection now and then, so it fails only when
+# the time is up and three rounds have had other outcomes.
 expect_connections() {
-  local deadline=$((SECONDS + ${MAX_WAIT:-$1})) family=IPv4 client_address lines rounds=0
+  local deadline=$((SECONDS + ${MAX_WAIT:-$1})) family=IPv4 client_address lines rounds=0 failures=0 timeout=15
+  [[ " ${*:7} " != *" dropped "* ]] || timeout=3
   [[ $3 != *:* ]] || family=IPv6
   pod_address client_address "$2" $family
   while ((rounds < 2)); do
     sleep 2
     findings="expected: connections from $2 to $3 port $4 have ${6/-/ }: ${*:7}"$'\n'
-    lines=$(connect "${@:2:4}") && [ -n "$lines" ] || unfit "cannot run the client in pod $2"
+    lines=$(connect "${@:2:4}" $timeout) && [ -n "$lines" ] || unfit "cannot run the client in pod $2"
     if outcomes_allowed "$client_address" "${@:6}" <<<"$lines"; then
       rounds=$((rounds + 1))
     else
       rounds=0
-      ((SECONDS < deadline)) || return
+      ((++failures < 3 || SECONDS < deadline)) || return
     fi
   done
   say "connections from $2 to $3 port $4: as expected" >&2
@@ -330,7 +332,7 @@ need_pod_network() {
   start_pod control "$2"
   await_pod control
   pod_address control_address control "$3"
-  [[ $(connect "$1" "$control_address" 8080 3) == *control:8080* ]] || unfit "pod $1 cannot reach another pod directly"
+  [[ $(connect "$1" "$control_address" 8080 3 15) == *control:8080* ]] || unfit "pod $1 cannot reach another pod directly"
 }
 
 cleanup() {
