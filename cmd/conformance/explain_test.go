@@ -15,9 +15,9 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	for _, say := range []string{
-		"manual steps for the check \"refuses the address in use whatever the type\"",
+		"manual steps for the check \"rejects a NodePort or LoadBalancer Service that requests a clusterIP in use\"",
 		"\n  kubectl create namespace try-1\n  kubectl create -n try-1 -f - <<<'{\"kind\":\"Service\"",
-		"\n  look for: refuses the address in use whatever the type\n",
+		"\n  look for: rejects a NodePort or LoadBalancer Service that requests a clusterIP in use\n",
 	} {
 		if !strings.Contains(stdout, say) {
 			t.Errorf("it does not say %q:\n%s", say, stdout)
@@ -27,7 +27,7 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 		t.Errorf("it names a namespace of the run:\n%s", stdout)
 	}
 	for id, say := range map[string]string{
-		"alloc-upper-band-first":    "the last 40 requests:",
+		"alloc-upper-band-first":    "# and 28 more like it",
 		"alloc-service-abstraction": "unchecked ",
 	} {
 		if stdout, stderr, code := conformance(t, t.TempDir(), "explain", id, "--requests"); code != report.ExitConformant || !strings.Contains(stdout, say) {

@@ -28,6 +28,7 @@ type journal struct {
 	obstacle string // why no script can repeat the check
 	nodes    []candidate.Node
 	ended    bool
+	trimmed  bool // entries in the middle are gone
 }
 
 // entry is an API request, unless one of its last four fields is set.
@@ -74,6 +75,7 @@ func (j *journal) add(e entry) *entry {
 	}
 	if len(j.entries) == maxEntries {
 		j.entries, j.obstacle = slices.Delete(j.entries, keptAtEachEnd, maxEntries-keptAtEachEnd), tooManyRequests
+		j.trimmed = true
 	}
 	j.serial++
 	e.serial, e.within = j.serial, j.polling

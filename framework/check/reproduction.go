@@ -128,6 +128,8 @@ func (j *journal) commands(limit int) []string {
 			out = append(out, command)
 		case repeats == 3:
 			out = append(out, "# and 1 more like it")
+		case j.trimmed:
+			out[len(out)-1] = "# and more like it"
 		default:
 			out[len(out)-1] = fmt.Sprintf("# and %d more like it", repeats-2)
 		}
