@@ -94,4 +94,4 @@ func (p *plan) expectBands(correct []*run, n int, message string) bool {
 	return last >= 0
 }
 
-var aboutRanges = regexp.MustCompile(`band|usable|range|CIDR`)
+var aboutRanges = regexp.MustCompile(`band|usable|range|CIDR|first \d+ allocated`)

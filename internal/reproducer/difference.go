@@ -50,7 +50,8 @@ func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
 				return holds || !known
 			})
 			if holds, _ := recording.meets(s, c); holds && differs {
-				if evidence := evidenceFor(message, subject, s.recorded.text(subject), stable(correct, s, subject)); evidence > 0 {
+				missing := s.recorded.text(subject) == "" || correct[0].responses[s].text(subject) == ""
+				if evidence := evidenceFor(message, subject, s.recorded.text(subject), stable(correct, s, subject), missing); evidence > 0 {
 					found = append(found, difference{c, evidence})
 				}
 				break
@@ -95,6 +96,8 @@ func (p *plan) candidates(correct []*run, s *step, subject string) []transcript.
 	for _, v := range slices.Backward(p.variables) {
 		switch {
 		case v.kind != k || v.step == nil || slices.Index(p.steps, v.step) > at || v.step == s && v.path == subject:
+		case k != address && k != nodePort && v.step.object != s.object && (k == timestamp || v.value != seen):
+			// Two objects of the reference may share a second or a revision only because it is fast and idle.
 		case v.value != seen:
 			all = append(all, condition(transcript.IsNot, v.reference()))
 		case k == resourceVersion || v.step.object == s.object || !s.Request.Writes():
@@ -139,8 +142,9 @@ var (
 	absent = regexp.MustCompile(`(?m)^(observed|expected) (nothing|no value|a value|nil|0|that this was false|\[\]|\{\})$|length|to have key|to contain`)
 )
 
-// evidenceFor rates how clearly a failure message is about a subject with a wrong and a right value.
-func evidenceFor(message, subject, wrong, right string) (evidence int) {
+// evidenceFor rates how clearly a failure message is about a subject with a wrong and a right value. missing says
+// that one of the two responses lacks the subject.
+func evidenceFor(message, subject, wrong, right string, missing bool) (evidence int) {
 	key := notAlphanumeric.ReplaceAllString(strings.ToLower(strings.TrimPrefix(keyOf(subject), "x-kubernetes-")), "")
 	if len(key) > 3 && strings.Contains(notAlphanumeric.ReplaceAllString(strings.ToLower(message), ""), strings.TrimSuffix(key, "s")) {
 		evidence += 2
@@ -158,7 +162,7 @@ func evidenceFor(message, subject, wrong, right string) (evidence int) {
 			evidence += 3
 		}
 	}
-	if (wrong == "" || right == "") && absent.MatchString(message) && !strings.Contains(subject, ".managedFields") {
+	if missing && absent.MatchString(message) && !strings.Contains(subject, ".managedFields") {
 		evidence++
 	}
 	return evidence

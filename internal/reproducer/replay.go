@@ -62,11 +62,18 @@ func (r *run) meets(s *step, c transcript.Condition) (holds, known bool) {
 
 // passes reports whether a script of these steps would exit 0.
 func (r *run) passes(steps []*step) bool {
+	allocated := map[string]bool{}
 	for _, s := range steps {
 		response := r.responses[s]
-		switch {
-		case response == nil:
+		if response == nil || slices.ContainsFunc(r.plan.firstNamed(s), func(value string) bool { return allocated[value] }) {
 			return false
+		}
+		for path, value := range response.leaves() {
+			if k := kinds[keyOf(path)]; (k == address || k == nodePort) && s.Request.Writes() {
+				allocated[value] = true
+			}
+		}
+		switch {
 		case len(s.expect) > 0:
 			met := 0
 			for _, c := range s.expect {

@@ -135,6 +135,17 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 	}
 }
 
+func TestTheTimesOfTwoObjectsAreNotCompared(t *testing.T) {
+	steps := fill(20, 21)
+	for i := range steps {
+		steps[i].Response.Abridged = true
+		steps[i].Response.Body = strings.Replace(steps[i].Response.Body, `{"name"`, fmt.Sprintf(`{"creationTimestamp":"2026-01-01T00:00:0%dZ","name"`, i), 1)
+	}
+	if p, err := planFor(t.Context(), recorded("10.96.0.0/24", "", steps...), "expected that they are random\nobserved that this was false", ""); err == nil {
+		t.Errorf("got a script:\n%s", p.write())
+	}
+}
+
 func bash(t *testing.T, args ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath("bash"); err != nil {

@@ -204,16 +204,16 @@ func (w *writer) captures(s *step) []*variable {
 
 // firstNamed returns the addresses and node ports of the last request that s is the first to spell out. A Service that
 // has one already would make a correct server look wrong.
-func (w *writer) firstNamed(s *step) []string {
+func (p *plan) firstNamed(s *step) []string {
 	named := func(s *step) []string {
-		addresses, ports := w.literals(s)
+		addresses, ports := p.literals(s)
 		return append(addresses, ports...)
 	}
-	return slices.DeleteFunc(named(w.steps[len(w.steps)-1]), func(value string) bool {
+	return slices.DeleteFunc(named(p.steps[len(p.steps)-1]), func(value string) bool {
 		a, err := netip.ParseAddr(value)
-		ofAPIServer := err == nil && a == w.cidrs[0].Addr().Next()
+		ofAPIServer := err == nil && a == p.cidrs[0].Addr().Next()
 		port, _ := strconv.Atoi(value)
-		return ofAPIServer || err != nil && (port < w.nodePorts.First || port > w.nodePorts.Last) || w.steps[slices.IndexFunc(w.steps, func(other *step) bool { return slices.Contains(named(other), value) })] != s
+		return ofAPIServer || err != nil && (port < p.nodePorts.First || port > p.nodePorts.Last) || p.steps[slices.IndexFunc(p.steps, func(other *step) bool { return slices.Contains(named(other), value) })] != s
 	})
 }
 
