@@ -54,7 +54,7 @@ func TestSendFromOutsideGoesToItsAgent(t *testing.T) {
 		_, _ = io.WriteString(w, "{}")
 	}))
 	defer server.Close()
-	c := &Cluster{runID: "run", cidrs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}, nodes: make([]candidate.Node, nodesNeeded)}
+	c := &Cluster{runID: "run", cidrs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}, nodes: make([]candidate.Node, nodesNeeded), offersExternalIPs: true}
 	c.options = Options{AgentImage: "agent:1", Outside: &Outside{URL: server.URL, Token: "secret", Gateways: []string{"node-1"}}}
 	d, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	if err != nil {
