@@ -77,6 +77,11 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 			if n := r.Summary.Checks; n.NonConformant+n.Undecided() > 0 || n.Conformant == 0 {
 				t.Errorf("checks: %+v", n)
 			}
+			for _, c := range r.Checks { // they adapt to any cluster
+				if strings.Contains(c.Check, "generated: pairs ") && c.Requirements[0] == spec.ProxyEveryWay && r.Candidate.Has(spec.TwoNodes) && c.Verdict != check.Conformant {
+					t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
+				}
+			}
 			omitted := check.Omissions(&r.Candidate)
 			for _, o := range omitted {
 				if !slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return slices.Contains(c.Omitted, o) }) {

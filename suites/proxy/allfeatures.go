@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			expectEach(ctx, net, "the Service is created", demands)
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "expires session affinity on each external address of a Service that uses all features", check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "expires session affinity on each external address of a Service that uses all features", check.Needs(spec.RoutedClient), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			pods := net.Backends(ctx, "app", slices.Repeat([]string{net.Node(0)}, stickyPods)...)

@@ -134,7 +134,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 				continue
 			}
 			previous, answered := m.previous[p]
-			if !st.supports(out.Requirements()...) || p.From.External() && (len(st.env.Externals) == 0 || !st.net.Has(spec.ExternalClient)) || out.SameBackend && !answered {
+			if !st.supports(out.Requirements()...) || p.From.External() && !st.hasClient(probe.From) || out.SameBackend && !answered {
 				if counts {
 					st.skipped++
 				}

@@ -61,6 +61,8 @@ func (st *stage) supports(ids ...spec.ID) bool {
 			switch spec.Default().Get(id).Feature {
 			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 				ok = ok && len(st.env.Externals) > 0
+			case spec.FeatureSourceRanges: // which list the address of the external client
+				ok = ok && st.net.Has(spec.ExternalClient)
 			case spec.FeatureDualStack:
 				ok = ok && st.net.CIDROf(st.net.OtherFamily()).IsValid()
 			case spec.FeatureTrafficDistribution:
@@ -73,6 +75,11 @@ func (st *stage) supports(ids ...spec.ID) bool {
 		}
 	}
 	return true
+}
+
+// hasClient reports whether the environment has an external client.
+func (st *stage) hasClient(c candidate.Client) bool {
+	return len(st.env.Externals) > 0 && (st.net.Has(spec.RoutedClient) || c.Address == 0 && (c.Balanced || st.net.Has(spec.ExternalClient)))
 }
 
 // width is the number of scenarios that run side by side.
