@@ -36,7 +36,7 @@ func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan)
 	return []preflight.Finding{checksFinding(p, nil), finding("creates", "only reports", nil)}, nil
 }
 
-const lackingHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client"
+const lackingHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client, large-service-cidr"
 
 func checkLacking(names []string) error {
 	for _, name := range names {

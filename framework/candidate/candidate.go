@@ -117,7 +117,8 @@ func (d *Description) Has(c spec.Capability) bool {
 	if slices.Contains(spec.DataPlaneCapabilities, c) {
 		return slices.Contains(d.Capabilities, spec.DataPlane) && !slices.Contains(d.Lacks, c)
 	}
-	return slices.Contains(d.Capabilities, c) || c == spec.SmallServiceCIDR && d.Has(spec.ChosenServiceCIDR)
+	return slices.Contains(d.Capabilities, c) || c == spec.SmallServiceCIDR && d.Has(spec.ChosenServiceCIDR) ||
+		c == spec.ProxyStops && d.Has(spec.OwnNodes)
 }
 
 // Request says which control plane a check needs.

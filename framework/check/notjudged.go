@@ -28,6 +28,7 @@ const (
 var byCapability = map[spec.Capability]string{
 	spec.ChosenServiceCIDR:     "--tier lab, or a cluster with that Service CIDR",
 	spec.ExhaustibleRange:      "--tier lab or kind, or --disposable for a test cluster",
+	spec.LargeServiceCIDR:      "a cluster with a Service CIDR of at least a /20",
 	spec.SmallServiceCIDR:      "--tier lab or kind, or a cluster with a smaller Service CIDR",
 	spec.ThreeNodes:            "a cluster with three schedulable nodes",
 	spec.DualStack:             "a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112",
@@ -41,7 +42,7 @@ var byCapability = map[spec.Capability]string{
 	spec.DataPlane:             "a cluster with nodes, and --agent-image",
 	spec.OwnNodes:              "--tier lab or kind",
 	spec.ProxyConfiguration:    "--tier lab or kind",
-	spec.ProxyStops:            "--tier kind",
+	spec.ProxyStops:            "--tier lab or kind",
 	spec.ProxyMetrics:          "a proxy whose metrics can be read",
 	spec.NarrowLinks:           "--tier lab or kind",
 	spec.PodObjects:            ByLab,

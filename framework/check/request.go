@@ -252,6 +252,7 @@ func makesLoadBalancer(body []byte, options []RequestOption) bool {
 	for _, o := range options {
 		o(query)
 	}
+	body = bytes.ReplaceAll(body, []byte("allocateLoadBalancerNodePorts"), nil) // which does not set the type
 	return bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) && !bytes.Contains(body, []byte("loadBalancerClass")) && query.Get("dryRun") == ""
 }
 

@@ -18,6 +18,12 @@ func Disruptive(reason string) Option { return func(d *Declaration) { d.disrupti
 
 func inUse(what *candidate.Description) bool { return what.Careful && !what.Disposable }
 
+// InUse reports whether other workloads use the cluster, so that a request which could affect them would be withheld.
+func (cp *ControlPlane) InUse() bool {
+	what := setup.Candidate.Describe()
+	return inUse(&what)
+}
+
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
 // guard blocks the unsafe requests of the running check. The first one ends the check as not tested.

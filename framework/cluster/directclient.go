@@ -31,12 +31,16 @@ type directClient struct {
 // directTimeout is how long this machine waits for a node.
 const directTimeout = 3 * time.Second
 
+// largeHostBits is the size of a /20, which has room for a thousand Services three times over.
+const largeHostBits = 12
+
 // describePaths says which nodes and clients the checks have.
 func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	d := &c.description
 	d.Lacks = nil
 	for capability, has := range map[spec.Capability]bool{
 		spec.TwoNodes: len(c.nodes) >= 2, spec.ThreeNodes: len(c.nodes) >= 3, spec.ExternalClient: c.options.Outside != nil, spec.RoutedClient: c.options.Outside != nil,
+		spec.LargeServiceCIDR: c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() >= largeHostBits,
 	} {
 		if !has {
 			d.Lacks = append(d.Lacks, capability)

@@ -44,7 +44,7 @@ func TestAClusterSaysWhichPathsItLacks(t *testing.T) {
 	}{
 		{3, "10.96.0.0/16", []spec.Capability{spec.ExternalClient, spec.RoutedClient}, true},
 		{2, "198.18.0.0/15", []spec.Capability{spec.ExternalClient, spec.RoutedClient, spec.ThreeNodes}, false},
-		{1, "198.19.4.0/24", []spec.Capability{spec.ExternalClient, spec.RoutedClient, spec.ThreeNodes, spec.TwoNodes}, false},
+		{1, "198.19.4.0/24", []spec.Capability{spec.ExternalClient, spec.LargeServiceCIDR, spec.RoutedClient, spec.ThreeNodes, spec.TwoNodes}, false},
 	} {
 		c := &Cluster{nodes: make([]candidate.Node, test.nodes), cidrs: []netip.Prefix{netip.MustParsePrefix(test.cidr)}}
 		c.describePaths(&corev1.NodeList{})

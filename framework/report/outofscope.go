@@ -25,7 +25,7 @@ const (
 
 // exemptWithout are the capabilities that a cluster need not have.
 var exemptWithout = map[spec.Capability]Exemption{
-	spec.ChosenServiceCIDR: OtherServiceCIDR, spec.SmallServiceCIDR: OtherServiceCIDR,
+	spec.ChosenServiceCIDR: OtherServiceCIDR, spec.SmallServiceCIDR: OtherServiceCIDR, spec.LargeServiceCIDR: OtherServiceCIDR,
 	spec.DualStack: OtherIPFamilies, spec.SingleStack: OtherIPFamilies,
 	spec.ThreeNodes: ThirdNode, spec.RoutedClient: RoutedClient, spec.OutsideBackends: RoutedClient,
 

@@ -83,13 +83,14 @@ const (
 
 // The capabilities that a data plane has unless its candidate says that it lacks them, as does ThreeNodes.
 const (
-	TwoNodes       Capability = "two-nodes"       // at least two nodes can run test pods
-	ExternalClient Capability = "external-client" // a client outside the cluster reaches the node ports
-	RoutedClient   Capability = "routed-client"   // it has many source IPs, and routes any destination through a chosen node
+	TwoNodes         Capability = "two-nodes"          // at least two nodes can run test pods
+	LargeServiceCIDR Capability = "large-service-cidr" // a Service CIDR with room for a thousand Services
+	ExternalClient   Capability = "external-client"    // a client outside the cluster reaches the node ports
+	RoutedClient     Capability = "routed-client"      // it has many source IPs, and routes any destination through a chosen node
 )
 
 // DataPlaneCapabilities are those that come with DataPlane unless a candidate says otherwise.
-var DataPlaneCapabilities = []Capability{TwoNodes, ThreeNodes, ExternalClient, RoutedClient}
+var DataPlaneCapabilities = []Capability{TwoNodes, ThreeNodes, ExternalClient, RoutedClient, LargeServiceCIDR}
 
 // Lacking returns the DataPlaneCapabilities that are missing if those with these names are.
 func Lacking(names []string) []Capability {
@@ -105,7 +106,7 @@ var Capabilities = []Capability{
 	SeveralAPIServers, SmallServiceCIDR, ThreeNodes,
 	EndpointControllers, RestartControllers, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
-	TwoNodes, ExternalClient, RoutedClient,
+	TwoNodes, ExternalClient, RoutedClient, LargeServiceCIDR,
 }
 
 // DeviationClass says why an implementation deviates from a requirement.

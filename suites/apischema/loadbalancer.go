@@ -216,8 +216,11 @@ var _ = ginkgo.Describe("other fields of a load balancer", func() {
 	})
 
 	check.It(spec.APILoadBalancerMixedProtocols, "accepts a LoadBalancer Service with ports of different protocols", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("mixed", typeLoadBalancer(), check.WithPorts(
-			check.Port("http", corev1.ProtocolTCP, 80, 0), check.Port("quic", corev1.ProtocolUDP, 443, 0), check.Port("signal", corev1.ProtocolSCTP, 2905, 0))))
+		ports := []corev1.ServicePort{check.Port("http", corev1.ProtocolTCP, 80, 0), check.Port("quic", corev1.ProtocolUDP, 443, 0)}
+		if !cp.InUse() && cp.Claims(spec.FeatureSCTP) {
+			ports = append(ports, check.Port("signal", corev1.ProtocolSCTP, 2905, 0))
+		}
+		a := cp.Create(ctx, check.Service("mixed", typeLoadBalancer(), check.WithPorts(ports...)))
 		Expect(a).To(check.BeAccepted())
 	})
 })

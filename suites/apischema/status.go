@@ -124,6 +124,14 @@ var _ = ginkgo.Describe("ingress points", func() {
 			{Hostname: "lb.example.com"},
 			{IP: "2001:db8::10", IPMode: new(corev1.LoadBalancerIPModeProxy), Hostname: "both.example.com"},
 		}
+		if cp.InUse() { // an address of the other IP family could crash a faulty proxy
+			ingress := svc.Status.LoadBalancer.Ingress
+			if cp.PrimaryFamily() == corev1.IPv4Protocol {
+				ingress[2].IP = "192.0.2.11"
+			} else {
+				ingress[0].IP = "2001:db8::11"
+			}
+		}
 		Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted())
 		Expect(statusStored(ctx, cp, svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})

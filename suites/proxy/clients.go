@@ -46,6 +46,16 @@ func outsiders(net *check.Network) []candidate.Client {
 	return []candidate.Client{check.Outside(net.Node(0)), check.Outside(net.Node(1)), check.Outside(net.Node(2))}
 }
 
+// routedOrPod is a client that sends to an external address through the i-th node: an external one if there is one, and
+// else a pod on that node. It suits requirements that say nothing about where the client is.
+func routedOrPod(ctx context.Context, net *check.Network, i int) candidate.Client {
+	ginkgo.GinkgoHelper()
+	if net.Has(spec.RoutedClient) {
+		return check.Outside(net.Node(i))
+	}
+	return net.ClientPod(ctx, net.Node(i))
+}
+
 // arriving is an external client of the i-th node.
 func arriving(net *check.Network, i int) candidate.Client { return check.Outside(net.Node(i)) }
 

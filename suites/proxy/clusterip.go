@@ -104,8 +104,8 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			var cases []check.Case
-			for _, typ := range []corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-				svc := net.Expose(ctx, exposed(net.Name("app"), selecting("app"), check.OfType(typ)))
+			for _, typ := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), onNodePorts(), balanced()} {
+				svc := net.Expose(ctx, exposed(net.Name("app"), selecting("app"), typ))
 				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), clients[0], clients[2], check.Host(net.Node(2)))...)
 			}
 			net.Expect(ctx, "Services of three types are created", cases...)

@@ -59,9 +59,13 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
+			sources := 1
+			if net.Has(spec.RoutedClient) {
+				sources = 2
+			}
 			var cases []check.Case
 			for i, pods := range [][]candidate.Pod{first, second} {
-				for address := range 2 {
+				for address := range sources {
 					from := candidate.Client{Gateway: net.Node(i), Address: address}
 					want := check.AllOf(check.AnsweredBy(pods...), check.SeenFrom(ownAddress(ctx, net, from, all[i])))
 					for _, c := range arrivals(net, i, svc, addresses, want) {

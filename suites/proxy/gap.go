@@ -62,7 +62,7 @@ func gap(ctx context.Context, net *check.Network, node candidate.Node, what stri
 }
 
 var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
-	check.It(spec.ProxyGapFollowed, "catches up on Service and EndpointSlice changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "catches up on Service and EndpointSlice changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			gap(ctx, net, stoppable(ctx, net), "the proxy is started",
 				func(node string) { check.Must(net.OwnNodes().StopProxy(ctx, node)) },
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
 })
 
 var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", func() {
-	check.It(spec.ProxyGapFollowed, "catches up on pod readiness changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "catches up on pod readiness changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			node := stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)

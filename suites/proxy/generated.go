@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		}})...)
 	}
 
-	check.It(spec.ProxyGapFollowed, "generated: pairs of field values written while the proxy is stopped", check.Timeout(generatedTimeout), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "generated: pairs of field values written while the proxy is stopped", check.Timeout(generatedTimeout), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			node := stoppable(ctx, net)

@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				calls(check.Outside(net.Node(1)), b, onlyBy(len(all), second...)))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP", check.Needs(spec.RoutedClient),
+	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "apart"}, Ports: []candidate.PodPort{
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			a, b := net.ExternalAddress(), net.ExternalAddress()
 			announce(ctx, net, same, a)
 			announce(ctx, net, different, b)
-			from := check.Outside(net.Node(0))
+			from := routedOrPod(ctx, net, 0)
 			each := check.AnsweredByEach(pods...)
 			net.Expect(ctx, "load balancer ingress addresses are set",
 				check.Case{From: from, To: exposedAt(a), Want: each},

@@ -66,14 +66,14 @@ var _ = ginkgo.Describe("a Service", func() {
 			net.Expect(ctx, "another Service reuses its cluster IP", paths(exactlyBy(4, next...))...)
 		})
 
-	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Needs(spec.RoutedClient), check.Long(),
+	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			held := check.With(func(s *corev1.Service) { s.Finalizers = []string{keeping, keeping + "-longer"} })
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector(), held)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			paths := func(want check.Want) []check.Case {
-				return everyAddress(net, svc, addresses, want, slices.Concat(clients, hosts(net)), outsiders(net))
+				return everyAddress(net, svc, addresses, want, slices.Concat(clients, hosts(net)), append(outsiders(net), clients[2]))
 			}
 			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(pods[0]))...)
 			net.Unexpose(ctx, svc.Name)

@@ -84,10 +84,17 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				calls(clients[0], a, check.AnsweredByEach(first...)), calls(clients[1], a, turnedAway())...)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR", check.Needs(spec.RoutedClient),
+	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
-			clients, own := neighbours(ctx, net, net.Node(0), all[0])
+			var clients [2]candidate.Client
+			var own [2]netip.Addr
+			if net.Has(spec.RoutedClient) {
+				clients, own = neighbours(ctx, net, net.Node(0), all[0])
+			} else {
+				clients = [2]candidate.Client(clientPods(ctx, net))
+				own[0] = ownAddress(ctx, net, clients[0], all[0])
+			}
 			only := net.Expose(ctx, exposed("only", selecting("app"), balanced(), sourceRanges(everybody(own[0]))))
 			among := net.Expose(ctx, exposed("among", selecting("app"), balanced(), sourceRanges(alone(own[0]), everybody(own[0]))))
 			a, b := []netip.Addr{net.ExternalAddress()}, []netip.Addr{net.ExternalAddress()}

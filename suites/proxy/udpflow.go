@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			net.ExpectWithin(ctx, "its only endpoint is removed", flowBound, once(steady(check.NotBy(pods...)))...)
 		})
 
-	check.It(spec.ProxyUDPFlowFollowsEndpoints, "applies Service and endpoint changes made while the proxy was stopped to existing UDP flows", check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "applies Service and endpoint changes made while the proxy was stopped to existing UDP flows", check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := stoppable(ctx, net)
