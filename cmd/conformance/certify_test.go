@@ -180,6 +180,12 @@ func failing(r *report.Report, i int) {
 	for _, c := range r.Checks {
 		results = append(results, c.Result)
 	}
+	// Only a MUST decides the verdict of the run.
+	i += slices.IndexFunc(results[i:], func(c check.Result) bool {
+		return c.Verdict == check.Conformant && slices.ContainsFunc(r.Requirements, func(q report.RequirementVerdict) bool {
+			return q.Level == spec.Must && slices.Equal(c.Requirements, []spec.ID{q.ID})
+		})
+	})
 	results[i].Verdict, results[i].Evidence = check.NonConformant, nil
 	results[i].Failure = &check.Failure{Message: "expected one thing, observed another", Location: "suites/x.go:1"}
 	built := report.Build(report.Run{SuiteVersion: r.SuiteVersion, Candidate: r.Candidate, Started: r.Started, Seed: r.Seed, Planned: len(results), Selection: r.Selection, Submitter: r.Submitter}, results)

@@ -108,7 +108,7 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 		t.Fatal(err)
 	}
 	for fault, want := range map[string]string{
-		"":                                     "conformant    0 non-conformant    0 unknown",
+		"":                                     "PASSED: no MUST requirement failed",
 		"load-balancer-uses-excluded-nodes":    "non-conformant  proxy-loadbalancer-node-exclusion: ",
 		"load-balancer-serves-on":              "non-conformant  proxy-loadbalancer-cleanup-type: ",
 		"load-balancer-asks-health-check-once": "non-conformant  proxy-loadbalancer-local: ",

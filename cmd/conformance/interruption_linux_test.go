@@ -187,7 +187,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 					return
 				}
 				body, _ := io.ReadAll(r.Body)
-				if strings.Contains(string(body), "conformance-admission-") {
+				if strings.Contains(string(body), "conformance-admission-") || strings.Contains(string(body), "-trial") { // before any check
 					r.Body = io.NopCloser(bytes.NewReader(body))
 					return
 				}

@@ -512,7 +512,10 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 		}
 	}
 	for a, by := range used {
-		if !everybody(a) && !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return grants(rule, a) }) {
+		// These checks ask with a dry run first, and are not tested without the permission, which the role should not have.
+		optional := a.verb != "get" && (strings.Contains(by, "(alloc-ip-address-parent)") || strings.Contains(by, "(alloc-service-cidr-validation)")) &&
+			strings.Contains(a.String(), ".networking.k8s.io")
+		if !everybody(a) && !optional && !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return grants(rule, a) }) {
 			t.Errorf("%s is sent by %s and not granted", a, by)
 		}
 	}

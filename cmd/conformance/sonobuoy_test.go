@@ -25,7 +25,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/sonobuoy"
 )
@@ -227,7 +226,9 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 	// A failure that is told while the run goes on may later turn out to be blocked by another one. JUnit has it as
 	// skipped.
 	told := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRun), func(name string) bool {
-		return slices.ContainsFunc(r.Checks, func(x report.CheckVerdict) bool { return x.StableName() == name && x.Verdict == check.Blocked })
+		return slices.ContainsFunc(r.Checks, func(x report.CheckVerdict) bool {
+			return x.StableName() == name && len(x.BlockedBy) > 0 && !slices.Contains(c.failed, name)
+		})
 	})
 	slices.Sort(told)
 	if len(u.Failures) == 0 || !slices.Equal(told, c.failed) {

@@ -26,6 +26,7 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 	t.Setenv("SONOBUOY_RESULTS_DIR", "/nonexistent")
 	for name, text := range map[string]string{
 		"taken/selftest.json": "mine", "taken/b.tar.gz": "mine",
+		"kind.yaml": "{kind: Cluster, apiVersion: kind.x-k8s.io/v1alpha4, networking: {apiServerPort: 6443}}",
 		"README.md": "", "empty": "", "file": "", "junk.yaml": "{", "expired.yaml": "deviations: [{requirement: alloc-unique}]", "wrong.yaml": "name: x\nfeatures: [Teleport]\n",
 		"vendor.yaml": claimOfTests, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
 	} {

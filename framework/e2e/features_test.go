@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"fmt"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/gotest"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 
 	_ "github.com/service-conformance/conformance/suites/allocation"
@@ -130,7 +130,8 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			printed, passed := asUsers(t, startReference(t), c.flags...)
+			kubeconfig := startReference(t)
+			printed, passed := asUsers(t, kubeconfig, c.flags...)
 			if !passed {
 				t.Error("it failed")
 			}
@@ -144,8 +145,8 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 					t.Errorf("%s: %q", name, got)
 				}
 			}
-			if !regexp.MustCompile(fmt.Sprintf(`checks +%d conformant`, c.count)).MatchString(printed) {
-				t.Errorf("not %d checks ran", c.count)
+			if r, err := report.Open(kubeconfig + ".reports"); err != nil || r.Summary.Checks.Conformant != c.count {
+				t.Errorf("not %d checks ran: %v", c.count, err)
 			}
 			if t.Failed() {
 				t.Log(printed)

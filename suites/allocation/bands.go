@@ -211,7 +211,7 @@ func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.A
 		Expect(a).To(check.BeAccepted())
 		addrs = append(addrs, clusterIP(a))
 	}
-	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), addrs, 0)
+	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), distinct(addrs), 0)
 	return addrs
 }
 

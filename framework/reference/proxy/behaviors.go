@@ -7,20 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 )
-
-// NewBehaving is like New, for a proxy that makes the given choices where the specification leaves one.
-func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules {
-	b := registry.NewBook()
-	for d, value := range behaviors {
-		if edit := alternatives[d][value]; edit != nil {
-			edit(b)
-		}
-	}
-	return &Rules{fault.Apply(b, wrongs, faults)}
-}
 
 // alternatives are the behaviors that an implementation may declare in place of the reference's own.
 var alternatives = map[spec.Declarable]map[string]func(*book){

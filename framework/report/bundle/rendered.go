@@ -61,7 +61,8 @@ func compareJUnit(data []byte, r *report.Report) error {
 		if len(text) > maxCase || xml.Unmarshal(slices.Concat([]byte(start), text, []byte("</testcase>")), &got) != nil {
 			return fmt.Errorf("no valid test case for check %q", c.DisplayName())
 		}
-		same := strings.HasPrefix(got.Name, string(c.Requirements[0])) && strings.HasSuffix(got.Name, check.DisplayName("", c.ServiceCIDR)) &&
+		id, _, _ := strings.Cut(c.Check, ": ") // a check that has moved to another requirement keeps its name
+		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, check.DisplayName("", c.ServiceCIDR)) &&
 			(got.Outcome == nil) == (c.Verdict == check.Conformant)
 		if same && c.Verdict == check.NotApplicable {
 			same = graphic(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == graphic(c.Reason)
