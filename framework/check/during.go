@@ -134,17 +134,18 @@ func (n *Network) series(ctx context.Context, send func(context.Context, ...cand
 	go func() {
 		var during []candidate.Outcome
 		defer func() { done <- during }()
-		defer ginkgo.GinkgoRecover()
-		for {
-			during = append(during, send(ctx, probe)[0]...)
-			select {
-			case <-stop:
-				return
-			case <-ctx.Done():
-				return
-			case <-time.After(n.betweenShots()):
+		Guarded(func() {
+			for {
+				during = append(during, send(ctx, probe)[0]...)
+				select {
+				case <-stop:
+					return
+				case <-ctx.Done():
+					return
+				case <-time.After(n.betweenShots()):
+				}
 			}
-		}
+		})
 	}()
 	var during []candidate.Outcome
 	func() {
@@ -152,6 +153,7 @@ func (n *Network) series(ctx context.Context, send func(context.Context, ...cand
 		defer func() { close(stop); during = <-done }() // also when a demand of change is not met: nothing may be sent after the check
 		change()
 	}()
+	endIfGoroutineFailed()
 	return append(append(outcomes, during...), send(ctx, probe)[0]...)
 }
 

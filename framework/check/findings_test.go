@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"net/netip"
+	"testing"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -30,6 +31,15 @@ var _ = ginkgo.Describe("Await", func() {
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
 	}, judged{verdict: Conformant})
+
+	it("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
+		Concurrently(2, func(i int) { gomega.Expect(i).To(gomega.BeZero(), "the second step") })
+		Record("went on", "after the failure")
+	}, judged{verdict: NonConformant, message: []string{"the second step"}, look: func(t *testing.T, f finding) {
+		if len(f.Untested) > 0 || len(f.Evidence) > 0 {
+			t.Errorf("untested: %+v, evidence: %+v", f.Untested, f.Evidence)
+		}
+	}})
 
 	throughBalancer := func(p candidate.Probe, _ int) candidate.Outcome {
 		if p.To == vip {

@@ -31,6 +31,26 @@ type ledger struct {
 	findings []Finding
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
+	// goroutineFailed is set when an assertion has ended a goroutine, until that has ended the check too.
+	goroutineFailed bool
+}
+
+// Guarded runs f as the body of a goroutine. If an assertion in it fails, the check gets no credit for what follows.
+func Guarded(f func()) {
+	completed := false
+	defer func() { note(func(l *ledger) { l.goroutineFailed = l.goroutineFailed || !completed }) }()
+	defer ginkgo.GinkgoRecover()
+	f()
+	completed = true
+}
+
+// endIfGoroutineFailed ends the check after a failure in one of its goroutines. Ginkgo reports only that first failure.
+func endIfGoroutineFailed() {
+	failed := false
+	note(func(l *ledger) { failed, l.goroutineFailed = l.goroutineFailed, false })
+	if failed {
+		ginkgo.Fail("a concurrent step failed")
+	}
 }
 
 // note changes the ledger of the running check, if there is one.
@@ -62,6 +82,7 @@ func Deciding(demands func(), ids ...spec.ID) {
 		l.deciding, l.assertions, l.usedDeciding = ids, 0, true
 	})
 	demands() // does not return after a failure
+	endIfGoroutineFailed()
 	note(func(l *ledger) {
 		if l.assertions > 0 || !current.declared.builtIn() {
 			l.decided = append(l.decided, ids...)
@@ -147,6 +168,7 @@ func failLater(f Finding) {
 // finish is the end of a check whose assertions have all been made. It fails the check if there are findings.
 func (r *running) finish() {
 	ginkgo.GinkgoHelper()
+	endIfGoroutineFailed()
 	if r.finished = true; len(r.findings) > 0 {
 		ginkgo.Fail(findingsText(r.findings))
 	}

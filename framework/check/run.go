@@ -361,6 +361,8 @@ func judge(report ginkgo.SpecReport) {
 		current.transient = true
 		r.Evidence = append(r.Evidence, Evidence{Name: "not met", Value: plainMessage(report.Failure.Message)})
 	default:
+		// A goroutine that is not Guarded can fail a check that goes on to its end.
+		current.finished = current.finished && len(current.findings) > 0
 		current.fail(plainMessage(report.Failure.Message), location(report.Failure.Location))
 	}
 	if r.Verdict != NotApplicable {
@@ -412,13 +414,13 @@ func Concurrently(n int, f func(i int)) {
 	for i := range n {
 		go func() {
 			defer func() { done <- struct{}{} }()
-			defer ginkgo.GinkgoRecover()
-			f(i)
+			Guarded(func() { f(i) })
 		}()
 	}
 	for range n {
 		<-done
 	}
+	endIfGoroutineFailed()
 }
 
 // Converge polls until demand holds (it uses the Gomega it is given), and records how long that took under the name

@@ -104,11 +104,12 @@ var _ = ginkgo.Describe("conflicts", func() {
 			const services = 8
 			answers := make(chan check.Response, services)
 			go func() {
-				defer ginkgo.GinkgoRecover()
 				defer close(answers)
-				for range services {
-					answers <- cp.Create(ctx, check.Service(cp.Name("seen"), check.InNamespace(watched)))
-				}
+				check.Guarded(func() {
+					for range services {
+						answers <- cp.Create(ctx, check.Service(cp.Name("seen"), check.InNamespace(watched)))
+					}
+				})
 			}()
 			defer func() {
 				for range answers { // no create outlives the check
