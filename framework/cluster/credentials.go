@@ -61,7 +61,7 @@ func (c *Cluster) authenticated(ctx context.Context) error {
 			return !unauthenticated(err), nil
 		})
 		if !unauthenticated(err) || ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // the caller reports its own cancellation
 		}
 		err = fmt.Errorf("the credentials have expired or were revoked (%s): %w; renew them, run `conformance cleanup`, and start again", source(c.options.Kubeconfig), err)
 		if w.err.CompareAndSwap(nil, &err) {
