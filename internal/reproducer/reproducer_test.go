@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/service-conformance/conformance/internal/prerequisite"
 	"github.com/service-conformance/conformance/internal/transcript"
 )
 
@@ -148,9 +149,8 @@ func TestTheTimesOfTwoObjectsAreNotCompared(t *testing.T) {
 
 func bash(t *testing.T, args ...string) string {
 	t.Helper()
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip(err)
-	}
+	_, err := exec.LookPath("bash")
+	prerequisite.Require(t, err)
 	out, err := exec.Command("bash", args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)

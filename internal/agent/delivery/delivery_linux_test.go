@@ -14,15 +14,14 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/prerequisite"
 )
 
 // inBusyBox returns a command that finds only BusyBox applets in its PATH, and a proxy that it must not use.
 func inBusyBox(t *testing.T, command []string) *exec.Cmd {
 	t.Helper()
 	busybox, err := exec.LookPath("busybox")
-	if err != nil {
-		t.Skip("needs busybox")
-	}
+	prerequisite.Require(t, err)
 	if text := strings.Join(command, " "); strings.Contains(text, "$(") || strings.Contains(text, "$$") {
 		t.Errorf("the kubelet would expand a part of %s", text)
 	}
