@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,6 +46,14 @@ func NeedClaimed(ids ...spec.ID) {
 			ginkgo.Skip(notClaimed(feature))
 		}
 	}
+}
+
+// KnownToBreak reports whether a failure of the requirement in the running check is a known deviation of the
+// implementation. Such a failure needs no diagnosis.
+func KnownToBreak(id spec.ID) bool {
+	return current != nil && slices.ContainsFunc(setup.KnownDeviations[id], func(glob string) bool {
+		return spec.MatchesCheck(spec.Glob(glob), current.declared.Name)
+	})
 }
 
 // Observation is the result of one case.

@@ -216,6 +216,9 @@ type Setup struct {
 	// ExpectedToFail are names of checks. Those of them that send traffic begin before all others, with what stands in
 	// the same container. They wait in vain, which takes as long as a demand may take to hold.
 	ExpectedToFail []string
+	// KnownDeviations has, for each requirement that the implementation is known to break, globs on the names of the
+	// checks that may show it.
+	KnownDeviations map[spec.ID][]string
 	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
 	Context context.Context
 	// MaxWait bounds the time that the candidate has to follow a change, where a demand gives it more; 0 does not.

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -277,6 +278,18 @@ func (e *Expectations) Failing(declarations []check.Declaration, c *candidate.De
 		}
 	}
 	return names
+}
+
+// Known returns the candidate's own deviations that are in force, in the form of check.Setup.KnownDeviations. Universal
+// entries are left out, because another implementation may well pass those checks.
+func (e *Expectations) Known(c *candidate.Description, at time.Time) map[spec.ID][]string {
+	known := map[spec.ID][]string{}
+	for i := range e.Deviations {
+		if x := &e.Deviations[i]; !x.Universal && x.excludes(c) == "" && e.inForce(x, at) {
+			known[x.Requirement] = append(known[x.Requirement], cmp.Or(x.Check, "*"))
+		}
+	}
+	return known
 }
 
 func (x *Expectation) expired(now time.Time) bool {

@@ -225,6 +225,18 @@ func TestFailingNamesTheChecksThatAreExpectedToFail(t *testing.T) {
 	}
 }
 
+func TestKnownListsOnlyTheCandidatesOwnDeviations(t *testing.T) {
+	list := Expectations{Deviations: []Expectation{
+		{Requirement: spec.AllocUnique}, {Requirement: spec.AllocUnique, Check: "*: twice"},
+		{Requirement: spec.AllocDynamicInRange, Universal: true}, {Requirement: spec.AllocDynamicInRange, ProxyMode: "ipvs"},
+		{Requirement: spec.AllocDynamicInRange, Expires: "2020-01-01"},
+	}}
+	known := list.Known(&candidate.Description{Version: "v1.37.1", ProxyMode: "iptables"}, time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC))
+	if len(known) != 1 || !slices.Equal(known[spec.AllocUnique], []string{"*", "*: twice"}) {
+		t.Errorf("got %v", known)
+	}
+}
+
 func TestAFailureDecidesOnlyWhatItsDemandIsAbout(t *testing.T) {
 	a, b, c := spec.AllocUnique, spec.AllocUpperBandFirst, spec.AllocDynamicInRange
 	failed := check.Result{Check: "x", Requirements: []spec.ID{a, b, c}, Verdict: check.NonConformant,

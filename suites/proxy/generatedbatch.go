@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -61,17 +62,38 @@ func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 }) {
 		batch = append(batch, st.member(coverage.Plain(true), true))
 	}
-	st.play(ctx, batch, true, func(what string, cases []check.Case) []check.Observation {
-		return st.net.Await(ctx, what, st.bound, cases...)
-	})
+	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation { return st.await(ctx, what, trials) })
 	for _, m := range batch {
 		findings = append(findings, m.findings...)
 	}
 	return findings
 }
 
+// await waits until all trials hold. Those that show a known deviation get a quarter of the time.
+func (st *stage) await(ctx context.Context, what string, trials []trial) []check.Observation {
+	ginkgo.GinkgoHelper()
+	if !slices.ContainsFunc(trials, func(t trial) bool { return slices.ContainsFunc(t.requirements, t.knownToBreak) }) {
+		return st.net.Await(ctx, what, st.bound, casesOf(trials)...)
+	}
+	observations := st.net.Await(ctx, what, st.bound/4, casesOf(trials)...)
+	var rest []trial
+	var places []int
+	late := false
+	for i, o := range observations {
+		if o.Failure == "" || !trials[i].knownToBreak(trials[i].broken(o.Outcomes)) {
+			rest, places, late = append(rest, trials[i]), append(places, i), late || o.Failure != ""
+		}
+	}
+	if late {
+		for k, o := range st.net.Await(ctx, what, st.bound, casesOf(rest)...) {
+			observations[places[k]] = o
+		}
+	}
+	return observations
+}
+
 // play takes a batch through its states, and deletes it. Unless counts is set, the results only serve a diagnosis.
-func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, cases []check.Case) []check.Observation) {
+func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
 		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return m.stopped || index >= len(m.States) })
@@ -94,9 +116,9 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 		}
 		// A UDP flow that starts before its Service is programmed is a different subject, so flows come second.
 		for _, flows := range []bool{false, true} {
-			trials, cases := st.trials(batch, active, index, flows, counts)
-			if len(cases) > 0 || !flows { // an observer may have to wait for a state that has no probes
-				for i, o := range observe(what, cases) {
+			trials := st.trials(batch, active, index, flows, counts)
+			if len(trials) > 0 || !flows { // an observer may have to wait for a state that has no probes
+				for i, o := range observe(what, trials) {
 					st.record(ctx, &trials[i], o, index, counts)
 				}
 			}
@@ -119,9 +141,27 @@ type trial struct {
 	probe scenario.Probe
 	// violation returns the requirement that outcomes break, or "".
 	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
+	// requirements are those that violation can return.
+	requirements []spec.ID
+	check.Case
 }
 
-func (st *stage) trials(batch, active []*member, index int, flows, counts bool) (trials []trial, cases []check.Case) {
+// broken returns the requirement that the outcomes of a failed trial break.
+func (t *trial) broken(outcomes []candidate.Outcome) spec.ID {
+	return cmp.Or(t.violation(outcomes, false), t.violation(outcomes, true))
+}
+
+func (t *trial) knownToBreak(id spec.ID) bool { return !t.control && knownDeviation(t.probe, id) }
+
+func casesOf(trials []trial) []check.Case {
+	cases := make([]check.Case, len(trials))
+	for i := range trials {
+		cases[i] = trials[i].Case
+	}
+	return cases
+}
+
+func (st *stage) trials(batch, active []*member, index int, flows, counts bool) (trials []trial) {
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
@@ -140,27 +180,25 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 				}
 				continue
 			}
-			t := trial{m, p, st.judge(&out, &probe, st.env.Family(p.Family), previous)}
+			t := trial{member: m, probe: p, violation: st.judge(&out, &probe, st.env.Family(p.Family), previous), requirements: out.Requirements()}
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
 			want.Text, want.Shots = st.describe(&out, previous)
 			want.Silent = out.Backends == 0 && out.Health == 0
-			trials, cases = append(trials, t), append(cases, check.Case{
+			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected, Want: want,
-			})
+			}
+			trials = append(trials, t)
 		}
 	}
-	return trials, cases
+	return trials
 }
 
 func (st *stage) record(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case o.Failure != "":
-		requirement := t.violation(o.Outcomes, false)
-		if requirement == "" {
-			requirement = t.violation(o.Outcomes, true)
-		}
+		requirement := t.broken(o.Outcomes)
 		if st.env.AwaitIngress != nil && !st.net.CanTest(requirement) { // the load balancer's scenarios rely on it, but it is not under test
 			requirement = spec.ProxyLoadBalancerCreated
 		}

@@ -47,10 +47,10 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			continue
 		}
 		tried = append(tried, f.requirement)
-		if each > 0 {
+		if each > 0 && !knownDeviation(lastProbe(f.scenario), f.requirement) {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
-		id := oracle.OutsideCore(f.scenario, f.requirement)
+		id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
 		if id == "" {
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
@@ -64,6 +64,11 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	}
 	check.Record("failed probes", "%d", len(all))
 	return diagnosed
+}
+
+// knownDeviation reports whether a failed probe would be reported, as it is, as a known deviation of the implementation.
+func knownDeviation(p scenario.Probe, broken spec.ID) bool {
+	return broken != "" && check.KnownToBreak(oracle.OutsideCore(p, broken))
 }
 
 func (f *finding) weight() int {
@@ -94,10 +99,10 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		for _, s := range candidates {
 			batch = append(batch, st.member(s, false))
 		}
-		st.play(ctx, batch, false, func(what string, cases []check.Case) (observations []check.Observation) {
+		st.play(ctx, batch, false, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need the second turn
 				minimal = minimal && st.sync(ctx)
-				if observations = st.net.Glance(ctx, what, cases...); !slices.ContainsFunc(observations, func(o check.Observation) bool { return o.Failure != "" }) {
+				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, func(o check.Observation) bool { return o.Failure != "" }) {
 					break
 				}
 			}
@@ -169,8 +174,8 @@ func hasUnnumberedPort(s scenario.Scenario) bool {
 func (st *stage) sync(ctx context.Context) bool {
 	ginkgo.GinkgoHelper()
 	control := st.member(coverage.Plain(false), true)
-	st.play(ctx, []*member{control}, false, func(_ string, cases []check.Case) []check.Observation {
-		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, cases...)
+	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
+		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})
 	return !control.stopped
 }

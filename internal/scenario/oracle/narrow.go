@@ -77,11 +77,11 @@ func anyWay(p scenario.Probe) spec.ID {
 	return reachable[p.To]
 }
 
-// OutsideCore returns the requirement to report for the last probe of a scenario, given that external IPs are optional.
+// OutsideCore returns the requirement to report for a probe, given that external IPs are optional.
 // On one of those, a core MUST becomes the MUST of that feature. A core SHOULD has no counterpart, and becomes "".
-func OutsideCore(s scenario.Scenario, broken spec.ID) spec.ID {
+func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 	switch {
-	case s.States[len(s.States)-1].Probes[0].To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
+	case p.To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
 		return broken
 	case isMust(broken):
 		return spec.ProxyExternalIPReachable

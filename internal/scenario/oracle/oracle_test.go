@@ -89,14 +89,11 @@ func TestOutcomes(t *testing.T) {
 }
 
 func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
-	to := func(kind scenario.To) scenario.Scenario {
-		return scenario.Scenario{States: []scenario.State{{Probes: []scenario.Probe{{To: kind}}}}}
-	}
 	for _, r := range spec.Default().Requirements {
-		if got := OutsideCore(to(scenario.ToClusterIP), r.ID); got != r.ID {
+		if got := OutsideCore(scenario.Probe{To: scenario.ToClusterIP}, r.ID); got != r.ID {
 			t.Errorf("%s on a cluster IP becomes %q", r.ID, got)
 		}
-		got := OutsideCore(to(scenario.ToExternal), r.ID)
+		got := OutsideCore(scenario.Probe{To: scenario.ToExternal}, r.ID)
 		if isMust(r.ID) != (got != "" && isMust(got)) || got != "" && spec.Default().Get(got).Profile == spec.ProfileCore {
 			t.Errorf("%s on an external IP becomes %q", r.ID, got)
 		}
