@@ -10,6 +10,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/service-conformance/conformance/internal/mutation"
 )
 
 type outcome string
@@ -33,6 +35,8 @@ type result struct {
 	Detail   string  `json:"detail,omitempty"`
 	// Reached are the mutations that would have altered an object of the check in the baseline.
 	Reached []string `json:"reached,omitempty"`
+	// Enumerated is how many mutations there were when the baseline was recorded. Reached says nothing about later ones.
+	Enumerated int `json:"enumerated,omitempty"`
 }
 
 // journal holds the results for one version and mode of kube-proxy, and appends them to a file if it has one.
@@ -51,7 +55,7 @@ func openJournal(path, proxy string) (*journal, error) {
 	for _, r := range stored {
 		if r.Proxy == "" || r.Check == "" {
 			err = fmt.Errorf("%s has a line that is not the result of a check", path)
-		} else if r.Proxy == proxy {
+		} else if r.Proxy == proxy && (r.Mutation != "" || r.Enumerated == len(mutation.All())) {
 			j.note(r)
 		}
 	}
@@ -71,7 +75,9 @@ func (j *journal) note(r result) {
 }
 
 func (j *journal) add(r result) error {
-	r.Proxy = j.proxy
+	if r.Proxy = j.proxy; r.Mutation == "" {
+		r.Enumerated = len(mutation.All())
+	}
 	j.note(r)
 	if j.path == "" {
 		return nil

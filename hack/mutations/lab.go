@@ -31,16 +31,11 @@ import (
 type filteredLab struct {
 	*options
 	name    string
-	proxy   string // the version and mode
 	dir     *scratch.Folder
 	running *standing.Running
 }
 
-func newLab(ctx context.Context, o *options, number int) (*filteredLab, error) {
-	_, binaries, err := lab.ProgramsOf(ctx, lab.Options{BinDir: o.binDir, DataPlane: true})
-	if err != nil {
-		return nil, err
-	}
+func newLab(o *options, binaries *programs.Binaries, number int) (*filteredLab, error) {
 	self, selfErr := os.Executable()
 	entries, listErr := os.ReadDir(binaries.Dir)
 	if err := errors.Join(selfErr, listErr); err != nil {
@@ -50,7 +45,7 @@ func newLab(ctx context.Context, o *options, number int) (*filteredLab, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &filteredLab{options: o, name: fmt.Sprintf("mutations-%d-%d", os.Getpid(), number), proxy: binaries.Version + " " + o.proxyMode, dir: dir}
+	l := &filteredLab{options: o, name: fmt.Sprintf("mutations-%d-%d", os.Getpid(), number), dir: dir}
 	links := map[string]string{}
 	for _, e := range entries {
 		links[e.Name()] = filepath.Join(binaries.Dir, e.Name())

@@ -3,6 +3,7 @@
 // Command mutations measures how many mechanical faults in kube-proxy the proxy suite catches; see docs/mutations.md.
 //
 //	go run ./hack/mutations --list
+//	go run ./hack/mutations --rules
 //	go run ./hack/mutations --journal mutations.jsonl --mutation 'freeze Service *' -- --max-wait 5s
 package main
 
@@ -24,6 +25,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/lab"
 	"github.com/service-conformance/conformance/internal/lab/programs"
 	"github.com/service-conformance/conformance/internal/mutation"
 )
@@ -31,18 +33,21 @@ import (
 type options struct {
 	conformance, binDir, proxyMode, journal string
 	mutations, focus, skip, runFlags        []string
-	focusOnly, confirm, list                bool
+	focusOnly, confirm, list, rules         bool
 	sample, tries, labs                     int
 	seed                                    uint64
 }
 
 func main() {
-	if filepath.Base(os.Args[0]) == string(programs.KubeProxy) {
+	switch filepath.Base(os.Args[0]) {
+	case string(programs.KubeProxy):
 		os.Exit(wrapProxy(filepath.Dir(os.Args[0]), os.Args[1:]))
+	case dryRunName:
+		os.Exit(dryRunMain(os.Args[1], os.Args[2]))
 	}
 	var o options
 	flags := pflag.NewFlagSet("mutations", pflag.ContinueOnError)
-	flags.StringVar(&o.conformance, "conformance", "bin/conformance", "path of the conformance binary")
+	flags.StringVar(&o.conformance, "conformance", "bin/conformance", "path of the conformance binary whose checks are scored")
 	flags.StringVar(&o.binDir, "kubernetes-bin-dir", "", "directory with etcd and the Kubernetes binaries (default: the lab's cache)")
 	flags.StringVar(&o.proxyMode, "proxy-mode", candidate.DefaultProxyMode, "mode of kube-proxy")
 	flags.StringVar(&o.journal, "journal", "", "file that keeps the result of every check; results that it already has are reused")
@@ -52,10 +57,11 @@ func main() {
 	flags.StringSliceVar(&o.focus, "focus", nil, "try these requirement IDs or check names first; globs are allowed")
 	flags.BoolVar(&o.focusOnly, "focus-only", false, "try no other checks than those of --focus")
 	flags.StringSliceVar(&o.skip, "skip", nil, "never use these requirement IDs or check names; globs are allowed")
-	flags.IntVar(&o.tries, "tries", 0, "most checks to try for each mutation, from --focus and again from the rest (default: all that it reaches)")
+	flags.IntVar(&o.tries, "tries", 0, "most checks to try for each mutation, in each group of checks (default: all that it reaches)")
 	flags.IntVar(&o.labs, "labs", 2*runtime.NumCPU(), "number of labs that try mutations side by side")
 	flags.BoolVar(&o.confirm, "confirm", false, "count a catch only if the check fails twice")
 	flags.BoolVar(&o.list, "list", false, "print the selected mutations and exit")
+	flags.BoolVar(&o.rules, "rules", false, "print the effect of the selected mutations on kube-proxy's rules and exit")
 	flags.Usage = func() {
 		fmt.Fprintf(os.Stderr, "usage: mutations [FLAG...] [-- FLAGS OF conformance run]\n%s", flags.FlagUsages())
 	}
@@ -92,37 +98,47 @@ func (o *options) run() (code int, err error) {
 		}
 		return report.ExitConformant, nil
 	}
-	explained, err := parseExplanations(survivorsFile)
+	known, err := parseSurvivors(survivorsFile)
 	if err != nil {
 		return report.ExitUsage, err
 	}
-	checks, err := listChecks(ctx, o.conformance)
+	s := &search{out: os.Stdout, mutations: mutations, tries: o.tries, confirm: o.confirm}
+	if !o.rules {
+		checks, err := listChecks(ctx, o.conformance)
+		if err != nil {
+			return report.ExitUsage, err
+		}
+		if s.stages, err = o.selectChecks(checks); err != nil {
+			return report.ExitUsage, err
+		}
+	}
+	_, binaries, err := lab.ProgramsOf(ctx, lab.Options{BinDir: o.binDir, DataPlane: true})
 	if err != nil {
+		return report.ExitHarness, err
+	}
+	if s.journal, err = openJournal(o.journal, binaries.Version+" "+o.proxyMode); err != nil {
 		return report.ExitUsage, err
 	}
-	stages, err := o.selectChecks(checks)
-	if err != nil {
-		return report.ExitUsage, err
+	fmt.Printf("comparing the rules of kube-proxy %s with and without %d mutations\n", binaries.Version, len(mutations))
+	if s.effects, err = compareRules(ctx, dryRunner(binaries.Path(programs.KubeProxy)), mutations); err != nil {
+		return report.ExitHarness, err
 	}
-	var labs []runner
-	var proxy string
+	if o.rules {
+		printEffects(os.Stdout, mutations, s.effects)
+		return report.ExitConformant, nil
+	}
 	for i := range o.labs {
-		l, err := newLab(ctx, o, i)
+		l, err := newLab(o, binaries, i)
 		if err != nil {
 			return report.ExitHarness, err
 		}
 		defer l.close()
-		labs, proxy = append(labs, l.run), l.proxy
+		s.labs = append(s.labs, l.run)
 	}
-	j, err := openJournal(o.journal, proxy)
-	if err != nil {
-		return report.ExitUsage, err
-	}
-	s := &search{journal: j, labs: labs, out: os.Stdout, mutations: mutations, stages: stages, explained: explained, tries: o.tries, confirm: o.confirm}
 	if err := s.complete(ctx); err != nil {
 		return report.ExitHarness, err
 	}
-	if err := s.score(); err != nil {
+	if err := s.score(known); err != nil {
 		return report.ExitNonConformant, err
 	}
 	return report.ExitConformant, nil
@@ -151,7 +167,7 @@ func (o *options) selectMutations() ([]*mutation.Mutation, error) {
 
 func mutationNames(m *mutation.Mutation) []string { return []string{m.Name} }
 
-// selectChecks returns the names of the checks to use, in stages: those of --focus, then the rest.
+// selectChecks returns the names of the checks to use, in stages: those of --focus, then the rest, each by origin.
 // It takes the requirement IDs of each check by its name.
 func (o *options) selectChecks(checks map[string][]string) ([][]string, error) {
 	if o.focusOnly && len(o.focus) == 0 {
@@ -170,8 +186,16 @@ func (o *options) selectChecks(checks map[string][]string) ([][]string, error) {
 	if o.focusOnly {
 		rest = nil
 	}
-	isSkipped := func(check string) bool { return slices.Contains(skipped, check) }
-	return [][]string{slices.DeleteFunc(first, isSkipped), slices.DeleteFunc(rest, isSkipped)}, nil
+	var stages [][]string
+	for _, checks := range [][]string{first, rest} {
+		for from := range origins {
+			stage := slices.DeleteFunc(slices.Clone(checks), func(check string) bool { return originOf(check) != from || slices.Contains(skipped, check) })
+			if len(stage) > 0 {
+				stages = append(stages, stage)
+			}
+		}
+	}
+	return stages, nil
 }
 
 // partition splits items into those with a name that matches a pattern, and the rest. Every pattern must match something.

@@ -3,95 +3,134 @@
 package main
 
 import (
-	_ "embed" // for survivors.yaml
 	"errors"
 	"fmt"
 	"slices"
+	"text/tabwriter"
 
 	"github.com/service-conformance/conformance/internal/mutation"
-	"github.com/service-conformance/conformance/internal/yamlfile"
 )
 
-// goalPercent is the share of the mutations with an observable effect that the suite must catch.
-const goalPercent = 98
+// fate is what became of a mutation.
+type fate string
 
-const survivorsName = "hack/mutations/survivors.yaml"
+const (
+	caught      fate = "caught"
+	noEffect    fate = "no effect"
+	gap         fate = "gap"
+	unexplained fate = "unexplained"
+)
 
-//go:embed survivors.yaml
-var survivorsFile []byte
-
-// explanation says why mutations survive. It has either NoEffect or Gap.
-type explanation struct {
-	Mutations []string `json:"mutations"`
-	NoEffect  string   `json:"noEffect"`
-	Gap       string   `json:"gap"`
+// tally counts the mutations of one row of the score.
+type tally struct {
+	mutations int
+	fates     map[fate]int
+	caughtBy  [origins]int
 }
 
-// parseExplanations returns the first explanation that matches each mutation.
-func parseExplanations(content []byte) (map[*mutation.Mutation]*explanation, error) {
-	var entries []explanation
-	if err := yamlfile.Unmarshal(survivorsName, content, &entries); err != nil {
-		return nil, err
+func (t *tally) add(f fate, by origin) {
+	t.mutations++
+	if t.fates[f]++; f == caught {
+		t.caughtBy[by]++
 	}
-	explained := map[*mutation.Mutation]*explanation{}
-	for i, e := range slices.Backward(entries) {
-		if len(e.Mutations) == 0 || (e.NoEffect == "") == (e.Gap == "") {
-			return nil, fmt.Errorf("%s: entry %d needs mutations, and either noEffect or gap", survivorsName, i+1)
-		}
-		matched, _, err := partition(mutation.All(), e.Mutations, mutationNames)
-		if err != nil {
-			return nil, fmt.Errorf("%s: entry %d: %w; --list prints the names", survivorsName, i+1, err)
-		}
-		for _, m := range matched {
-			explained[m] = &e
-		}
-	}
-	return explained, nil
 }
 
-// score prints the fate of each mutation. It fails if a survivor is unexplained or the score is below the goal.
-func (s *search) score() error {
-	var caught, noEffect, gaps, unexplained int
+// row returns the cells from the number of mutations to the score.
+func (t *tally) row() string {
+	counted := t.mutations - t.fates[noEffect]
+	share := func(n int) string {
+		if counted == 0 {
+			return "-"
+		}
+		return fmt.Sprintf("%d/%d (%.1f%%)", n, counted, 100*float64(n)/float64(counted))
+	}
+	return fmt.Sprintf("%d\t%d\t%s\t+%d\t+%d\t%s", t.mutations, t.fates[noEffect], share(t.caughtBy[generated]), t.caughtBy[targeted], t.caughtBy[handWritten], share(t.fates[caught]))
+}
+
+// score prints the fate of each mutation, and the score by kind. It fails if a kind that has a baseline has got worse.
+func (s *search) score(known survivors) error {
 	checks := slices.Concat(s.stages...)
+	slices.SortStableFunc(checks, func(a, b string) int { return int(originOf(a) - originOf(b)) })
+	generatedChecks := slices.DeleteFunc(slices.Clone(checks), func(name string) bool { return originOf(name) != generated })
+	total, byKind, cutShort := &tally{fates: map[fate]int{}}, map[mutation.Kind]*tally{}, 0
 	for _, m := range s.mutations {
-		e := s.explained[m]
-		if name := s.catcher(m); name != "" {
-			caught++
-			fmt.Fprintf(s.out, "caught       %s\n             by %s\n", m.Name, name)
-			if e != nil {
-				fmt.Fprintf(s.out, "             remove its explanation from %s\n", survivorsName)
-			}
+		f, by := s.printFate(m, checks, known.gaps[m])
+		if byKind[m.Kind] == nil {
+			byKind[m.Kind] = &tally{fates: map[fate]int{}}
+		}
+		byKind[m.Kind].add(f, by)
+		total.add(f, by)
+		if f != noEffect && (f != caught || by != generated) && s.hasUntried(m, generatedChecks) {
+			cutShort++
+		}
+	}
+
+	fmt.Fprintf(s.out, "\nkube-proxy %s, %d checks, of which %d are generated\n", s.proxy, len(checks), len(generatedChecks))
+	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "KIND\tMUTATIONS\tNO EFFECT\tGENERATED CHECKS\tWRITTEN FOR MUTATIONS\tOTHER CHECKS\tALL CHECKS\tBASELINE")
+	var errs []error
+	var notes []string
+	for _, kind := range mutation.Kinds() {
+		t := byKind[kind]
+		if t == nil {
 			continue
 		}
-		fate := "no effect"
-		switch {
-		case e == nil:
-			fate = "unexplained"
-			unexplained++
-		case e.Gap != "":
-			fate = "gap"
-			gaps++
-		default:
-			noEffect++
+		baseline, gated := known.baseline[kind]
+		if !gated {
+			fmt.Fprintf(table, "%s\t%s\tnone\n", kind, t.row())
+			notes = append(notes, fmt.Sprintf("%s has no baseline in %s, so it cannot fail this command; unexplained survivors: %d", kind, survivorsName, t.fates[unexplained]))
+			continue
 		}
-		candidates, verdicts := s.candidates(m, checks), map[outcome]int{}
-		for _, name := range candidates {
-			verdicts[s.verdict(m, name)]++
+		fmt.Fprintf(table, "%s\t%s\t%d\n", kind, t.row(), baseline)
+		if n := t.fates[unexplained]; n > 0 {
+			errs = append(errs, fmt.Errorf("%s: unexplained survivors: %d; add a check that catches each, or list it as a gap in %s", kind, n, survivorsName))
 		}
-		fmt.Fprintf(s.out, "%-12s %s\n             reaches %d checks: %d passed, %d inconclusive, %d not tried\n",
-			fate, m.Name, len(candidates), verdicts[passed], verdicts[inconclusive], verdicts[""])
+		whole := !slices.ContainsFunc(mutation.All(), func(m *mutation.Mutation) bool { return m.Kind == kind && !slices.Contains(s.mutations, m) })
+		if whole && t.fates[caught] < baseline {
+			errs = append(errs, fmt.Errorf("%s: the suite catches %d, below the baseline of %d", kind, t.fates[caught], baseline))
+		}
 	}
-	observable := caught + gaps + unexplained
-	fmt.Fprintf(s.out, "kube-proxy %s, %d mutations: %d caught, %d with no effect, %d gaps, %d unexplained\n", s.proxy, len(s.mutations), caught, noEffect, gaps, unexplained)
-	if observable > 0 {
-		fmt.Fprintf(s.out, "score: %d of %d (%.1f%%)\n", caught, observable, 100*float64(caught)/float64(observable))
+	fmt.Fprintf(table, "total\t%s\t\n", total.row())
+	errs = append(errs, table.Flush())
+	if cutShort > 0 {
+		notes = append(notes, fmt.Sprintf("the score of the generated checks is a lower bound; mutations that were not tried in all that they reach: %d", cutShort))
 	}
-	var errs []error
-	if unexplained > 0 {
-		errs = append(errs, fmt.Errorf("unexplained survivors: %d; add a check that catches each, or explain it in %s", unexplained, survivorsName))
-	}
-	if 100*caught < goalPercent*observable {
-		errs = append(errs, fmt.Errorf("the score is below %d%%", goalPercent))
+	for _, note := range notes {
+		fmt.Fprintln(s.out, note)
 	}
 	return errors.Join(errs...)
+}
+
+// hasUntried reports whether one of the checks might still catch m.
+func (s *search) hasUntried(m *mutation.Mutation, checks []string) bool {
+	return slices.ContainsFunc(checks, func(name string) bool { return s.baselines[name].Outcome == "" }) ||
+		slices.ContainsFunc(s.candidates(m, checks), func(name string) bool { return s.verdict(m, name) == "" })
+}
+
+// printFate prints and returns what became of m, with the origin of the first of the checks that caught it.
+func (s *search) printFate(m *mutation.Mutation, checks []string, isGap bool) (fate, origin) {
+	const indent = "             "
+	if name := s.catcherAmong(m, checks); name != "" {
+		fmt.Fprintf(s.out, "%-12s %s\n%sby %s\n", caught, m.Name, indent, name)
+		if isGap {
+			fmt.Fprintf(s.out, "%sremove it from the gaps in %s\n", indent, survivorsName)
+		}
+		if s.hasNoEffect(m) {
+			fmt.Fprintf(s.out, "%salthough %s\n", indent, s.effects[m])
+		}
+		return caught, originOf(name)
+	}
+	f := unexplained
+	if s.hasNoEffect(m) {
+		f = noEffect
+	} else if isGap {
+		f = gap
+	}
+	candidates, verdicts := s.candidates(m, checks), map[outcome]int{}
+	for _, name := range candidates {
+		verdicts[s.verdict(m, name)]++
+	}
+	fmt.Fprintf(s.out, "%-12s %s\n%s%s\n%sreaches %d checks: %d passed, %d inconclusive, %d not tried\n",
+		f, m.Name, indent, s.effects[m], indent, len(candidates), verdicts[passed], verdicts[inconclusive], verdicts[""])
+	return f, 0
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/mutation"
 )
 
-// noEffectTries is how many checks try a mutation that is explained as having no effect, in case the explanation is wrong.
+// noEffectTries is how many checks try a mutation that has no effect on the rules, in case the samples missed it.
 const noEffectTries = 2
 
 // search looks for a check that catches each mutation.
@@ -33,7 +33,7 @@ type search struct {
 	out       io.Writer
 	mutations []*mutation.Mutation
 	stages    [][]string // names of checks
-	explained map[*mutation.Mutation]*explanation
+	effects   map[*mutation.Mutation]effect
 	tries     int // 0 is unlimited
 	confirm   bool
 }
@@ -103,9 +103,7 @@ func (s *search) execute(ctx context.Context, run runner, p plan) error {
 	return nil
 }
 
-func (s *search) hasNoEffect(m *mutation.Mutation) bool {
-	return s.explained[m] != nil && s.explained[m].NoEffect != ""
-}
+func (s *search) hasNoEffect(m *mutation.Mutation) bool { return s.effects[m].none() }
 
 // candidates returns those of the checks that pass without a mutation and have an object that m alters.
 func (s *search) candidates(m *mutation.Mutation, checks []string) []string {
@@ -129,11 +127,14 @@ func (s *search) verdict(m *mutation.Mutation, check string) outcome {
 
 // catcher returns a selected check that has caught m, or "".
 func (s *search) catcher(m *mutation.Mutation) string {
-	for _, checks := range s.stages {
-		for _, name := range checks {
-			if s.verdict(m, name) == failed && s.baselines[name].Outcome == passed {
-				return name
-			}
+	return s.catcherAmong(m, slices.Concat(s.stages...))
+}
+
+// catcherAmong returns the first of the checks that has caught m, or "".
+func (s *search) catcherAmong(m *mutation.Mutation, checks []string) string {
+	for _, name := range checks {
+		if s.verdict(m, name) == failed && s.baselines[name].Outcome == passed {
+			return name
 		}
 	}
 	return ""
@@ -142,14 +143,14 @@ func (s *search) catcher(m *mutation.Mutation) string {
 // nextPlan assigns a lab's uncaught mutations to their most promising checks. It is empty when there is nothing left to try.
 func (s *search) nextPlan(lab int, checks []string) plan {
 	p := plan{}
-	catches := map[*mutation.Field]map[string]int{}
+	catches := map[family]map[string]int{}
 	var open []*mutation.Mutation
 	for i, m := range s.mutations {
-		if catches[m.Field] == nil {
-			catches[m.Field] = map[string]int{}
+		if catches[familyOf(m)] == nil {
+			catches[familyOf(m)] = map[string]int{}
 		}
 		if name := s.catcher(m); name != "" {
-			catches[m.Field][name]++
+			catches[familyOf(m)][name]++
 		} else if i%len(s.labs) == lab {
 			open = append(open, m)
 		}
@@ -165,7 +166,7 @@ func (s *search) nextPlan(lab int, checks []string) plan {
 		}
 		promise := map[string]int{}
 		for _, name := range candidates {
-			promise[name] = 2*mentions(name, m.Field) + mentions(name, m.When) + min(catches[m.Field][name], 1)
+			promise[name] = 2*mentions(name, m.Field) + mentions(name, m.When) + min(catches[familyOf(m)][name], 1)
 			if earlier := s.trials[reach{name, m.Name}]; len(earlier) > 0 {
 				if earlier[len(earlier)-1] == disturbed {
 					return plan{name: m.Name}
@@ -189,6 +190,19 @@ func (s *search) nextPlan(lab int, checks []string) plan {
 		}
 	}
 	return p
+}
+
+// family is what mutations share that the same checks tend to catch: their field, or else the event that they drop.
+type family struct {
+	field *mutation.Field
+	event string
+}
+
+func familyOf(m *mutation.Mutation) family {
+	if m.Field != nil {
+		return family{field: m.Field}
+	}
+	return family{event: string(m.Kind) + " " + m.Object}
 }
 
 // mentions rates how clearly the name of a check refers to a field: by its path, by its name, or by some words of its name.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -21,10 +20,14 @@ const (
 	nodePort = "freeze Service spec.ports.nodePort"
 	affinity = "freeze Service spec.sessionAffinity"
 
-	plainCheck    = "a: is quick"
-	nodePortCheck = "b: follows [update of spec.ports.nodePort]"
-	slowCheck     = "c: is slow"
+	plainCheck     = "a: is quick"
+	nodePortCheck  = "b: follows [update of spec.ports.nodePort]"
+	slowCheck      = "c: is slow"
+	generatedCheck = "d: generated: pairs 1"
 )
+
+// gated has a baseline for the kind of both mutations.
+var gated = survivors{baseline: map[mutation.Kind]int{mutation.Freeze: 0}}
 
 // fakeLab has checks that both mutations reach. Trials pass unless outcomes has a next outcome for them.
 type fakeLab struct {
@@ -64,7 +67,7 @@ func TestLabsDivideTheMutations(t *testing.T) {
 	if !slices.EqualFunc(first.plans, []plan{{plainCheck: ""}, {plainCheck: nodePort}}, maps.Equal) || !slices.EqualFunc(second.plans, []plan{{plainCheck: affinity}}, maps.Equal) {
 		t.Errorf("the labs ran %v and %v", first.plans, second.plans)
 	}
-	if err := s.score(); err != nil {
+	if err := s.score(gated); err != nil {
 		t.Error(err)
 	}
 }
@@ -118,31 +121,11 @@ func TestSearch(t *testing.T) {
 				if !slices.EqualFunc(l.plans, c.plans, maps.Equal) {
 					t.Errorf("ran %v, want %v", l.plans, c.plans)
 				}
-				if err := s.score(); (err == nil) != c.caught {
+				if err := s.score(gated); (err == nil) != c.caught {
 					t.Errorf("score() = %v", err)
 				}
 			}
 		})
-	}
-}
-
-func TestScore(t *testing.T) {
-	gap, noEffect := &explanation{Gap: "why"}, &explanation{NoEffect: "why"}
-	for _, c := range []struct {
-		caught   int
-		survivor *explanation
-		want     string
-	}{{49, gap, ""}, {48, gap, "below 98%"}, {1, noEffect, ""}, {99, nil, "unexplained survivors: 1"}} {
-		s := newSearch(t, &fakeLab{}, "", []string{plainCheck})
-		s.mutations = mutation.All()[:c.caught+1]
-		s.explained = map[*mutation.Mutation]*explanation{s.mutations[0]: c.survivor}
-		s.note(result{Check: plainCheck, Outcome: passed})
-		for _, m := range s.mutations[1:] {
-			s.note(result{Check: plainCheck, Mutation: m.Name, Outcome: failed})
-		}
-		if err := s.score(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%d caught and a survivor %+v: got %v, want %q", c.caught, c.survivor, err, c.want)
-		}
 	}
 }
 
@@ -171,21 +154,6 @@ func TestResultsOf(t *testing.T) {
 	}
 }
 
-func TestExplanations(t *testing.T) {
-	if _, err := parseExplanations(survivorsFile); err != nil {
-		t.Error(err)
-	}
-	for content, want := range map[string]string{
-		`[{mutations: [freeze Pod *], gap: why}]`:            "matches nothing",
-		`[{mutations: [freeze *]}]`:                          "either noEffect or gap",
-		`[{mutations: [freeze *], gap: why, noEffect: why}]`: "either noEffect or gap",
-	} {
-		if _, err := parseExplanations([]byte(content)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", content, err, want)
-		}
-	}
-}
-
 func TestSelection(t *testing.T) {
 	o := options{focus: []string{"*[update of *]", "c"}, skip: []string{slowCheck}, sample: 5, seed: 7}
 	stages, err := o.selectChecks(map[string][]string{plainCheck: {"a"}, nodePortCheck: {"b"}, slowCheck: {"c"}})
@@ -198,6 +166,22 @@ func TestSelection(t *testing.T) {
 	other, _ := o.selectMutations()
 	if len(first) != 5 || !slices.Equal(first, again) || slices.Equal(first, other) {
 		t.Errorf("the samples %v, %v and %v do not follow their seeds", first, again, other)
+	}
+}
+
+func TestGeneratedChecksComeFirst(t *testing.T) {
+	stages, err := (&options{}).selectChecks(map[string][]string{plainCheck: nil, targetedChecks[0]: nil, generatedCheck: nil})
+	if err != nil || !slices.EqualFunc(stages, [][]string{{generatedCheck}, {targetedChecks[0]}, {plainCheck}}, slices.Equal) {
+		t.Errorf("got the stages %q, %v", stages, err)
+	}
+}
+
+func TestJournalForgetsBaselinesOfOtherMutations(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "journal")
+	appendLine(path, result{Proxy: "fake", Check: plainCheck, Outcome: passed})
+	appendLine(path, result{Proxy: "fake", Check: plainCheck, Mutation: nodePort, Outcome: failed})
+	if j, err := openJournal(path, "fake"); err != nil || len(j.baselines) != 0 || len(j.trials) != 1 {
+		t.Errorf("got %+v, %v, want only the trial", j, err)
 	}
 }
 

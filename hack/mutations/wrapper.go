@@ -100,14 +100,21 @@ func startFilter(dir, configFile string) (address string, err error) {
 		if err != nil {
 			return mutation.Scope{}, err
 		}
-		return scopeOf(dir, ns.Annotations[candidate.CheckAnnotation])
+		return scopeOf(dir, ns.Annotations[candidate.CheckAnnotation], func(ctx context.Context) bool {
+			ns, err := api.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
+			return apierrors.IsNotFound(err) || err == nil && ns.DeletionTimestamp != nil
+		})
 	})
 	go func() { _ = (&http.Server{Handler: filter, ReadHeaderTimeout: time.Minute}).Serve(listener) }() // until the process ends
 	return listener.Addr().String(), nil
 }
 
-// scopeOf returns what the current plan says about a check.
-func scopeOf(dir, check string) (mutation.Scope, error) {
+// cleanupTime is how long a check may take to delete its namespace after its Services, when it cleans up.
+// If it takes longer, mutations that drop those deletions are tried in that check in vain.
+const cleanupTime = 200 * time.Millisecond
+
+// scopeOf returns what the current plan says about a namespace of a check.
+func scopeOf(dir, check string, ended func(context.Context) bool) (mutation.Scope, error) {
 	if check == "" {
 		return mutation.Scope{}, nil
 	}
@@ -116,10 +123,21 @@ func scopeOf(dir, check string) (mutation.Scope, error) {
 	if err == nil {
 		err = json.Unmarshal(content, &p)
 	}
-	return mutation.Scope{Apply: mutation.Named(p[check]), Reached: func(m *mutation.Mutation) {
+	record := func(m *mutation.Mutation) {
 		if err := appendLine(filepath.Join(dir, reachedFile), reach{check, m.Name}); err != nil {
 			fmt.Fprintln(os.Stderr, "the mutation filter cannot record its effect:", err)
 			os.Exit(1) // the run reports it; carrying on would turn caught mutations into survivors
 		}
+	}
+	return mutation.Scope{Apply: mutation.Named(p[check]), Ended: ended, Reached: func(m *mutation.Mutation) {
+		if m.Kind != mutation.DropDeletion {
+			record(m)
+			return
+		}
+		time.AfterFunc(cleanupTime, func() { // every check deletes its objects in the end, which tests nothing
+			if !ended(context.Background()) {
+				record(m)
+			}
+		})
 	}}, err
 }

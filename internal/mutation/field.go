@@ -34,6 +34,7 @@ type Field struct {
 	steps   []string // the path from an item of that list, or else from the object
 	unset   any      // the default value
 	role    role
+	isList  bool
 }
 
 var fields = slices.Concat(
@@ -55,6 +56,7 @@ func (f Field) walk(t reflect.Type) (found []*Field) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
+	f.isList = t.Kind() == reflect.Slice
 	listKey, itemized := listKeys[f.String()]
 	switch keys := mapKeys[f.String()]; {
 	case t.Kind() == reflect.Struct && !reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()):
@@ -135,6 +137,11 @@ func (f Field) get(holder object) any {
 		return nil
 	}
 	return value
+}
+
+// isSet reports whether f has a value other than its default in o, or in any item of its list. It is true if f is nil.
+func isSet(f *Field, o object) bool {
+	return f == nil || slices.ContainsFunc(f.holders(o), func(holder object) bool { return f.get(holder) != nil })
 }
 
 // set is the inverse of get. For nil it writes the default, because kube-proxy dereferences some defaulted fields.

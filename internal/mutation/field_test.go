@@ -63,7 +63,7 @@ func TestTablesNameExistingFields(t *testing.T) {
 			return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
 		})
 	}
-	for _, name := range slices.Concat(slices.Collect(maps.Keys(mapKeys)), slices.Collect(maps.Keys(listKeys)), slices.Collect(maps.Keys(defaults)), slices.Collect(maps.Keys(roles))) {
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(mapKeys)), slices.Collect(maps.Keys(listKeys)), slices.Collect(maps.Keys(defaults)), slices.Collect(maps.Keys(roles)), onePerFamily) {
 		if !enumerated(fields, name) {
 			t.Errorf("%s is in a table, but is not enumerated", name)
 		}

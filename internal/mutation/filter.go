@@ -12,7 +12,6 @@ import (
 	"strconv"
 
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 )
 
@@ -27,10 +26,8 @@ var collections = map[string]string{
 // and Nodes in lists and watches, and passes everything else through.
 func NewFilter(server *url.URL, transport http.RoundTripper, scopes Scopes) http.Handler {
 	return &httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(server) },
-		Transport: &filter{next: transport, view: view{
-			scopes: scopes, namespaces: map[string]*namespace{}, objects: map[types.UID]*tracked{},
-		}},
+		Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(server) },
+		Transport: &filter{next: transport, view: newView(scopes)},
 		// An unreachable API server must look like a broken connection, not like a 502 response.
 		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 	}
@@ -38,7 +35,7 @@ func NewFilter(server *url.URL, transport http.RoundTripper, scopes Scopes) http
 
 type filter struct {
 	next http.RoundTripper
-	view view
+	view *view
 }
 
 func (f *filter) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -79,12 +76,14 @@ func (f *filter) copyList(ctx context.Context, kind string, selector labels.Sele
 	}
 	items := []object{}
 	for _, item := range objectsIn(list["items"]) {
-		e, err := f.view.translate(ctx, kind, selector, event{watch.Added, item})
+		events, err := f.view.translate(ctx, kind, selector, event{watch.Added, item})
 		if err != nil {
 			return err
 		}
-		if e != nil && e.Type != watch.Deleted {
-			items = append(items, e.Object)
+		for _, e := range events {
+			if e.Type != watch.Deleted {
+				items = append(items, e.Object)
+			}
 		}
 	}
 	list["items"] = items
@@ -99,11 +98,13 @@ func (f *filter) copyWatch(ctx context.Context, kind string, selector labels.Sel
 			return err
 		}
 		out, err := f.view.translate(ctx, kind, selector, in)
-		if out != nil {
-			err = to.Encode(out)
-		}
 		if err != nil {
 			return err
+		}
+		for _, e := range out {
+			if err := to.Encode(e); err != nil {
+				return err
+			}
 		}
 	}
 }

@@ -92,6 +92,7 @@ func TestFilter(t *testing.T) {
 		"listed recorded@1:80", "listed mutated@2:80",
 		"DELETED recorded@4:80", "MODIFIED mutated@5:81", "ADDED other@7:82", "DELETED mutated@9:81", "BOOKMARK @10:0",
 		"recorded: " + freezeLabel, "recorded: freeze Service spec.ports.port", "recorded: freeze Service spec.ports", "mutated: " + freezeLabel,
+		"recorded: drop deletion of Service", "recorded: drop deletion of Service when metadata.labels[" + proxyName + "]",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

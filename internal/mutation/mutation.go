@@ -3,6 +3,7 @@
 package mutation
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -10,12 +11,39 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Mutation is one fault. Without When it freezes Field: the proxy keeps seeing the value that the object, or the list item,
-// had when it was first seen. With When it hides Field wherever When is set to a value other than its default.
+// Kind is a kind of mutation. The name of a mutation starts with it.
+type Kind string
+
+// The kinds of mutation.
+const (
+	// Freeze keeps Field at the value that the object, or the list item, had when it was first seen.
+	Freeze Kind = "freeze"
+	// Hide replaces Field by its default wherever When is set.
+	Hide Kind = "hide"
+	// Cut leaves only the first N items in the list Field.
+	Cut Kind = "cut"
+	// DropDeletion keeps an object that is deleted while When is set.
+	DropDeletion Kind = "drop deletion"
+	// DropRecreation ignores an object that takes the name of one that was deleted while When was set.
+	DropRecreation Kind = "drop recreation"
+	// DropChange ignores the Nth change of an object, until the next one. Only changes count before or after which When is set.
+	DropChange Kind = "drop change"
+)
+
+// Kinds returns the kinds in the order of All.
+func Kinds() []Kind { return []Kind{Freeze, Hide, Cut, DropDeletion, DropRecreation, DropChange} }
+
+// Mutation is one fault. Its kind says which of the other fields it has.
 type Mutation struct {
-	// Name is "freeze KIND FIELD" or "hide KIND FIELD when FIELD".
-	Name        string
-	Field, When *Field
+	Name string
+	Kind Kind
+	// Object is the API kind that it alters.
+	Object string
+	// Field is nil if it drops an event.
+	Field *Field
+	// When is the field that must have a value other than its default, or nil.
+	When *Field
+	N    int
 }
 
 var all = enumerate()
@@ -31,20 +59,51 @@ func Named(name string) *Mutation {
 	return nil
 }
 
-func enumerate() []*Mutation {
-	var frozen, hidden []*Mutation
+func enumerate() (found []*Mutation) {
+	add := func(m Mutation, name string) {
+		if m.Name = string(m.Kind) + " " + name; m.When != nil {
+			m.Name += " when " + m.When.Path
+		}
+		found = append(found, &m)
+	}
 	for _, f := range fields {
 		if f.role != immutable {
-			frozen = append(frozen, &Mutation{Name: "freeze " + f.String(), Field: f})
+			add(Mutation{Kind: Freeze, Object: f.Kind, Field: f}, f.String())
 		}
-		for _, when := range fields {
-			if f.role == optional && when.role != essential && when.Kind == f.Kind && when != f {
-				hidden = append(hidden, &Mutation{Name: "hide " + f.String() + " when " + when.Path, Field: f, When: when})
+		for _, when := range conditions[f.Kind] {
+			if f.role == optional && when != nil && when != f {
+				add(Mutation{Kind: Hide, Object: f.Kind, Field: f, When: when}, f.String())
+			}
+		}
+		for _, n := range cutLengths {
+			if f.isList && (n == 1 || !slices.Contains(onePerFamily, f.String())) {
+				add(Mutation{Kind: Cut, Object: f.Kind, Field: f, N: n}, fmt.Sprintf("%s after %d", f, n))
 			}
 		}
 	}
-	return append(frozen, hidden...)
+	for _, kind := range []string{service, endpointSlice} { // kube-proxy watches only its own Node, and exits when that is deleted
+		for _, when := range conditions[kind] {
+			add(Mutation{Kind: DropDeletion, Object: kind, When: when}, "of "+kind)
+			add(Mutation{Kind: DropRecreation, Object: kind, When: when}, "of "+kind)
+			for _, n := range droppedChanges {
+				add(Mutation{Kind: DropChange, Object: kind, When: when, N: n}, fmt.Sprintf("%d of %s", n, kind))
+			}
+		}
+	}
+	slices.SortStableFunc(found, func(a, b *Mutation) int { return slices.Index(Kinds(), a.Kind) - slices.Index(Kinds(), b.Kind) })
+	return found
 }
+
+// conditions holds the values of When for each API kind, starting with nil.
+var conditions = func() map[string][]*Field {
+	byKind := map[string][]*Field{service: {nil}, endpointSlice: {nil}, node: {nil}}
+	for _, f := range fields {
+		if f.role != essential {
+			byKind[f.Kind] = append(byKind[f.Kind], f)
+		}
+	}
+	return byKind
+}()
 
 // history holds the first value of each field of one object, by the identity of its holder.
 type history map[slot]any
@@ -60,10 +119,11 @@ type edit struct {
 	value  any
 }
 
-// edits returns what the mutation would change in o, and adds the values that it sees for the first time to h.
+// edits returns what a mutation of a field would change in o, and adds the values that it sees for the first time to h.
 func (m *Mutation) edits(o object, h history) (edits []edit) {
 	holders := m.Field.holders(o)
-	if m.When == nil {
+	switch m.Kind {
+	case Freeze:
 		for i, id := range m.Field.identities(holders) {
 			value, at := m.Field.get(holders[i]), slot{m.Field, id}
 			if first, seen := h[at]; !seen {
@@ -72,22 +132,27 @@ func (m *Mutation) edits(o object, h history) (edits []edit) {
 				edits = append(edits, edit{holders[i], first})
 			}
 		}
-		return edits
-	}
-	isSet := func(holder object) bool { return m.When.get(holder) != nil }
-	if !slices.ContainsFunc(m.When.holders(o), isSet) {
-		return nil
-	}
-	sameItem := slices.Equal(m.Field.list, m.When.list)
-	for _, holder := range holders {
-		if m.Field.get(holder) != nil && (!sameItem || isSet(holder)) {
-			edits = append(edits, edit{holder: holder})
+	case Hide:
+		if !isSet(m.When, o) {
+			return nil
+		}
+		sameItem := slices.Equal(m.Field.list, m.When.list)
+		for _, holder := range holders {
+			if m.Field.get(holder) != nil && (!sameItem || m.When.get(holder) != nil) {
+				edits = append(edits, edit{holder: holder})
+			}
+		}
+	case Cut:
+		for _, holder := range holders {
+			if list, _ := m.Field.get(holder).([]any); len(list) > m.N {
+				edits = append(edits, edit{holder, list[:m.N]})
+			}
 		}
 	}
 	return edits
 }
 
-// apply mutates o, and reports whether that changed it.
+// apply mutates a field of o, and reports whether that changed it.
 func (m *Mutation) apply(o object, h history) bool {
 	edits := m.edits(o, h)
 	for _, e := range edits {

@@ -3,6 +3,8 @@ package mutation
 import (
 	"cmp"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
 	"sigs.k8s.io/yaml"
@@ -14,6 +16,39 @@ func parse(t *testing.T, text string) (o object) {
 		t.Fatal(err)
 	}
 	return o
+}
+
+func TestEnumeration(t *testing.T) {
+	var lists []string
+	for _, m := range all {
+		if Named(m.Name) != m || !strings.HasPrefix(m.Name, string(m.Kind)+" ") || !slices.Contains(Kinds(), m.Kind) {
+			t.Errorf("%q of kind %q has an ambiguous name or an unknown kind", m.Name, m.Kind)
+		}
+		if m.Kind == Cut && m.N == 1 {
+			lists = append(lists, m.Field.Path)
+		}
+	}
+	want := strings.Fields(`spec.ports spec.clusterIPs spec.externalIPs spec.loadBalancerSourceRanges spec.ipFamilies status.loadBalancer.ingress
+		endpoints.addresses endpoints.hints.forZones endpoints.hints.forNodes endpoints ports spec.podCIDRs spec.taints status.addresses`)
+	if !slices.Equal(lists, want) {
+		t.Errorf("the lists that are cut are %q, want %q", lists, want)
+	}
+	if name := "cut Service spec.clusterIPs after 2"; Named(name) != nil {
+		t.Errorf("%s is enumerated, but can alter no valid object", name)
+	}
+}
+
+func TestEveryMutationAltersASample(t *testing.T) {
+	for _, m := range all {
+		altered := false
+		for c := range Cases(t.Context(), m) {
+			altered = c.Original != c.Mutated
+			break
+		}
+		if altered != (m.Object != node) {
+			t.Errorf("%s alters a sample: %t; samples.go must set every field of Services and EndpointSlices", m.Name, altered)
+		}
+	}
 }
 
 func TestApply(t *testing.T) {
@@ -49,6 +84,16 @@ func TestApply(t *testing.T) {
 		"hide Service spec.loadBalancerSourceRanges when spec.ipFamilies": {
 			{`spec: {ipFamilies: [IPv4], loadBalancerSourceRanges: [r]}`, ``},
 			{`spec: {ipFamilies: [IPv6], loadBalancerSourceRanges: [r]}`, `spec: {ipFamilies: [IPv6]}`},
+		},
+		"cut Service spec.externalIPs after 2": {
+			{`spec: {externalIPs: [a, b]}`, ``},
+			{`spec: {externalIPs: [a, b, c]}`, `spec: {externalIPs: [a, b]}`},
+		},
+		"cut Service spec.ports after 1": {
+			{`spec: {ports: [{port: 1}, {port: 2}]}`, `spec: {ports: [{port: 1}]}`},
+		},
+		"cut EndpointSlice endpoints.hints.forZones after 1": {
+			{`endpoints: [{}, {hints: {forZones: [{name: a}, {name: b}]}}]`, `endpoints: [{}, {hints: {forZones: [{name: a}]}}]`},
 		},
 		"hide Service spec.ipFamilies when spec.type": {
 			{`spec: {type: NodePort, ipFamilies: [IPv6, IPv4]}`, `spec: {type: NodePort}`},

@@ -59,6 +59,15 @@ var listKeys = map[string]string{
 	"EndpointSlice ports":                 "name",
 }
 
+// cutLengths are the lengths to which lists are cut.
+var cutLengths = []int{1, 2, 4}
+
+// onePerFamily lists the lists that the API limits to two items. They are only cut to one.
+var onePerFamily = []string{"Service spec.clusterIPs", "Service spec.ipFamilies", "Node spec.podCIDRs"}
+
+// droppedChanges says which changes of an object are dropped. Freezing a field covers the first.
+var droppedChanges = []int{2, 3, 4}
+
 // defaults holds the values that count as not set, as they decode from JSON.
 var defaults = map[string]any{
 	"Service spec.type":                                          "ClusterIP",
@@ -80,11 +89,11 @@ var defaults = map[string]any{
 type role int
 
 const (
-	// optional fields are frozen, hidden, and the condition for hiding others.
+	// optional fields are frozen, hidden, and the condition for other mutations.
 	optional role = iota
-	// essential fields are set on every ordinary object, and are only frozen. Any check would catch hiding one, which would inflate the score.
+	// essential fields are set on every ordinary object, and are only frozen or cut. Any check would catch hiding one, which would inflate the score.
 	essential
-	// immutable fields are only the condition for hiding others.
+	// immutable fields are only the condition for other mutations.
 	immutable
 )
 
