@@ -13,6 +13,9 @@ import (
 type Question struct {
 	Name string     `json:"name"`
 	Type RecordType `json:"type"`
+	// From, if set, is a pod that the check has started. Name is then a short name, which is resolved through that pod's
+	// search list. The resolution has only the records of Type, under the short name.
+	From PodName `json:"from,omitzero"`
 }
 
 func (q Question) String() string { return fmt.Sprintf("%s %s", q.Name, q.Type) }
@@ -90,7 +93,7 @@ type Resolution struct {
 	Records []Record `json:"records,omitempty"`
 	// TTL is for how many seconds a cache may keep what was said (RFC 1035 section 3.2.1; RFC 2308 section 5 where there is nothing). It is 0 where nothing says so.
 	TTL int `json:"ttl,omitempty"`
-	// Reason says why it Failed.
+	// Reason says why it Failed, or which names a search has tried.
 	Reason string `json:"reason,omitempty"`
 	// Domain is the cluster domain that the question was asked in, without a trailing dot. Empty means cluster.local.
 	Domain string `json:"domain,omitempty"`

@@ -26,6 +26,9 @@ func (e *entry) full() string {
 // command is the request as a kubectl command, or for curl where kubectl has none; and a question for dig.
 func (e *entry) command() string {
 	if q := e.question; q.Name != "" {
+		if q.From.Name != "" {
+			return fmt.Sprintf("dig +search %s %s # in a pod like %s", q.Type, q.Name, q.From)
+		}
 		return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
 	}
 	if name := createdName.FindSubmatch(e.body); name != nil && e.createsNamespace() {

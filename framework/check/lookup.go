@@ -27,6 +27,12 @@ func Ask(t candidate.RecordType, name string, want RecordsWant) Lookup {
 	return Lookup{candidate.Question{Name: name, Type: t}, want}
 }
 
+// From makes the name of the lookup a short one, which the pod resolves through its search list. The pod must be from Start.
+func (l Lookup) From(pod candidate.Pod) Lookup {
+	l.Question.From = pod.PodName
+	return l
+}
+
 // RecordsWant is a demand on an answer of the DNS.
 type RecordsWant struct {
 	Text string

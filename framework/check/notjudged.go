@@ -39,6 +39,7 @@ var byCapability = map[spec.Capability]string{
 	spec.SeveralAPIServers:     "--tier lab or kind",
 	spec.EndpointControllers:   "a cluster that runs the endpoint controllers",
 	spec.RestartControllers:    "--tier lab or kind",
+	spec.GarbageCollector:      "--tier kind or cluster",
 	spec.DataPlane:             "a cluster with nodes, and --agent-image",
 	spec.OwnNodes:              "--tier lab or kind",
 	spec.ProxyConfiguration:    "--tier lab or kind",

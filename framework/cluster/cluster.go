@@ -216,7 +216,7 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	if !c.options.Fenced { // somebody else's network is around it
 		c.description.Nobody = nobodyIn(list)
 	}
-	c.description.Capabilities = append(c.description.Capabilities, spec.DataPlane, spec.EndpointControllers, spec.Kubelet)
+	c.description.Capabilities = append(c.description.Capabilities, spec.DataPlane, spec.EndpointControllers, spec.GarbageCollector, spec.Kubelet)
 	if c.options.Controllers != nil {
 		c.description.Capabilities = append(c.description.Capabilities, spec.RestartControllers)
 	}

@@ -190,15 +190,6 @@ func (d *dataPlane) client(ctx context.Context, from candidate.Client) (*agent.C
 	return p.agent, nil
 }
 
-// Resolve implements candidate.DataPlane: an agent asks the name server that its pod was given.
-func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
-	client, err := d.cluster.resolver(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return client.Resolve(ctx, "", questions) // its pod was told the domain; the API does not tell it
-}
-
 // Diagnose implements candidate.DataPlane: the endpoints that the API lists for the Service.
 func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, error) {
 	services, err := d.cluster.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

@@ -7,7 +7,45 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/agent"
 )
+
+// Resolve implements candidate.DataPlane: agents ask the name server that their pod was given.
+func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
+	batches := map[candidate.PodName][]int{}
+	for i, q := range questions {
+		batches[q.From] = append(batches[q.From], i)
+	}
+	said := make([]candidate.Resolution, len(questions))
+	for from, indices := range batches {
+		client, err := d.resolverFor(ctx, from)
+		if err != nil {
+			return nil, err
+		}
+		batch := make([]candidate.Question, len(indices))
+		for k, i := range indices {
+			batch[k] = questions[i]
+		}
+		answers, err := client.Resolve(ctx, "", batch) // its pod was told the domain; the API does not tell it
+		if err != nil {
+			return nil, err
+		}
+		for k, i := range indices {
+			said[i] = answers[k]
+		}
+	}
+	return said, nil
+}
+
+// resolverFor returns the agent of a pod, or the shared resolver if no pod is named.
+func (d *dataPlane) resolverFor(ctx context.Context, pod candidate.PodName) (*agent.Client, error) {
+	if pod.Name == "" {
+		return d.cluster.resolver(ctx)
+	}
+	return d.client(ctx, candidate.Client{Pod: pod})
+}
 
 // findDNS returns the Service of the cluster DNS, or nil if there is none or Services may not be listed. Distributions
 // name it differently: kube-dns, coredns, rke2-coredns-rke2-coredns, dns-default.

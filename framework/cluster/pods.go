@@ -289,6 +289,9 @@ func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
 			SecurityContext: &corev1.PodSecurityContext{RunAsNonRoot: &yes, SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
 		},
 	}
+	if as.HostNetwork {
+		object.Spec.DNSPolicy = corev1.DNSClusterFirstWithHostNet
+	}
 	for _, s := range c.pullSecrets {
 		object.Spec.ImagePullSecrets = append(object.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: s.Name})
 	}

@@ -114,6 +114,13 @@ func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) (
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
 	for i, q := range questions {
+		if q.From.Name != "" {
+			var err error
+			if said[i], err = d.search(zone, q); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		said[i] = zone.Resolve(q)
 		if q.Type == candidate.PTR && said[i].Said == candidate.Found {
 			if before, asked := d.reversed[q.Name]; asked {

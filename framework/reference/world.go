@@ -78,6 +78,7 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 		pods: map[candidate.PodName]*pod{}, byAddr: map[netip.Addr]*pod{}, indexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
 		balancers: balancers{of: map[types.UID]*balancer{}},
 	}
+	server.ConnectPods(w.answerGet)
 	for i, zone := range sharedZones {
 		h, err := w.addNode(candidate.Node{Name: fmt.Sprintf("node-%d", i+1), Zone: zone}, false)
 		if err != nil {

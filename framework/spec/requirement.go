@@ -61,6 +61,7 @@ const (
 	SeveralAPIServers     Capability = "several-api-servers"  // further API servers on the storage of a control plane, with other rules if asked for
 	EndpointControllers   Capability = "endpoint-controllers" // something turns selectors into EndpointSlices
 	RestartControllers    Capability = "restart-controllers"  // the endpoint controllers can be ended and started again
+	GarbageCollector      Capability = "garbage-collector"    // objects are deleted with their owner
 	DataPlane             Capability = "data-plane"           // nodes, backends and clients between which traffic can be sent
 	ThreeNodes            Capability = "three-nodes"          // at least three nodes can run test pods
 	OwnNodes              Capability = "own-nodes"            // a check can have a node for itself, and stop and start the service proxy there
@@ -104,7 +105,7 @@ func Lacking(names []string) []Capability {
 var Capabilities = []Capability{
 	ChosenServiceCIDR, ExhaustibleRange, DualStack, SingleStack, ServiceCIDRAPI, ManageServiceCIDRs, ServiceCIDRController, RestartControlPlane,
 	SeveralAPIServers, SmallServiceCIDR, ThreeNodes,
-	EndpointControllers, RestartControllers, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
+	EndpointControllers, RestartControllers, GarbageCollector, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
 	TwoNodes, ExternalClient, RoutedClient, LargeServiceCIDR,
 }

@@ -10,7 +10,7 @@
 //   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and answers with a list of outcomes for each.
 //     Named connections belong to the lease.
 //   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and answers with a list of
-//     candidate.Resolution. Without a domain it is that of the search list of the pod.
+//     candidate.Resolution. Without a domain it is that of the search list of the pod. A question with "from" goes through that list.
 //   - POST PathEnviron: answers with the environment of the agent, a list of "NAME=value", sorted.
 //   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that answers as this pod, and says at which addresses and
 //     ports. Only an agent outside of the cluster does. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
@@ -225,7 +225,9 @@ func (a *agent) resolve(ctx context.Context, domain string, questions []candidat
 	var asked sync.WaitGroup
 	for i, q := range questions {
 		asked.Go(func() {
-			said[i], errs[i] = traffic.Ask(ctx, pod.server, domain+".", q)
+			said[i], errs[i] = traffic.Search(q, pod.search, domain, func(q candidate.Question) (candidate.Resolution, error) {
+				return traffic.Ask(ctx, pod.server, domain+".", q)
+			})
 			said[i].Domain = domain
 		})
 	}

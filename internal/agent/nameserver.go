@@ -14,6 +14,7 @@ func podDNS() (dns, error) { return readDNS("/etc/resolv.conf") }
 type dns struct {
 	server string // the first one, with the port of DNS
 	domain string // of the cluster, which is in the search list of its pods; empty if it is not
+	search []string
 }
 
 func readDNS(file string) (d dns, err error) {
@@ -27,6 +28,7 @@ func readDNS(file string) (d dns, err error) {
 		case len(f) >= 2 && f[0] == "nameserver" && d.server == "":
 			d.server = net.JoinHostPort(f[1], "53")
 		case len(f) >= 2 && f[0] == "search":
+			d.search = f[1:]
 			for _, name := range f[1:] {
 				if domain, services := strings.CutPrefix(name, "svc."); services && d.domain == "" { // the cluster's own come first
 					d.domain = domain

@@ -32,4 +32,18 @@ var _ = ginkgo.Describe("the label for headless Services", func() {
 			}
 		})
 	})
+
+	check.It(spec.ProxyHeadlessSliceIgnored, "ignores an EndpointSlice while it has the service.kubernetes.io/headless label", func(ctx context.Context, net *check.Network) {
+		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+		svc := exposeSelectorless(ctx, net, "app")
+		net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+		slice := net.CreateSlice(ctx, net.Slice(svc, pods[1]))
+		net.Expect(ctx, "two EndpointSlices are created", clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)
+		slice.Labels[corev1.IsHeadlessService] = ""
+		slice = net.UpdateSlice(ctx, slice)
+		net.Expect(ctx, "one of them gets the label", clusterIPCalls(svc, onlyBy(2, pods[0]), clients...)...)
+		delete(slice.Labels, corev1.IsHeadlessService)
+		net.UpdateSlice(ctx, slice)
+		net.Expect(ctx, "the label is removed", clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)
+	})
 })

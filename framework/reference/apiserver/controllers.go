@@ -104,7 +104,7 @@ func (s *Server) control(res *resource, was, is object) {
 			s.collectEndpoints(was.(*corev1.Service))
 			return
 		}
-		s.controlService(namespace, is.GetName())
+		serviceQueued.In(s.cluster).Do(s, is.(*corev1.Service))
 	case pods:
 		before, _ := was.(*corev1.Pod)
 		after, _ := is.(*corev1.Pod)
@@ -135,6 +135,11 @@ func (s *Server) RunControllers(run bool) {
 		controllersCatchUp.In(s.cluster).Do(s)
 	}
 }
+
+// The controllers look at every Service that is created or changed, however many there are.
+var serviceQueued = rulebook.Rule(clusterRules, "service-queued", func(s *Server, svc *corev1.Service) {
+	s.controlService(svc.Namespace, svc.Name)
+}, spec.ProxySliceCreationLatency)
 
 // Controllers that start find what has changed while none ran.
 var controllersCatchUp = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
@@ -215,15 +220,26 @@ func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSl
 func (s *Server) collectEndpoints(svc *corev1.Service) {
 	s.controlling.Lock()
 	defer s.controlling.Unlock()
-	for _, slice := range s.slicesOf(svc) {
-		if controller.Generated(slice) || metav1.IsControlledBy(slice, svc) {
-			s.erase(endpointSlices, slice)
-		}
-	}
-	if e := s.store.get(endpoints, svc.Namespace, svc.Name); e != nil {
-		s.erase(endpoints, e.stored)
-	}
+	slicesCollected.In(s.cluster).Do(s, svc)
+	endpointsCollected.In(s.cluster).Do(s, svc)
 }
+
+// Rules for what is deleted with a Service.
+var (
+	slicesCollected = rulebook.Rule(clusterRules, "slices-collected", func(s *Server, svc *corev1.Service) {
+		for _, slice := range s.slicesOf(svc) {
+			if controller.Generated(slice) || metav1.IsControlledBy(slice, svc) {
+				s.erase(endpointSlices, slice)
+			}
+		}
+	}, spec.ProxySliceDeletedWithService)
+
+	endpointsCollected = rulebook.Rule(clusterRules, "endpoints-collected", func(s *Server, svc *corev1.Service) {
+		if e := s.store.get(endpoints, svc.Namespace, svc.Name); e != nil {
+			s.erase(endpoints, e.stored)
+		}
+	}, spec.ProxySliceDeletedWithService)
+)
 
 // overwrite stores a new state of an object that a controller has looked at, unless the object is gone.
 func (s *Server) overwrite(res *resource, obj object) {

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"encoding/json"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -133,6 +134,27 @@ var cidrFaults = []clusterWrong{
 		spec.ProxyEndpointsSettle), func(b *clusterBook) {
 		controllersCatchUp.In(b).Replace(func(s *Server) {
 			s.controlServices("", func(svc *corev1.Service) bool { return len(s.slicesOf(svc)) == 0 })
+		})
+	}},
+	{rulebook.Fault("slices-outlive-service", "The EndpointSlices of a deleted Service are never deleted.",
+		spec.ProxySliceDeletedWithService), func(b *clusterBook) { slicesCollected.In(b).Off() }},
+	{rulebook.Fault("endpoints-outlive-service", "The Endpoints object of a deleted Service is never deleted.",
+		spec.ProxySliceDeletedWithService), func(b *clusterBook) { endpointsCollected.In(b).Off() }},
+	{rulebook.Fault("controllers-drop-burst", "The controllers overlook a new Service if more than 24 Services in its namespace have the same selector.",
+		spec.ProxySliceCreationLatency), func(b *clusterBook) {
+		serviceQueued.In(b).Wrap(func(right func(*Server, *corev1.Service)) func(*Server, *corev1.Service) {
+			return func(s *Server, svc *corev1.Service) {
+				all, _ := s.store.list(services, svc.Namespace)
+				alike := 0
+				for _, e := range all {
+					if len(svc.Spec.Selector) > 0 && maps.Equal(e.stored.(*corev1.Service).Spec.Selector, svc.Spec.Selector) {
+						alike++
+					}
+				}
+				if alike <= 24 {
+					right(s, svc)
+				}
+			}
 		})
 	}},
 	{rulebook.Fault("slice-edits-kept", "A modified or deleted controller-managed EndpointSlice is not restored until a Pod or the Service changes.",

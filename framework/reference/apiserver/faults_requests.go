@@ -57,6 +57,21 @@ var answerFaults = []requestWrong{
 			return apierrors.NewGenericServerResponse(http.StatusBadGateway, "get", services.groupResource(), name, "no endpoint answers", 0, false)
 		})
 	}},
+	{rulebook.Fault("proxy-first-port", "The proxy subresource forwards to the first port of a Service, whichever port the URL selects.",
+		spec.ProxySubresourceForwards), func(b *requestBook) {
+		proxiedPort.In(b).Wrap(func(right portSelecting) portSelecting {
+			return func(svc *corev1.Service, port string) *corev1.ServicePort {
+				if right(svc, port) == nil {
+					return nil
+				}
+				return &svc.Spec.Ports[0]
+			}
+		})
+	}},
+	{rulebook.Fault("proxy-drops-query", "The proxy subresource does not forward the query of a request.",
+		spec.ProxySubresourceForwards), func(b *requestBook) {
+		proxiedTarget.In(b).Replace(func(rq *request) string { return "/" + rq.rest })
+	}},
 	{rulebook.Fault("warning-code", "Warnings have code 199.", spec.APIWarningForm), func(b *requestBook) {
 		warningWritten.In(b).Wrap(func(right func(string) (string, error)) func(string) (string, error) {
 			return func(text string) (string, error) {

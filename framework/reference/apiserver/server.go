@@ -87,6 +87,9 @@ type Server struct {
 	// controllersDown says that no endpoint controller runs.
 	controllersDown atomic.Bool
 
+	// podNetwork is nil where no pods run.
+	podNetwork atomic.Pointer[podNetwork]
+
 	// loose is set on a server that was started with the gate StrictIPCIDRValidation off.
 	loose bool
 	// shared is set once another server works on the same storage: what is allocated is then known to somebody while this one is restarted.

@@ -9,7 +9,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/rulebook"
@@ -80,7 +79,6 @@ var (
 		return seen
 	}, spec.APIApplyManagedFields, spec.APISpecPreserved)
 
-	// No pod runs here, so no Service has an endpoint that answers.
 	noEndpointAnswers = rulebook.Rule(requestRules, "no-endpoint-answers", func(name string) error {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("no endpoints available for service %q", name))
 	}, spec.APIProxyNoEndpoints, spec.APIProxyUnknownPort)
@@ -92,18 +90,6 @@ func (s *Server) view(res *resource, obj object) object {
 		return obj
 	}
 	return serviceSeen.In(s.serviceBook).Do(s, obj.(*corev1.Service))
-}
-
-// proxy answers requests to /proxy. A real server looks at the Service only where the request names a port.
-func (rq *request) proxy() error {
-	_, name, port, ok := utilnet.SplitSchemeNamePort(rq.name)
-	switch {
-	case !ok:
-		return apierrors.NewBadRequest(fmt.Sprintf("invalid service request %q", rq.name))
-	case port != "" && rq.server.store.get(services, rq.namespace, name) == nil:
-		return storeError(errNotFound, services, rq.namespace, name)
-	}
-	return noEndpointAnswers.In(rq.book).Do(name)
 }
 
 const kubernetesServiceName = "kubernetes"

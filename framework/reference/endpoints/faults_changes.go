@@ -28,6 +28,8 @@ var changeFaults = []wrong{
 			}
 		})
 	}},
+	{rulebook.Fault("no-slice-without-pods", "A Service whose selector matches no Pods has no EndpointSlice.",
+		spec.ProxySliceWithoutPods), func(b *book) { placeholderMade.In(b).Replace(func(t *task) bool { return len(t.Pods) > 0 }) }},
 	{rulebook.Fault("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.",
 		spec.ProxyOddPodHarmless), blocking(func(t *task) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return len(podAddresses(pod)) == 0 })

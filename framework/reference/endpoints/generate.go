@@ -38,7 +38,7 @@ func (t *task) generate() (groups []*group) {
 			}
 		}
 		t.hint(all)
-		if len(all) == 0 { // an empty slice shows that the Service has been looked at
+		if len(all) == 0 && placeholderMade.In(t.book).Do(t) {
 			ofFamily = []*group{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), placeholder: true}}
 		}
 		groups = append(groups, ofFamily...)
@@ -80,6 +80,9 @@ var (
 	addressFits = rulebook.Rule(registry, "endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 		return a.Is4() == (family == corev1.IPv4Protocol)
 	}, spec.ProxySliceFamilies)
+
+	// An empty slice shows that the Service has been looked at.
+	placeholderMade = rulebook.Rule(registry, "endpoints-placeholder-slice", func(*task) bool { return true }, spec.ProxySliceWithoutPods)
 
 	sliceCapacity = rulebook.Rule(registry, "endpoints-slice-capacity", func() int { return maxEndpoints }, spec.ProxySliceSize)
 )

@@ -25,6 +25,15 @@ var serviceFaults = []wrong{
 			return labelled
 		})
 	}},
+	{rulebook.Fault("headless-slice-used", "EndpointSlices with the service.kubernetes.io/headless label receive traffic.",
+		spec.ProxyHeadlessSliceIgnored), func(b *book) { headlessSlice.In(b).Off() }},
+	{rulebook.Fault("added-service-cidr-unserved", "Only cluster IPs from the Service CIDRs that the cluster started with are proxied.",
+		spec.ProxyAddedServiceCIDR), func(b *book) {
+		unserved.Append(b, func(svc *corev1.Service) bool {
+			a, err := netip.ParseAddr(svc.Spec.ClusterIP)
+			return err == nil && !slices.ContainsFunc(spec.DefaultServiceCIDRs, func(r netip.Prefix) bool { return r.Contains(a) })
+		})
+	}},
 	{rulebook.Fault("external-name-proxied", "An ExternalName Service is proxied on any addresses that it lists.",
 		spec.ProxyExternalNameNotProxied), func(b *book) { // with a cluster IP of None, too
 		unserved.Find(b, externalNameLeft).Off()

@@ -95,7 +95,7 @@ func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []
 var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
 	bySvc := map[string][]*discoveryv1.EndpointSlice{}
 	for _, s := range slices {
-		if name := s.Labels[serviceLabel]; name != "" {
+		if name := s.Labels[serviceLabel]; name != "" && !headlessSlice.In(o.book).Do(s) {
 			bySvc[s.Namespace+"/"+name] = append(bySvc[s.Namespace+"/"+name], s)
 		}
 	}
@@ -119,6 +119,12 @@ var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, 
 	}
 }, spec.ProxyServiceAdded, spec.ProxyServiceRemoved, spec.ProxyAddressWithdrawn, spec.ProxySliceRelabeled, spec.ProxyFinalizerKeepsTraffic, spec.ProxyManyServices, spec.ProxyVIPForEveryType,
 	spec.ProxyDualStackTransition)
+
+// A slice with the headless label is not looked at.
+var headlessSlice = rulebook.Rule(registry, "proxy-headless-slice-left", func(s *discoveryv1.EndpointSlice) bool {
+	_, labeled := s.Labels[corev1.IsHeadlessService]
+	return labeled
+}, spec.ProxyHeadlessSliceIgnored)
 
 // leaves reports whether this proxy has nothing to do with a Service.
 func (b *book) leaves(svc *corev1.Service) bool {
@@ -169,7 +175,7 @@ var (
 		for _, ip := range sp.service.Spec.ClusterIPs {
 			o.lead(ClusterIP, ip, sp.port.Port, sp)
 		}
-	}, spec.ProxyClusterIPReachable, spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP, spec.ProxyDualStackAddresses)
+	}, spec.ProxyClusterIPReachable, spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP, spec.ProxyDualStackAddresses, spec.ProxyAddedServiceCIDR)
 
 	externalIPServed = rule.New("proxy-external-ip-served", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ExternalIPs {

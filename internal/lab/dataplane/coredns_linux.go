@@ -34,7 +34,11 @@ func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question)
 	var asked sync.WaitGroup
 	for i, q := range questions {
 		asked.Go(func() {
-			said[i], errs[i] = traffic.Ask(ctx, controlplane.Loopback(programs.DNSPort), programs.ClusterDomain+".", q)
+			const domain = programs.ClusterDomain
+			search := []string{q.From.Namespace + ".svc." + domain, "svc." + domain, domain} // as a kubelet would write it
+			said[i], errs[i] = traffic.Search(q, search, domain, func(q candidate.Question) (candidate.Resolution, error) {
+				return traffic.Ask(ctx, controlplane.Loopback(programs.DNSPort), domain+".", q)
+			})
 		})
 	}
 	asked.Wait()

@@ -1,0 +1,96 @@
+package apiserver
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
+)
+
+// podNetwork returns the body with which a pod answers a GET for a request target; nil if the connection is refused.
+type podNetwork = func(to netip.AddrPort, target string) []byte
+
+// ConnectPods lets the proxy subresource reach pods. get returns the JSON with which the pod at an address answers a
+// request for a path and query, or nil if the connection is refused.
+func (s *Server) ConnectPods(get func(to netip.AddrPort, target string) []byte) {
+	s.podNetwork.Store(&get)
+}
+
+// A portSelecting rule returns the port of a Service that a URL selects, or nil.
+type portSelecting = func(svc *corev1.Service, port string) *corev1.ServicePort
+
+// Rules for the proxy subresource.
+var (
+	// A URL without a port selects the unnamed one.
+	proxiedPort = rulebook.Rule(requestRules, "proxied-port", func(svc *corev1.Service, port string) *corev1.ServicePort {
+		for i := range svc.Spec.Ports {
+			if p := &svc.Spec.Ports[i]; p.Name == port || strconv.Itoa(int(p.Port)) == port {
+				return p
+			}
+		}
+		return nil
+	}, spec.ProxySubresourceForwards)
+
+	proxiedTarget = rulebook.Rule(requestRules, "proxied-target", func(rq *request) string {
+		return (&url.URL{Path: "/" + rq.rest, RawQuery: rq.r.URL.RawQuery}).RequestURI()
+	}, spec.ProxySubresourceForwards)
+)
+
+// proxy answers requests to /proxy. A real server reports a missing Service only where the request names a port.
+func (rq *request) proxy() error {
+	_, name, port, ok := utilnet.SplitSchemeNamePort(rq.name)
+	if !ok {
+		return apierrors.NewBadRequest(fmt.Sprintf("invalid service request %q", rq.name))
+	}
+	found, get := rq.server.store.get(services, rq.namespace, name), rq.server.podNetwork.Load()
+	if found == nil && port != "" {
+		return storeError(errNotFound, services, rq.namespace, name)
+	}
+	var to netip.AddrPort
+	if found != nil && get != nil {
+		svc := found.stored.(*corev1.Service)
+		if p := proxiedPort.In(rq.book).Do(svc, port); p != nil {
+			to = rq.server.podEndpoint(svc, p.Name)
+		}
+	}
+	if !to.IsValid() {
+		return noEndpointAnswers.In(rq.book).Do(name)
+	}
+	body := (*get)(to, proxiedTarget.In(rq.book).Do(rq))
+	if body == nil {
+		return apierrors.NewServiceUnavailable(fmt.Sprintf("connect to %s: connection refused", to))
+	}
+	rq.w.Header().Set("Content-Type", mediaJSON)
+	rq.w.WriteHeader(http.StatusOK)
+	_, _ = rq.w.Write(body) // the client has gone
+	return nil
+}
+
+// podEndpoint returns a ready endpoint of the named port that refers to a Pod. It is invalid if there is none.
+func (s *Server) podEndpoint(svc *corev1.Service, portName string) netip.AddrPort {
+	for _, slice := range s.slicesOf(svc) {
+		for _, p := range slice.Ports {
+			if p.Port == nil || ptr.Deref(p.Name, "") != portName {
+				continue
+			}
+			for _, e := range slice.Endpoints {
+				if e.TargetRef == nil || len(e.Addresses) == 0 || !ptr.Deref(e.Conditions.Ready, true) {
+					continue
+				}
+				if a, err := netip.ParseAddr(e.Addresses[0]); err == nil {
+					return netip.AddrPortFrom(a, uint16(*p.Port))
+				}
+			}
+		}
+	}
+	return netip.AddrPort{}
+}

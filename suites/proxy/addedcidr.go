@@ -1,0 +1,41 @@
+package proxy
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// addedCIDRs are reserved for documentation (RFC 5737, RFC 3849), and no other check sends to them.
+var addedCIDRs = map[corev1.IPFamily]netip.Prefix{
+	corev1.IPv4Protocol: netip.MustParsePrefix("192.0.2.32/28"), corev1.IPv6Protocol: netip.MustParsePrefix("2001:db8:cd::/124"),
+}
+
+var _ = ginkgo.Describe("an added ServiceCIDR", func() {
+	// It runs alone, or the Services of other checks would get cluster IPs from the added CIDR.
+	check.It(spec.ProxyAddedServiceCIDR, "serves a Service whose cluster IP is from a newly added ServiceCIDR", check.Alone(),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			added := addedCIDRs[net.PrimaryFamily()]
+			net.AddServiceCIDR(ctx, added.String())
+			// The API server needs a moment to start allocating from it. If it never does, Expose ends the check as unknown.
+			const pause = 100 * time.Millisecond
+			first := added.Addr().Next()
+			for left := net.Patiently(check.ConvergenceBound); left > 0; left -= pause {
+				if net.Create(ctx, check.Service("first", withoutSelector(), check.WithClusterIP(first.String()))).Accepted() {
+					break
+				}
+				net.Pass(ctx, pause)
+			}
+			svc := net.Expose(ctx, exposed("app", check.WithClusterIP(first.Next().String())))
+			net.Expect(ctx, "a Service gets a cluster IP from the added ServiceCIDR "+added.String(),
+				clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)...)
+		})
+})
