@@ -127,7 +127,7 @@ verify: build
 	go vet -tags lab,kind ./... # the tests of real programs, too
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
-	$(BIN) verify README.md docs/specification.md docs/differential.md docs/public-bugs.md
+	$(BIN) verify README.md docs/specification.md docs/differential.md docs/public-bugs.md docs/e2e-parity.md
 
 ## generate: write ID constants, check names, the generated pages of docs/ and the pages of reports/
 generate:
@@ -135,7 +135,7 @@ generate:
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue
-	$(BIN) verify --write README.md docs/specification.md docs/differential.md docs/public-bugs.md
+	$(BIN) verify --write README.md docs/specification.md docs/differential.md docs/public-bugs.md docs/e2e-parity.md
 	$(BIN) report index reports
 
 ## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/catalogues"
 	"github.com/service-conformance/conformance/internal/differential"
 	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/parity"
 	"github.com/service-conformance/conformance/internal/publicbugs"
 	"github.com/service-conformance/conformance/internal/wholefile"
 )
@@ -27,7 +28,7 @@ import (
 func newVerify() *cobra.Command {
 	write := false
 	cmd := &cobra.Command{
-		Use:    "verify [README.md docs/specification.md docs/differential.md docs/public-bugs.md]",
+		Use:    "verify [README.md docs/specification.md docs/differential.md docs/public-bugs.md docs/e2e-parity.md]",
 		Short:  "verify that catalogue, checks, faults, expectations and generated documents agree",
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -98,8 +99,14 @@ func generated(page string) (string, error) {
 		return differential.Markdown(cases, passedOver()), nil
 	case "public-bugs.md":
 		return publicbugs.Markdown(spec.AllRealBugs()), nil
+	case "e2e-parity.md":
+		mapping, err := parity.Load()
+		if err != nil {
+			return "", harness("%w", err)
+		}
+		return mapping.Markdown(), nil
 	}
-	return "", usage("%s is not a generated page: those are README.md, specification.md, differential.md and public-bugs.md", page)
+	return "", usage("%s is not a generated page: those are README.md, specification.md, differential.md, public-bugs.md and e2e-parity.md", page)
 }
 
 // updateIndex writes the index of the current catalogue, or checks that it is up to date.
@@ -168,6 +175,13 @@ func disagreements(stable spec.CheckNames) (problems []error) {
 		problems = append(problems, err)
 	}
 	if err := publicbugs.Validate(spec.AllRealBugs()); err != nil {
+		problems = append(problems, err)
+	}
+	mapping, err := parity.Load()
+	if err == nil {
+		err = mapping.Validate(func(id spec.ID) bool { return len(checks[id]) > 0 })
+	}
+	if err != nil {
 		problems = append(problems, err)
 	}
 	if err := report.CheckPublished(); err != nil {
