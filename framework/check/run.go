@@ -407,8 +407,8 @@ func location(l types.CodeLocation) string {
 	return fmt.Sprintf("%s/%s:%d", filepath.Base(dir), file, l.LineNumber)
 }
 
-// Concurrently runs f(0) … f(n-1), each in a goroutine of its own, and returns when all are done. A demand that is not
-// met in one of them fails the check.
+// Concurrently runs f(0) … f(n-1), each in a goroutine of its own, and returns when all are done. A failed assertion in one
+// of them ends the check, so a goroutine that calls Concurrently must be Guarded.
 func Concurrently(n int, f func(i int)) {
 	done := make(chan struct{})
 	for i := range n {

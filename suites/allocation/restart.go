@@ -126,7 +126,7 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 	}
 	go func() {
 		defer close(stopped)
-		check.Concurrently(stormClients, storm)
+		check.Guarded(func() { check.Concurrently(stormClients, storm) })
 	}()
 	select {
 	case <-warm:
