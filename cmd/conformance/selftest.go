@@ -33,6 +33,7 @@ type selftestFlags struct {
 	list      bool
 	quick     bool
 	complete  bool
+	resume    bool
 	parallel  int
 }
 
@@ -68,6 +69,7 @@ The self-test fails if:
 	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try (default all, or none with --fault, --without or --quick)")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
+	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the flawless results in the selftest.json of --report-dir, and repeat only the rest")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
@@ -105,6 +107,15 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return usage("cannot create the report directory: %w; choose another with --report-dir", err)
 	}
 	path := filepath.Join(f.reportDir, "selftest.json")
+	if f.resume {
+		data, err := os.ReadFile(path)
+		if err == nil {
+			o.Earlier, err = selftest.ReadCard(data)
+		}
+		if err != nil {
+			return usage("--resume: cannot use %s: %w; run a full self-test first", path, err)
+		}
+	}
 	if err := owned.Selftest.SetAside(path); err != nil {
 		return usage("--report-dir: %w", err)
 	}
@@ -186,6 +197,9 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		return nil, usage("--complete and --fault cannot be used together; --fault already runs every check")
 	case f.complete && len(f.without) > 0:
 		return nil, usage("--complete and --without cannot be used together")
+	}
+	if f.resume && (f.quick || f.complete || !o.All) {
+		return nil, usage("--resume continues a default self-test; remove --quick, --complete, --fault, --without, --lacking and --declaration")
 	}
 	if f.write != "" && (f.quick || !o.All) {
 		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without and --declaration")

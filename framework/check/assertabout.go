@@ -1,6 +1,10 @@
 package check
 
 import (
+	"context"
+	"fmt"
+	"net/http"
+
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -15,5 +19,15 @@ func AssertAbout(id spec.ID, failure string) {
 		note(func(l *ledger) { l.decided = append(l.decided, id) })
 	default:
 		failLater(Finding{Requirement: id, Message: failure})
+	}
+}
+
+// NotStored asserts that a rejected create has not stored the Service. That is a requirement of its own, so the check
+// deletes such a Service and goes on.
+func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
+	ginkgo.GinkgoHelper()
+	if a := cp.Get(ctx, name); a.Code != http.StatusNotFound {
+		AssertAbout(spec.AllocRefusedCreateLeaksNothing, fmt.Sprintf("a rejected Service must not be stored\nexpected 404 NotFound\nobserved %s", a))
+		cp.Delete(ctx, name)
 	}
 }

@@ -105,26 +105,34 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 	}
 	defer n.journal.aside()()
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(0)})
-	client, services := n.ClientPod(ctx, n.Node(0)), map[string]plainService{}
-	var plain, base []Case
+	client, services := n.ClientPod(ctx, n.Node(0)), map[path]plainService{}
+	serviceFor := func(p path) plainService {
+		p.client = ""
+		if _, ok := services[p]; !ok {
+			services[p] = n.exposePlain(ctx, p, pod)
+		}
+		return services[p]
+	}
+	toClusterIP := func(p path) Case {
+		return Case{Aside: true, From: client, To: ServiceAddress(serviceFor(p).Service, plainPort), Protocol: p.protocol, Want: AnsweredBy(pod)}
+	}
+	base := []Case{toClusterIP(path{protocol: corev1.ProtocolTCP})}
+	var plain []Case
 	for _, i := range failed {
 		c := &cases[i]
 		p := n.pathOf(c)
-		if _, ok := services[p.feature]; !ok {
-			services[p.feature] = n.exposePlain(ctx, p.feature, pod)
-			base = append(base, Case{Aside: true, From: client, To: ServiceAddress(services[p.feature].Service, plainPort), Want: AnsweredBy(pod)})
+		if p.protocol == corev1.ProtocolTCP {
+			base = append(base, toClusterIP(p))
 		}
-		plain = append(plain, Case{Aside: true, From: c.From, To: services[p.feature].like(c, p), Protocol: p.protocol, Want: AnsweredBy(pod)})
+		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).like(c, p), Protocol: p.protocol, Want: AnsweredBy(pod)})
+	}
+	if slices.ContainsFunc(plain, func(c Case) bool { return c.Protocol == corev1.ProtocolUDP }) {
+		plain = append(plain, toClusterIP(path{protocol: corev1.ProtocolUDP}))
 	}
 	const what = "a plain Service is created"
 	bound := Bounded(n.Patiently(ConvergenceBound))
 	if _, unmet, _ := n.await(ctx, what, bound, base); unmet != nil {
 		return failed // not even its cluster IP works
-	}
-	datagrams := base[0]
-	datagrams.Protocol = corev1.ProtocolUDP
-	if claimed(spec.FeatureUDP) {
-		plain = append(plain, datagrams)
 	}
 	// The first node has programmed the Service, and await gives the others more time if they are behind.
 	seen, unmet, held := n.await(ctx, what, bound/4, plain)
@@ -132,7 +140,6 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 		return failed
 	}
 	udpBroken := len(unmet) > len(failed) && !unmet[len(failed)].Want.Met(seen[len(failed)])
-	var unexplained []int
 	for k, i := range failed {
 		p := n.pathOf(&cases[i])
 		id := p.requirement()
@@ -140,26 +147,26 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 			id = spec.ProxyUDPForwarded
 		}
 		if slices.ContainsFunc(seen[k], answeredByPod) || slices.Contains(current.declared.Requirements, id) || !n.CanTest(id) {
-			unexplained = append(unexplained, i)
 			continue
 		}
 		n.learn(&cases[i], false)
 		failLater(Finding{Requirement: id, Message: tableOf(what, bound/4, held, unmet, seen), Uses: n.featuresOf(&cases[i]), cases: casesSeen(unmet, seen)})
 	}
-	return unexplained
+	// A path that is broken through one node also explains the failed cases that use it through another.
+	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isBroken(&cases[i]) })
 }
 
-// plainService has one backend, and nothing but the address that a feature adds.
+// plainService has one port, one backend, and nothing but the address that a feature adds.
 type plainService struct {
 	*corev1.Service
 	external netip.Addr
 }
 
-func (n *Network) exposePlain(ctx context.Context, feature string, pod candidate.Pod) (s plainService) {
+func (n *Network) exposePlain(ctx context.Context, p path, pod candidate.Pod) (s plainService) {
 	ginkgo.GinkgoHelper()
-	svc := Service(n.Name("plain"), WithPorts(Port("tcp", corev1.ProtocolTCP, plainPort, BackendPort), Port("udp", corev1.ProtocolUDP, plainPort, BackendPort)))
+	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	svc.Spec.Selector = nil
-	switch feature {
+	switch p.feature {
 	case spec.FeatureNodePort:
 		svc.Spec.Type = corev1.ServiceTypeNodePort
 	case spec.FeatureExternalIPs:
@@ -171,7 +178,7 @@ func (n *Network) exposePlain(ctx context.Context, feature string, pod candidate
 	}
 	s.Service = n.Expose(ctx, svc)
 	n.CreateSlice(ctx, n.Slice(s.Service, pod))
-	if feature == spec.FeatureLoadBalancer {
+	if p.feature == spec.FeatureLoadBalancer {
 		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.external))
 	}
 	return s
@@ -186,8 +193,7 @@ func (s plainService) like(c *Case, p path) netip.AddrPort {
 	case "":
 		return ServiceAddress(s.Service, plainPort)
 	case spec.FeatureNodePort:
-		port := s.Spec.Ports[slices.IndexFunc(s.Spec.Ports, func(q corev1.ServicePort) bool { return q.Protocol == p.protocol })]
-		return netip.AddrPortFrom(c.To.Addr(), uint16(port.NodePort))
+		return netip.AddrPortFrom(c.To.Addr(), uint16(s.Spec.Ports[0].NodePort))
 	}
 	return netip.AddrPortFrom(s.external, plainPort)
 }

@@ -20,6 +20,10 @@ type Card struct {
 	Faults []Score `json:"faults"`
 	// NeverFailed are checks that no fault makes fail; filled only when all faults were tried.
 	NeverFailed []string `json:"neverFailed"`
+	// SeenToFail are the checks that a fault made fail.
+	SeenToFail []string `json:"seenToFail,omitempty"`
+	// CarriedOver is the number of faults whose scores are those of an earlier self-test.
+	CarriedOver int `json:"carriedOver,omitempty"`
 	// Ablations are what became of references that are without a feature.
 	Ablations []Ablation `json:"ablations,omitempty"`
 	// Declared says which faults each value of a declaration hides.
@@ -90,8 +94,12 @@ func (c *Card) count(s *session) {
 func (c *Card) add(sound *report.Report) {
 	slices.SortFunc(c.Faults, func(a, b Score) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(c.Ablations, func(a, b Ablation) int { return strings.Compare(a.Without, b.Without) })
+	slices.SortStableFunc(c.Declared, func(a, b DeclaredValue) int { return strings.Compare(string(a.Declaration), string(b.Declaration)) })
 	c.Total, c.NeverFailed = len(c.Faults), []string{}
 	failed := map[string]bool{}
+	for _, name := range c.SeenToFail {
+		failed[name] = true
+	}
 	red, others := []int{}, 0
 	for _, s := range c.Faults {
 		if s.Problem == "" {
@@ -114,7 +122,7 @@ func (c *Card) add(sound *report.Report) {
 			c.NeverFailed = append(c.NeverFailed, x.Check)
 		}
 	}
-	c.Bugs = claimedBugs(c.Faults)
+	c.SeenToFail, c.Bugs = sorted(failed), claimedBugs(c.Faults)
 	slices.Sort(c.NeverFailed)
 	c.checks = len(checks)
 	if c.quick || len(red) == 0 {
@@ -172,6 +180,9 @@ func (c *Card) WriteSummary(out io.Writer, path string) {
 	fmt.Fprintf(out, "report: %s\n", path)
 	if c.selected {
 		fmt.Fprintf(out, "ran only the checks that each fault can affect: %d of %d runs; %d faults can affect every check\n", c.Runs, c.AllRuns, c.Everywhere)
+	}
+	if c.CarriedOver > 0 {
+		fmt.Fprintf(out, "the scores of %d faults were carried over from an earlier run\n", c.CarriedOver)
 	}
 	if n := c.unseen(); n > 0 {
 		fmt.Fprintf(out, "%d checks were affected by a fault but would not have run without --complete\n", n)

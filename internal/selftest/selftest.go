@@ -34,6 +34,8 @@ type Options struct {
 	Complete bool
 	// Quick tries each fault against the checks of the requirements that it breaks. It says nothing of precision.
 	Quick bool
+	// Earlier is the card of an earlier self-test, or nil. What it shows to be flawless is not tried again.
+	Earlier *Card
 	// Parallel is how many references are judged at a time; it is at least 1.
 	Parallel int
 	// Out is told what became of each fault and feature, in the order in which they end.
@@ -63,11 +65,13 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 		return nil, err
 	}
 	card := &Card{all: o.All, quick: o.Quick}
+	left := card.carryOver(o)
+	s.Declarations = left.Declarations
 	var jobs []*weighed
-	for _, x := range o.Faults {
+	for _, x := range left.Faults {
 		jobs = append(jobs, s.faultJob(card, x))
 	}
-	for _, without := range o.Without {
+	for _, without := range left.Without {
 		jobs = append(jobs, s.ablationJobs(card, without)...)
 	}
 	slices.SortStableFunc(jobs, func(a, b *weighed) int { return int(1000 * (b.weight - a.weight)) })

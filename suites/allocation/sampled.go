@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				return free
 			}
 			free := room()
-			ports := comeAndGo(ctx, cp, free.sampleSize(), 1, func() *corev1.Service {
+			ports := comeAndGo(ctx, cp, free.sampleSize(), 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
 				return check.Service(cp.Name("sample"), check.Unserved(), manyPorts(samplePorts))
 			}, nodePorts)
 			after := room()
@@ -290,16 +290,17 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
 func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
-	return comeAndGo(ctx, cp, n, clients, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
+	return comeAndGo(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
 		func(svc *corev1.Service) []netip.Addr { return []netip.Addr{clusterIP(check.Response{Service: svc})} })
 }
 
 // comeAndGo creates Services and deletes each at once, until at least n addresses or ports were handed out. The first of them, as many as tell an
-// order, come to one client in that order; the rest to as many clients as clients says.
-func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
+// order, come to one client in that order; the rest to as many clients as clients says. If the range runs out, that counts against release.
+func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, release spec.ID, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
 	ginkgo.GinkgoHelper()
 	var mu sync.Mutex
 	var all []T
+	var full *check.Response           // the rejection for lack of room, if there was one
 	names := make([][]string, clients) // of deleted Services, the oldest first
 	once := func(client int) bool {
 		svc, own := service(), &names[client]
@@ -312,6 +313,13 @@ func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients in
 			a = cp.Create(ctx, svc)
 		}
 		*own = append(*own, svc.Name)
+		mu.Lock()
+		if exhausted, _ := check.BeExhausted().Match(a); exhausted && len(all) > 0 {
+			full = &a
+			mu.Unlock()
+			return false
+		}
+		mu.Unlock()
 		Expect(a).To(check.BeAccepted())
 		mu.Lock()
 		all = append(all, of(a.Service)...)
@@ -320,7 +328,7 @@ func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients in
 		Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 		return !enough
 	}
-	for len(all) < check.OrderedBy() {
+	for len(all) < check.OrderedBy() && full == nil {
 		once(0)
 	}
 	var stop atomic.Bool
@@ -329,5 +337,10 @@ func comeAndGo[T any](ctx context.Context, cp *check.ControlPlane, n, clients in
 		for !stop.Load() && once(client) {
 		}
 	})
+	if full != nil {
+		check.Deciding(func() {
+			Expect(*full).To(check.BeAccepted(), "after %d allocations whose Services were all deleted again", len(all))
+		}, release)
+	}
 	return all
 }

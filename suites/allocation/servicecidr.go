@@ -92,7 +92,9 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 					g.Expect(a).To(check.BeExhausted())
 					g.Expect(cp.Get(ctx, name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
 				})
-				Expect(cp.Create(ctx, check.Service("headless", check.WithClusterIP("None")))).To(check.BeAccepted())
+				if a := cp.Create(ctx, check.Service("headless", check.Headless())); !a.Accepted() {
+					check.AssertAbout(spec.AllocExhaustedOthersUnaffected, "expected a headless Service to be accepted\nobserved "+a.String())
+				}
 				_, err = cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 				Expect(check.Responded(err)).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultRestored, func(g Gomega) {

@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily())))
 			Expect(a).To(check.BeRefused())
-			Expect(cp.Get(ctx, "other").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			cp.NotStored(ctx, "other")
 		})
 
 	check.It(spec.AllocStaticWholeLowerBand, "assigns every free address of the lower band on request", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),

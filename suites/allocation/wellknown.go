@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			dns := dnsService(cp)
 			dns.Spec.ClusterIP = createOnChosen(ctx, cp, primaryRange(cp), check.InNamespace(cp.NewNamespace(ctx))).Spec.ClusterIP
 			Expect(cp.Create(ctx, dns)).To(check.BeRefused())
-			Expect(cp.Get(ctx, dns.Name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			cp.NotStored(ctx, dns.Name)
 		})
 
 	check.It(spec.AllocDNSAddressConflict, "rejects the DNS Service when another Service already uses its clusterIP", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			needTenthAddress(ctx, cp)
 			cp.Arrange(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeRefused())
-			Expect(cp.Get(ctx, "kube-dns").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			cp.NotStored(ctx, "kube-dns")
 		})
 
 	check.It(spec.AllocDNSAddressDynamic, "allocates the tenth address dynamically only after the upper band is exhausted", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),

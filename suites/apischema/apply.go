@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 	check.It(spec.APIApplyManagerRequired, "rejects a server-side apply without a fieldManager",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Patch(ctx, applyName, types.ApplyPatchType, applySpec(`"ports":[{"port":80}]`))).To(check.BeRefused())
-			objectAbsent(ctx, cp, applyName)
+			cp.NotStored(ctx, applyName)
 		})
 
 	check.It(spec.APIApplyManagedFields, "records the manager, operation and fields of each write in managedFields",

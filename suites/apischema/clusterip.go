@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -69,10 +70,20 @@ func clusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string) {
 // for minutes.
 const othersPass = 10 * time.Second
 
+// clusterIPRequest returns a Service that requests an address. It names the IP family, because inferring that is a
+// requirement of its own.
+func clusterIPRequest(cp *check.ControlPlane, ip string) *corev1.Service {
+	family := corev1.IPv4Protocol
+	if strings.Contains(ip, ":") {
+		family = corev1.IPv6Protocol
+	}
+	return check.Service(cp.Name("claim"), check.WithClusterIP(ip), check.WithFamilies(family))
+}
+
 // clusterIPObstacle says why an address cannot be had although no Service has it; it is empty if the address is free.
 func clusterIPObstacle(ctx context.Context, cp *check.ControlPlane, ip string) string {
 	ginkgo.GinkgoHelper()
-	a := cp.Create(ctx, check.Service(cp.Name("claim"), check.WithClusterIP(ip)))
+	a := cp.Create(ctx, clusterIPRequest(cp, ip))
 	if a.Accepted() {
 		return ""
 	}
@@ -105,7 +116,7 @@ func clusterIPFreed(ctx context.Context, cp *check.ControlPlane, ip string, obje
 // clusterIPHeld demands that the address is in use: no other Service can have it.
 func clusterIPHeld(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	a := cp.Create(ctx, check.Service(cp.Name("claim"), check.WithClusterIP(ip)))
+	a := cp.Create(ctx, clusterIPRequest(cp, ip))
 	Expect(a).To(check.BeInvalid(clusterIPFields...), "%s should be in use", ip)
 }
 
@@ -162,27 +173,27 @@ var _ = ginkgo.Describe("clusterIP", func() {
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP outside the Service CIDR", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := clusterIPOutside(cp, cp.PrimaryFamily())
 		Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
-		typeNotStored(ctx, cp, "a")
+		cp.NotStored(ctx, "a")
 	})
 
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP of an IP family that the cluster does not have", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := clusterIPOutside(cp, cp.OtherFamily())
 			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		})
 
 	check.It(spec.APIClusterIPInUse, "rejects a clusterIP that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := cp.Arrange(ctx, check.Service("a")).Spec.ClusterIP
 		Expect(cp.Create(ctx, check.Service("b", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
-		typeNotStored(ctx, cp, "b")
+		cp.NotStored(ctx, "b")
 	})
 
 	check.It(spec.APIClusterIPSyntax, "rejects a clusterIP that is neither an IP address nor None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, ip := range []string{"256.1.1.1", "10.96.0", "10.96.0.300", "abc", " ", "none", "NONE", "10.96.0.10/24", "fd00::g"} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %q", ip)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -272,7 +283,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			"loadbalancer": typeLoadBalancer(),
 		} {
 			Expect(cp.Create(ctx, check.Service(name, check.Headless(), option))).To(check.BeInvalid(clusterIPFields...), name)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 

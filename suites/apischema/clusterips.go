@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			name := cp.Name("a")
 			svc := check.Service(name, func(s *corev1.Service) { set(&s.Spec) })
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...), what)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -105,7 +105,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		for _, ips := range [][]string{{"abc"}, {"10.96.0.10/24"}, {"none"}, {corev1.ClusterIPNone, ip}, {ip, corev1.ClusterIPNone}, {corev1.ClusterIPNone, corev1.ClusterIPNone}} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIPs(ips...)))).To(check.BeInvalid(clusterIPsFields...), "clusterIPs %q", ips)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		a := typeCreate(ctx, cp, "a", `"clusterIP":"","clusterIPs":[""]`)
 		if !a.Accepted() {
 			Expect(a).To(check.BeInvalid(clusterIPFields...))
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 			return
 		}
 		svc := typeStored(ctx, cp, "a")
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		third := check.AddressPlus(netip.MustParseAddr(four), big.NewInt(1)).String()
 		svc := check.Service("a", check.WithClusterIPs(four, six, third), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...))
-		typeNotStored(ctx, cp, "a")
+		cp.NotStored(ctx, "a")
 	})
 
 	check.It(spec.APIClusterIPsOnePerFamily, "rejects clusterIPs with two addresses of the same IP family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			svc := check.Service("a", check.WithClusterIPs(ip, check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()),
 				check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...), "two %s addresses", family)
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		}
 	})
 
@@ -165,7 +165,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), second}
 			svc := check.Service("a", check.WithClusterIPs(ips...), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...), what)
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		}
 	})
 
@@ -178,7 +178,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid("spec.clusterIPs[0]", "spec.ipFamilies[0]"), what)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -199,7 +199,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
 		} {
 			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIPs(ips...), option))).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		}
 	})
 

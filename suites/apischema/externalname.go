@@ -42,7 +42,7 @@ var externalNameOtherFields = map[string]func(*corev1.ServiceSpec){
 var _ = ginkgo.Describe("externalName", func() {
 	check.It(spec.APIExternalNameRequired, "rejects a new ExternalName Service without externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Create(ctx, check.Service("a", check.ExternalName("")))).To(check.BeInvalid("spec.externalName"))
-		typeNotStored(ctx, cp, "a")
+		cp.NotStored(ctx, "a")
 	})
 
 	check.It(spec.APIExternalNameRequired, "rejects a change to type ExternalName without externalName", func(ctx context.Context, cp *check.ControlPlane) {
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("externalName", func() {
 		} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.ExternalName(host)))).To(check.BeInvalid("spec.externalName"), "externalName %q", host)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("an alias", func() {
 			paths := []string{"spec." + field, "spec." + strings.ToUpper(field[:1]) + field[1:]}
 			svc := check.Service("a", check.ExternalName(externalNameHost), func(s *corev1.Service) { set(&s.Spec) })
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(paths...))
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		})
 	}
 
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("an alias", func() {
 			ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 			svc := check.Service("a", check.ExternalName(externalNameHost), c.option(ip))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...))
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		})
 	}
 
@@ -149,7 +149,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		} {
 			svc := check.Service("a", check.ExternalName(externalNameHost), option)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(field))
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		}
 	})
 

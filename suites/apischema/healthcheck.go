@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		for _, port := range nodePortsOutside(cp) {
 			svc := check.Service(cp.Name("outside"), healthChecked(port))
 			Expect(cp.Create(ctx, svc)).To(check.BeRefusedNodePort(), "healthCheckNodePort %d", port)
-			typeNotStored(ctx, cp, svc.Name)
+			cp.NotStored(ctx, svc.Name)
 		}
 	})
 
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		for _, port := range taken {
 			svc := check.Service(cp.Name("second"), healthChecked(port))
 			Expect(cp.Create(ctx, svc)).To(check.BeRefusedNodePort(), "healthCheckNodePort %d", port)
-			typeNotStored(ctx, cp, svc.Name)
+			cp.NotStored(ctx, svc.Name)
 		}
 	})
 
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			svc := check.Service(cp.Name("unchecked"), c.option)
 			svc.Spec.HealthCheckNodePort = port
 			Expect(cp.Create(ctx, svc)).To(check.BeRefused(), c.what)
-			typeNotStored(ctx, cp, svc.Name)
+			cp.NotStored(ctx, svc.Name)
 		}
 	})
 

@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			} {
 				name := cp.Name("a")
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid(ipFamiliesFields...), what)
-				typeNotStored(ctx, cp, name)
+				cp.NotStored(ctx, name)
 			}
 		})
 
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		} {
 			svc := check.Service("a", check.WithFamilies(cp.PrimaryFamily(), cp.OtherFamily()), option)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		}
 	})
 
@@ -116,14 +116,14 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		for _, family := range []corev1.IPFamily{"IPv5", "ipv4", "IPV6", "inet", ""} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithFamilies(family)))).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies [%q]", family)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
 	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies that list the same IP family twice", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := check.Service("a", check.WithFamilies(cp.PrimaryFamily(), cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...))
-		typeNotStored(ctx, cp, "a")
+		cp.NotStored(ctx, "a")
 	})
 
 	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies with three entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		for _, families := range [][]corev1.IPFamily{{p, o, p}, {p, o, o}} {
 			svc := check.Service("a", check.WithFamilies(families...), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies %v", families)
-			typeNotStored(ctx, cp, "a")
+			cp.NotStored(ctx, "a")
 		}
 	})
 

@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		for _, policy := range []corev1.IPFamilyPolicy{"Bogus", "singlestack", "DualStack", "PreferDualstack", ""} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithPolicy(policy)))).To(check.BeInvalid("spec.ipFamilyPolicy"), "ipFamilyPolicy %q", policy)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 				"nodeport":     {require, check.OfType(corev1.ServiceTypeNodePort)},
 			} {
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid("spec.ipFamilyPolicy"), name)
-				typeNotStored(ctx, cp, name)
+				cp.NotStored(ctx, name)
 			}
 		})
 

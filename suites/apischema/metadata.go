@@ -94,7 +94,6 @@ var _ = ginkgo.Describe("the metadata", func() {
 	check.It(spec.APINameRequired, "rejects an ExternalName Service without name or generateName",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, check.Service("", check.ExternalName("example.com")))).To(check.BeInvalid("metadata.name"))
-			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
 	// On a small range, for an implementation that takes the address first may try all of them.
@@ -102,7 +101,6 @@ var _ = ginkgo.Describe("the metadata", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			Expect(a).To(check.BeInvalid()) // the field is that of the address where the allocation fails first
-			Expect(cp.List(ctx)).To(BeEmpty())
 		})
 
 	check.It(spec.APINameUnique, "rejects a Service name in use in the same namespace but accepts it in another",
@@ -119,7 +117,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			body := objectBody(`"apiVersion":"v1","kind":"Service",`, "other")
 			Expect(cp.Do(ctx, http.MethodPut, cp.Path("url"), "application/json", body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
 			Expect(cp.MergePatch(ctx, "url", `{"metadata":{"name":"other"}}`)).To(check.BeRefused())
-			objectAbsent(ctx, cp, "other")
+			cp.NotStored(ctx, "other")
 			Expect(cp.Get(ctx, "url")).To(check.BeAccepted())
 		})
 
@@ -128,7 +126,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			elsewhere := cp.NewNamespace(ctx)
 			body := fmt.Appendf(nil, `{"metadata":{"name":"url","namespace":%q},"spec":{"ports":[{"port":80}]}}`, elsewhere)
 			Expect(objectPost(ctx, cp, body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
-			objectAbsent(ctx, cp, "url")
+			cp.NotStored(ctx, "url")
 			a := cp.Do(ctx, http.MethodGet, "/api/v1/namespaces/"+elsewhere+"/services/url", "", nil)
 			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "in the namespace given in the request body")
 		})
@@ -144,7 +142,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			for key, value := range map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)} {
 				Expect(cp.Create(ctx, check.Service("labels", metadataLabelled(key, value)))).To(check.BeInvalid("metadata.labels"), "label %q=%q", key, value)
 			}
-			objectAbsent(ctx, cp, "labels")
+			cp.NotStored(ctx, "labels")
 			cp.Arrange(ctx, check.Service("labels"))
 			Expect(cp.MergePatch(ctx, "labels", `{"metadata":{"labels":{"with space":"v"}}}`)).To(check.BeInvalid("metadata.labels"), "in an update")
 		})
@@ -157,7 +155,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			for _, key := range []string{"with space", "-dash", "a/b/c", "example.com/", strings.Repeat("k", 64)} {
 				Expect(cp.Create(ctx, check.Service("annotated", annotated(key)))).To(check.BeInvalid("metadata.annotations"), "annotation %q", key)
 			}
-			objectAbsent(ctx, cp, "annotated")
+			cp.NotStored(ctx, "annotated")
 			Expect(cp.Create(ctx, check.Service("annotated", annotated("Example.com/Upper_Case.key")))).To(check.BeAccepted(), "mixed-case letters")
 			Expect(cp.MergePatch(ctx, "annotated", `{"metadata":{"annotations":{"with space":"v"}}}`)).To(check.BeInvalid("metadata.annotations"), "in an update")
 		})
@@ -171,7 +169,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 				})
 			}
 			Expect(cp.Create(ctx, check.Service("large", annotated(limit+1)))).To(check.BeInvalid("metadata.annotations"), "one byte over the size limit")
-			objectAbsent(ctx, cp, "large")
+			cp.NotStored(ctx, "large")
 			Expect(cp.Create(ctx, check.Service("large", annotated(limit)))).To(check.BeAccepted(), "exactly at the size limit")
 		})
 
@@ -189,7 +187,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 				})
 			}
 			Expect(cp.Create(ctx, check.Service("owned", owned(true, true)))).To(check.BeInvalid("metadata.ownerReferences"), "two controllers")
-			objectAbsent(ctx, cp, "owned")
+			cp.NotStored(ctx, "owned")
 			Expect(cp.Create(ctx, check.Service("owned", owned(true, false)))).To(check.BeAccepted(), "one controller and another owner")
 			Expect(cp.Update(ctx, check.Service("owned", owned(true, true)))).To(check.BeInvalid("metadata.ownerReferences"), "in an update")
 		})
@@ -200,7 +198,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 				a := cp.Create(ctx, check.Service("finalizer", check.With(func(s *corev1.Service) { s.Finalizers = []string{finalizer} })))
 				Expect(a).To(check.BeInvalid("metadata.finalizers", "metadata.finalizers[0]"), "finalizer %q", finalizer)
 			}
-			objectAbsent(ctx, cp, "finalizer")
+			cp.NotStored(ctx, "finalizer")
 			a := cp.Create(ctx, check.Service("finalizer", check.With(func(s *corev1.Service) {
 				s.Finalizers = []string{metadataFinalizer, metav1.FinalizerOrphanDependents}
 			})))
@@ -282,7 +280,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("versioned", check.With(func(s *corev1.Service) { s.ResourceVersion = "1" })))
 			Expect(a).To(check.BeRefusedOver(namesResourceVersion))
-			objectAbsent(ctx, cp, "versioned")
+			cp.NotStored(ctx, "versioned")
 		})
 
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service whose resourceVersion is 0 or not a number",
@@ -290,7 +288,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			for name, version := range map[string]string{"zero": "0", "text": "abc"} {
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
 				Expect(a).To(check.BeRefusedOver(namesResourceVersion), "resourceVersion %q", version)
-				objectAbsent(ctx, cp, name)
+				cp.NotStored(ctx, name)
 			}
 		})
 

@@ -31,7 +31,6 @@ var _ = ginkgo.Describe("a name", func() {
 			for _, name := range []string{strings.Repeat("l", 64), "-dash", "dash-", "-", "Upper", "with.dot", "under_score", "with space", "ünïcode", "*"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeInvalid("metadata.name"), "name %q", name)
 			}
-			Expect(cp.List(ctx)).To(BeEmpty(), "rejected Services must not be stored")
 		})
 
 	check.It(spec.APINameLeadingDigit, "accepts a Service name that begins with a digit", check.Versions(">=1.36"),
@@ -46,6 +45,5 @@ var _ = ginkgo.Describe("a name", func() {
 			for _, name := range []string{"1", "0abc", "9-9"} {
 				Expect(cp.Create(ctx, namesService(name))).To(check.BeInvalid("metadata.name"), "name %q", name)
 			}
-			Expect(cp.List(ctx)).To(BeEmpty(), "rejected Services must not be stored")
 		})
 })

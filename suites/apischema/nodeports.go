@@ -166,7 +166,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 	check.It(spec.APINodePortDistinct, "rejects a new Service with the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Create(ctx, check.Service("twice", nodePortsOf(port, port)))).To(check.BeRefusedNodePort())
-		typeNotStored(ctx, cp, "twice")
+		cp.NotStored(ctx, "twice")
 	})
 
 	check.It(spec.APINodePortDistinct, "rejects an update that sets the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
@@ -212,7 +212,7 @@ var _ = ginkgo.Describe("a node port that is not needed", func() {
 		for _, o := range []check.ServiceOption{check.OfType(""), check.OfType(corev1.ServiceTypeClusterIP), check.Headless()} {
 			svc := check.Service(cp.Name("inside"), nodePortOf(port), check.OfType(""), o)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(nodePortPath), "type %q, clusterIP %q", svc.Spec.Type, svc.Spec.ClusterIP)
-			typeNotStored(ctx, cp, svc.Name)
+			cp.NotStored(ctx, svc.Name)
 		}
 	})
 

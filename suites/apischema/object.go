@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			a := objectPost(ctx, cp, objectBody(`"apiVersion":"v2","kind":"Service",`, "unrecognized"))
 			if !a.Accepted() {
 				Expect(a).To(check.BeRefused())
-				objectAbsent(ctx, cp, "unrecognized")
+				cp.NotStored(ctx, "unrecognized")
 				return
 			}
 			Expect(cp.Get(ctx, "unrecognized").Service).To(HaveField("TypeMeta.APIVersion", "v1"))
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			for _, kind := range []string{"Pod", "Foo", "service"} {
 				a := objectPost(ctx, cp, objectBody(`"apiVersion":"v1","kind":"`+kind+`",`, "other-kind"))
 				Expect(a).To(check.BeRefused(), "kind %q", kind)
-				objectAbsent(ctx, cp, "other-kind")
+				cp.NotStored(ctx, "other-kind")
 			}
 		})
 

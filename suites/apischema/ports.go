@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("ports", func() {
 		} {
 			svc := check.Service(cp.Name("bare"), o, check.WithPorts())
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec.ports"), "type %s", svc.Spec.Type)
-			typeNotStored(ctx, cp, svc.Name)
+			cp.NotStored(ctx, svc.Name)
 		}
 	})
 

@@ -22,6 +22,7 @@ var _ = ginkgo.Describe("a value that older rules let pass", func() {
 				name := cp.Name("older")
 				svc := check.Service(name, v.with)
 				Expect(cp.Create(ctx, svc)).To(check.BeRefused(), "a new Service with a legacy-format %s", v.what)
+				cp.NotStored(ctx, name)
 				stored := older.Arrange(ctx, svc)
 				Expect(v.of(stored)).To(Equal(v.of(svc)), "the %s that the other API server stored", v.what)
 				for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"ports":[{"port":81}]}}`} {

@@ -76,6 +76,6 @@ var _ = ginkgo.Describe("the topology annotation", func() {
 	check.It(spec.APITopologyAnnotationMismatch, "rejects topology-mode and topology-aware-hints annotations with different values", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("topology", topologyAnnotated("Auto", "Disabled")))
 		Expect(a).To(check.BeInvalid("metadata.annotations[" + corev1.AnnotationTopologyMode + "]"))
-		typeNotStored(ctx, cp, "topology")
+		cp.NotStored(ctx, "topology")
 	})
 })

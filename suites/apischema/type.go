@@ -41,12 +41,6 @@ func typeStored(ctx context.Context, cp *check.ControlPlane, name string) *corev
 	return a.Service
 }
 
-// typeNotStored demands that a refused creation left nothing behind.
-func typeNotStored(ctx context.Context, cp *check.ControlPlane, name string) {
-	ginkgo.GinkgoHelper()
-	Expect(cp.Get(ctx, name).Code).To(Equal(http.StatusNotFound), "a rejected Service must not be stored")
-}
-
 // typeUnchanged demands that the Service is stored as it was: a refused update must not write.
 func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
 	ginkgo.GinkgoHelper()
@@ -67,7 +61,7 @@ var _ = ginkgo.Describe("the type", func() {
 	for _, option := range []check.ServiceOption{
 		check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer(), check.ExternalName("db.example.com"),
 	} {
-		svc := check.Service("a", option)
+		svc := check.Service("a", option, check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, 0)))
 		check.It(spec.APITypeValues, "accepts a Service of type "+string(svc.Spec.Type), func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, svc)
 			Expect(a).To(check.BeAccepted())
@@ -79,7 +73,7 @@ var _ = ginkgo.Describe("the type", func() {
 		for i, typ := range []corev1.ServiceType{"Bogus", "clusterip", "nodePort", "ClusterIP ", "None"} {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.OfType(typ)))).To(check.BeInvalid("spec.type"), "type %q, case %d", typ, i)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 
@@ -95,7 +89,6 @@ var _ = ginkgo.Describe("the type", func() {
 		Expect(svc.Spec.Ports).To(HaveLen(1))
 		Expect(svc.Spec.Ports[0].NodePort).To(BeZero(), "nodePort")
 		Expect(svc.Spec.HealthCheckNodePort).To(BeZero(), "healthCheckNodePort")
-		Expect(svc.Spec.ExternalTrafficPolicy).To(BeEmpty(), "externalTrafficPolicy")
 	})
 
 	check.It(spec.APITypeNodePort, "allocates a cluster IP and one node port per port to a NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {

@@ -158,11 +158,13 @@ func typeChangeDemandFields(cp *check.ControlPlane, svc *corev1.Service, typ cor
 		"clusterIPs":                    {len(s.ClusterIPs) > 0, addressed},
 		"ipFamilies":                    {len(s.IPFamilies) > 0, addressed},
 		"ipFamilyPolicy":                {s.IPFamilyPolicy != nil, addressed},
-		"externalTrafficPolicy":         {s.ExternalTrafficPolicy != "", external},
 		"allocateLoadBalancerNodePorts": {s.AllocateLoadBalancerNodePorts != nil, lb},
 		"loadBalancerClass":             {s.LoadBalancerClass != nil, lb},
 	}
 	type whether = struct{ is, should bool }
+	if external { // that other types have none is a requirement of its own
+		fields["externalTrafficPolicy"] = whether{s.ExternalTrafficPolicy != "", true}
+	}
 	if cp.Claims(spec.FeatureNodePort) {
 		fields["nodePort"] = whether{typeChangeNodePort(svc) != 0, external}
 	}
@@ -381,7 +383,7 @@ var _ = ginkgo.Describe("a new Service", func() {
 			name := cp.Name("a")
 			svc := check.Service(name, check.OfType(c.typ), func(s *corev1.Service) { c.set(&s.Spec) })
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec."+c.field), "%s, type %s", c.field, c.typ)
-			typeNotStored(ctx, cp, name)
+			cp.NotStored(ctx, name)
 		}
 	})
 })

@@ -27,7 +27,7 @@ var _ = ginkgo.Describe("field validation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
 				Expect(objectPost(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
-				objectAbsent(ctx, cp, "sloppy")
+				cp.NotStored(ctx, "sloppy")
 			}
 		})
 
@@ -78,6 +78,6 @@ var _ = ginkgo.Describe("field validation", func() {
 	check.It(spec.APIFieldValidationValue, "rejects a fieldValidation other than Ignore, Warn or Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, check.Service("sloppy"), check.FieldValidation("Loose"))).To(check.BeRefused())
-			objectAbsent(ctx, cp, "sloppy")
+			cp.NotStored(ctx, "sloppy")
 		})
 })

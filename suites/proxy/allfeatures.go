@@ -46,7 +46,9 @@ func exposeFull(ctx context.Context, net *check.Network, name string, admitted n
 	add(sticky(), spec.ProxyAffinityClientIP)
 	add(stickyTime(3600), spec.ProxyAffinityClientIP)
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
-	add(check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack), spec.ProxyDualStackAddresses)
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) { // which records its use
+		features = append(features, check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
+	}
 	s.Service, s.addresses = exposeOutside(ctx, net, name, append(features, options...)...)
 	if net.CanTest(spec.ProxyLoadBalancerIPModeProxy) {
 		s.proxied = net.ExternalAddress()

@@ -59,8 +59,7 @@ var _ = ginkgo.Describe("a backend", func() {
 	check.It(spec.ProxyClusterIPReachable, "lets a pod reach the other endpoint of its own Service, whether or not it can reach itself",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))
-			svc := exposeSelectorless(ctx, net, "app")
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
+			svc := net.Expose(ctx, exposed("app"))
 			self, other, to := check.FromPod(pods[0]), pods[1], check.ServiceAddress(svc, exposedPort)
 			reached := func(from candidate.Client) bool { // one connection at a time, because those to itself may time out
 				for range check.TrialsUntil(0.5) {

@@ -70,7 +70,6 @@ func (i *interfered) by(ctx context.Context, what candidate.Interference) {
 
 var _ = ginkgo.Describe("syncPeriod", func() {
 	check.It(spec.ProxySyncPeriodInterference, "restores flushed iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
-		check.Also(spec.ProxySyncConfigurable),
 		func(ctx context.Context, net *check.Network) {
 			i := newInterfered(ctx, net)
 			i.by(ctx, candidate.FlushRules)

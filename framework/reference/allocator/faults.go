@@ -65,7 +65,7 @@ var addressWrongs = []addressWrong{
 		spec.AllocExample16Size), offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
 	ofAddresses(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
 		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
-		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum), offsetOf(noOffset)),
+		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), offsetOf(noOffset)),
 
 	// Which band is used.
 	ofAddresses(rulebook.Fault("lower-band-first", "Dynamic allocation uses the static band before the dynamic band.",

@@ -191,7 +191,7 @@ var ipAddressFaults = []clusterWrong{
 	{rulebook.Fault("ip-address-mutable", "The parent of an IPAddress can be changed.",
 		spec.AllocIPAddressParent), func(b *clusterBook) { ipAddressParent.In(b).Off() }},
 	{rulebook.Fault("ip-address-unlabeled", "The IPAddress of a Service has no labels.",
-		spec.AllocIPAddressPerClusterIP), func(b *clusterBook) { ipAddressLabels.In(b).Off() }},
+		spec.AllocIPAddressPerClusterIP, spec.AllocServiceCIDRDeletionWaits), func(b *clusterBook) { ipAddressLabels.In(b).Off() }},
 	{rulebook.Fault("ip-address-not-restored", "The IPAddress of a Service is not recreated after deletion.",
 		spec.AllocRepairMissing), func(b *clusterBook) { missingRestored.In(b).Off() }},
 	{rulebook.Fault("ip-address-orphan-kept", "An orphaned IPAddress is never deleted.",

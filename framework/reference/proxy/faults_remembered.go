@@ -30,7 +30,7 @@ var rememberedFaults = []wrong{
 		})
 		ignore(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
 	}},
-	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType), func(b *book) {
+	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType, spec.ProxyNodePortReachable), func(b *book) {
 		without := noting(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
 		announceIf(nodePortServed, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
