@@ -109,12 +109,12 @@ var _ = ginkgo.Describe("server-side apply", func() {
 
 	check.It(spec.APIApplyRemovesOwn, "removes the fields that a manager omits from a server-side apply and keeps those of others",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"publishNotReadyAddresses":true,"externalIPs":["192.0.2.4"],"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"publishNotReadyAddresses":true,"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
 			svc := applied(ctx, cp)
 			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
-			Expect(svc.Spec.ExternalIPs).To(BeEmpty())
+			Expect(svc.Spec.Selector).To(BeEmpty(), "selector")
 			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
 		})
 

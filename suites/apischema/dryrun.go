@@ -90,9 +90,9 @@ var _ = ginkgo.Describe("a dry run", func() {
 	check.It(spec.APIDryRunUpdate, "stores nothing on a dry-run patch of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
-			a := cp.PatchStatus(ctx, "dry", `{"metadata":{"labels":{"a":"b"}}}`, check.DryRun())
+			a := cp.PatchStatus(ctx, "dry", conditionPatch, check.DryRun())
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service).To(HaveField("Labels", HaveKey("a")))
+			Expect(a.Service.Status.Conditions).To(HaveLen(1), "status.conditions in the response")
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 

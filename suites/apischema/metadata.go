@@ -262,7 +262,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 				Expect(seen).NotTo(ContainElement(a.Service.ResourceVersion))
 				seen = append(seen, a.Service.ResourceVersion)
 			}
-			a := cp.PatchStatus(ctx, "version", `{"metadata":{"labels":{"a":"c"}}}`)
+			a := cp.PatchStatus(ctx, "version", conditionPatch)
 			Expect(a).To(check.BeAccepted())
 			Expect(seen).NotTo(ContainElement(a.Service.ResourceVersion), "after a status change")
 			Expect(cp.Get(ctx, "version").Service).To(HaveField("ResourceVersion", a.Service.ResourceVersion))

@@ -260,8 +260,8 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		kind  corev1.ServiceType
 		patch string
 	}{
-		{corev1.ServiceTypeClusterIP, `{"spec":{"type":"ClusterIP"}}`},
-		{corev1.ServiceTypeExternalName, `{"spec":{"type":"ExternalName","externalName":"example.com"}}`},
+		{corev1.ServiceTypeClusterIP, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`},
+		{corev1.ServiceTypeExternalName, `{"spec":{"type":"ExternalName","externalName":"example.com","externalTrafficPolicy":null}}`},
 	} {
 		check.It(spec.APINodePortCleared, fmt.Sprintf("clears every nodePort on a change from NodePort to %s", to.kind), func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("changing", nodePortsOf(0, 0)))

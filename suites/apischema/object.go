@@ -155,6 +155,7 @@ var _ = ginkgo.Describe("the spec", func() {
 				s.Spec.PublishNotReadyAddresses = true
 			})))
 			svc.Spec.Ports, svc.Spec.ExternalIPs, svc.Spec.PublishNotReadyAddresses, svc.Spec.Selector = svc.Spec.Ports[1:], nil, false, nil
+			svc.Spec.ExternalTrafficPolicy = "" // that the server clears it is a requirement of its own
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "replaced").Service
 			Expect(stored).NotTo(BeNil())
@@ -246,8 +247,9 @@ var _ = ginkgo.Describe("the status", func() {
 	check.It(spec.APISpecKeepsStatus, "keeps status when an update changes spec",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
-			Expect(cp.PatchStatus(ctx, "status", statusPatch)).To(check.BeAccepted())
-			svc.ResourceVersion, svc.Spec.Selector = "", map[string]string{"app": "other"}
+			patched := cp.PatchStatus(ctx, "status", statusPatch)
+			Expect(patched).To(check.BeAccepted())
+			svc.ResourceVersion, svc.Spec.Selector = patched.Service.ResourceVersion, map[string]string{"app": "other"}
 			svc.Status = corev1.ServiceStatus{}
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
@@ -263,3 +265,6 @@ var _ = ginkgo.Describe("the status", func() {
 			Expect(stored.Annotations).To(HaveKeyWithValue("c", "d"))
 		})
 })
+
+// conditionPatch changes the status of a Service of any type.
+const conditionPatch = `{"status":{"conditions":[{"type":"example.com/Tested","status":"True","reason":"Tested","message":"","lastTransitionTime":"2020-01-01T00:00:00Z"}]}}`

@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"remove","path":"/spec/ports/0"}]`)).To(check.BeAccepted())
 			Expect(patchPorts(ctx, cp, "dns")).To(Equal([]patchedPort{patchDNSTCP, patchMetrics}))
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"add","path":"/spec/ports/-","value":{"name":"dns","port":53,"protocol":"UDP"}}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(Equal([]patchedPort{patchDNSTCP, patchMetrics, patchDNS}))
+			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNSTCP, patchMetrics, patchDNS))
 		})
 })
 

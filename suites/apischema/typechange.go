@@ -221,7 +221,9 @@ var _ = ginkgo.Describe("a change of the type", func() {
 			for _, from := range typeChangeTypes {
 				for _, to := range typeChangeTypes {
 					before := cp.Arrange(ctx, typeChangeService(cp.Name("a"), from))
-					a := cp.Update(ctx, c.sent(before, to))
+					sent := c.sent(before, to)
+					sent.ResourceVersion = before.ResourceVersion
+					a := cp.Update(ctx, sent)
 					Expect(a).To(check.BeAccepted(), "from %s to %s", from, to)
 					typeChangeDemandFields(cp, a.Service, to)
 					change := fmt.Sprintf(" from %s to %s", from, to)

@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			created := cp.Arrange(ctx, check.Service("watched"))
 			changed := cp.MergePatch(ctx, "watched", `{"spec":{"selector":{"app":"changed"}}}`)
 			Expect(changed).To(check.BeAccepted())
-			Expect(cp.PatchStatus(ctx, "watched", `{"metadata":{"labels":{"a":"b"}}}`)).To(check.BeAccepted())
+			Expect(cp.PatchStatus(ctx, "watched", conditionPatch)).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "before")).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "watched")).To(check.BeAccepted())
 
@@ -69,12 +69,12 @@ var _ = ginkgo.Describe("a watch", func() {
 			seen = w.next(watch.Modified, "watched")
 			Expect(seen.Spec.Selector).To(HaveKeyWithValue("app", "changed"))
 			Expect(seen.ResourceVersion).To(Equal(changed.Service.ResourceVersion))
-			Expect(seen.Labels).NotTo(HaveKey("a"), "the event must contain the object as it was at that resourceVersion")
-			Expect(w.next(watch.Modified, "watched").Labels).To(HaveKey("a"))
+			Expect(seen.Status.Conditions).To(BeEmpty(), "the event must contain the object as it was at that resourceVersion")
+			Expect(w.next(watch.Modified, "watched").Status.Conditions).To(HaveLen(1), "status.conditions")
 			w.next(watch.Deleted, "before")
 			seen = w.next(watch.Deleted, "watched")
 			Expect(seen.UID).To(Equal(created.UID))
-			Expect(seen.Labels).To(HaveKey("a"), "the event must contain the last state of the deleted Service")
+			Expect(seen.Status.Conditions).To(HaveLen(1), "the event must contain the last state of the deleted Service")
 		})
 
 	check.It(spec.APIWatchFromVersion, "sends exactly the changes after the resourceVersion that a watch starts from",

@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("every client", func() {
 
 	check.It(spec.ProxyNodePortReachable, "routes external clients to a hostNetwork pod through the node port of every node", func(ctx context.Context, net *check.Network) {
 		program, number := hostBackend(ctx, net, "program", net.Node(1))
-		svc := net.Expose(ctx, check.Service("program", onNodePorts(), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number))))
+		svc := net.Expose(ctx, check.Service("program", onNodePorts(), check.WithPorts(check.Port("", corev1.ProtocolTCP, exposedPort, number))))
 		var cases []check.Case
 		for i := range 3 {
 			cases = append(cases, check.Case{From: check.Outside(net.Node(i)), To: onNodePort(net, i, svc, 0), Want: check.AnsweredBy(program)})
