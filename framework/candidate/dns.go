@@ -14,7 +14,7 @@ type Question struct {
 	Name string     `json:"name"`
 	Type RecordType `json:"type"`
 	// From, if set, is a pod that the check has started. Name is then a short name, which is resolved through that pod's
-	// search list. The resolution has only the records of Type, under the short name.
+	// search list. The resolution has only the records of Type, under the short name. It needs spec.DNSSearchList.
 	From PodName `json:"from,omitzero"`
 }
 

@@ -54,6 +54,7 @@ var byCapability = map[spec.Capability]string{
 	spec.TwoNodes:              "a cluster with two schedulable nodes",
 	spec.ExternalClient:        "a machine that can reach the node ports, or " + ByOutside,
 	spec.RoutedClient:          ByOutside,
+	spec.DNSSearchList:         "a cluster with DNS",
 	spec.ClusterDNS:            "a cluster with DNS",
 	spec.Kubelet:               "--tier kind or cluster",
 }

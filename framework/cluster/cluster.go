@@ -232,7 +232,7 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 		return err
 	}
 	if dns != nil {
-		c.description.Capabilities = append(c.description.Capabilities, spec.ClusterDNS)
+		c.description.Capabilities = append(c.description.Capabilities, spec.ClusterDNS, spec.DNSSearchList)
 	}
 	visible, err := c.proxyCapabilities(ctx)
 	c.description.Capabilities = append(c.description.Capabilities, visible...)

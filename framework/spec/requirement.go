@@ -61,6 +61,7 @@ const (
 	SeveralAPIServers     Capability = "several-api-servers"  // further API servers on the storage of a control plane, with other rules if asked for
 	EndpointControllers   Capability = "endpoint-controllers" // something turns selectors into EndpointSlices
 	RestartControllers    Capability = "restart-controllers"  // the endpoint controllers can be ended and started again
+	DNSSearchList         Capability = "dns-search-list"      // names can be resolved through the search list of a pod
 	GarbageCollector      Capability = "garbage-collector"    // objects are deleted with their owner
 	DataPlane             Capability = "data-plane"           // nodes, backends and clients between which traffic can be sent
 	ThreeNodes            Capability = "three-nodes"          // at least three nodes can run test pods
@@ -105,7 +106,7 @@ func Lacking(names []string) []Capability {
 var Capabilities = []Capability{
 	ChosenServiceCIDR, ExhaustibleRange, DualStack, SingleStack, ServiceCIDRAPI, ManageServiceCIDRs, ServiceCIDRController, RestartControlPlane,
 	SeveralAPIServers, SmallServiceCIDR, ThreeNodes,
-	EndpointControllers, RestartControllers, GarbageCollector, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
+	EndpointControllers, RestartControllers, GarbageCollector, DNSSearchList, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
 	TwoNodes, ExternalClient, RoutedClient, LargeServiceCIDR,
 }

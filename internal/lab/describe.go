@@ -28,7 +28,7 @@ func TrafficWorkers() int {
 func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Capabilities = append(d.Capabilities, spec.DataPlane, spec.EndpointControllers, spec.RestartControllers, spec.LoadBalancer, spec.NarrowLinks, spec.PodObjects, spec.OutsideBackends)
 	if l.coreDNS != "" {
-		d.Capabilities = append(d.Capabilities, spec.ClusterDNS)
+		d.Capabilities = append(d.Capabilities, spec.ClusterDNS, spec.DNSSearchList)
 		d.Components["coredns"] = strings.TrimPrefix(l.coreDNS, "v")
 	}
 	d.Declarations = map[spec.Declarable]string{}
