@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // teller is what an assessment tells its outcome to: a *testing.T.
@@ -42,7 +43,7 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 		}
 	}
 	for _, x := range r.UnexpectedPasses {
-		if judged && x.Requirement == id && (x.Check == "" || spec.Glob(x.Check)(name)) {
+		if judged && x.Requirement == id && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name)) {
 			t.Errorf("an expected failure passed; update the list of known deviations: %s", x.Reason)
 		}
 	}
@@ -74,7 +75,7 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("not met (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
 	case on == check.Blocked:
-		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.Titled(), joined(c.BlockedBy[id]))
+		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.Titled(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
 		fail("not verified (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())
 	case c.Reason == check.Interrupted:
@@ -82,12 +83,4 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 	default:
 		t.Errorf("unknown: %s: inconclusive because of a problem in the test environment: %s", c.Titled(), c.Reason)
 	}
-}
-
-func joined(ids []spec.ID) string {
-	texts := make([]string, len(ids))
-	for i, id := range ids {
-		texts[i] = string(id)
-	}
-	return strings.Join(texts, ", ")
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Selection says which checks run and on what. It is plain data, so that it reaches parallel workers.
@@ -158,7 +159,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 	}
 	for _, name := range s.Profiles {
 		if all := spec.Default().ClaimableProfiles(); !slices.Contains(all, name) {
-			problems = append(problems, fmt.Errorf("unknown profile %q; valid profiles: %s", name, joined(all)))
+			problems = append(problems, fmt.Errorf("unknown profile %q; valid profiles: %s", name, plaintext.List(all)))
 		}
 	}
 	for _, f := range slices.Concat(s.Focus, s.Skip) {
@@ -175,14 +176,6 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		}
 	}
 	return errors.Join(problems...)
-}
-
-func joined(profiles []spec.Profile) string {
-	names := make([]string, len(profiles))
-	for i, p := range profiles {
-		names[i] = string(p)
-	}
-	return strings.Join(names, ", ")
 }
 
 func sortedKeys(m map[string]bool) string {

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 const fileHeader = `# Written by "conformance init" from what it observed. Review it: checks test what it claims and declares.
@@ -34,10 +35,10 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	}
 	claimed := spec.ExpandProfiles(f.Profiles())
 	comment("", "The profiles to test. A few basic checks of each were run, so certify may still find failures.")
-	fmt.Fprintf(&b, "profiles: [%s]\n", joined(f.Profiles()))
+	fmt.Fprintf(&b, "profiles: [%s]\n", plaintext.List(f.Profiles()))
 	if more := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(claimed, p) }); len(more) > 0 {
 		comment("", "These also work, and can be added. Some need more than one cluster to be tested completely.")
-		comment("", "  %s", joined(more))
+		comment("", "  %s", plaintext.List(more))
 	}
 	if len(f.Missing) > 0 {
 		comment("", "These were not seen to work:")
@@ -80,14 +81,6 @@ func families(serviceCIDR string) string {
 		names = append(names, either(cidr.Addr().Is4(), "IPv4", "IPv6"))
 	}
 	return strings.Join(names, " and ")
-}
-
-func joined(profiles []spec.Profile) string {
-	names := make([]string, len(profiles))
-	for i, p := range profiles {
-		names[i] = string(p)
-	}
-	return strings.Join(names, ", ")
 }
 
 // oneLine keeps text from the implementation inside its comment.

@@ -45,3 +45,12 @@ func Lines(text string) string {
 	}
 	return b.String()
 }
+
+// List joins names, such as requirement IDs or profiles, with commas.
+func List[S ~string](names []S) string {
+	texts := make([]string, len(names))
+	for i, name := range names {
+		texts[i] = string(name)
+	}
+	return Line(strings.Join(texts, ", "))
+}

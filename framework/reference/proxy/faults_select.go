@@ -81,14 +81,7 @@ var policyFaults = []wrong{
 			}
 		})
 	}},
-	{rulebook.Fault("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right governing) governing {
-			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				among, _ := right(c, all)
-				return among, Drop
-			}
-		})
-	}},
+	{rulebook.Fault("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), dropWithoutEndpoints},
 	{rulebook.Fault("distribution-inside-only", "trafficDistribution is ignored for external traffic.",
 		spec.ProxyTrafficDistributionExternal, spec.ProxyTopologyHintsUsed), func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right governing) governing {
