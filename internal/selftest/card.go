@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // minPrecision is the share of red requirements that faults must name, over all faults: below it the self-test fails.
@@ -174,7 +175,7 @@ func (c *Card) isolated() (n int) {
 // WriteSummary says in a few lines what the self-test found; path is where the card is.
 func (c *Card) WriteSummary(out io.Writer, path string) {
 	for _, name := range c.NeverFailed {
-		fmt.Fprintf(out, "never seen to fail  %s\n", name)
+		fmt.Fprintf(out, "never seen to fail  %s\n", spec.TitledCheck(name))
 	}
 	c.writeUnfair(out)
 	fmt.Fprintf(out, "report: %s\n", path)

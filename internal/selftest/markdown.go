@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // shown is how many of the worst faults and checks the score card names.
@@ -57,7 +59,7 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 	slices.SortStableFunc(checks, func(x, y string) int { return cmp.Compare(forOthers[y], forOthers[x]) })
 	fmt.Fprintf(&b, "\n## Checks that fail on unrelated faults\n\n| check | faults |\n|---|--:|\n")
 	for _, name := range checks[:min(shown, len(checks))] {
-		fmt.Fprintf(&b, "| %s | %d |\n", strings.ReplaceAll(name, "|", "\\|"), forOthers[name])
+		fmt.Fprintf(&b, "| %s | %d |\n", strings.ReplaceAll(spec.TitledCheck(name), "|", "\\|"), forOthers[name])
 	}
 	c.writeDeclared(&b)
 	b.WriteString("\n## Public bugs\n\nCatching a fault does not show that a similar real bug is caught. docs/public-bugs.md classifies public bug reports by how well the checks cover them.\n")

@@ -76,13 +76,25 @@ func (s *Score) line() string {
 
 func (s *Score) verdict() string {
 	if s.Problem != "" {
-		return fmt.Sprintf("NOT CAUGHT  %-44s %s", s.Name, s.Problem)
+		return fmt.Sprintf("NOT CAUGHT  %-44s %s", s.Name, s.titledProblem())
 	}
-	besides := ""
+	several, besides := "", ""
+	if n := len(s.CaughtBy); n > 1 {
+		several = fmt.Sprintf("%d checks, first ", n)
+	}
 	if others := s.others(); len(others) > 0 {
 		besides = "; also failed: " + joined(others)
 	}
-	return fmt.Sprintf("caught      %-44s by %d checks, first %s%s", s.Name, len(s.CaughtBy), s.CaughtBy[0], besides)
+	return fmt.Sprintf("caught      %-44s by %s%s%s", s.Name, several, spec.TitledCheck(s.CaughtBy[0]), besides)
+}
+
+// titledProblem is Problem with the titles of checks in place of their names.
+func (s *Score) titledProblem() string {
+	titles := make([]string, len(s.AlsoFailed))
+	for i, name := range s.AlsoFailed {
+		titles[i] = spec.TitledCheck(name)
+	}
+	return strings.Replace(s.Problem, strings.Join(s.AlsoFailed, "; "), strings.Join(titles, "; "), 1)
 }
 
 func joined(ids []spec.ID) string {

@@ -244,7 +244,7 @@ func (s *session) weigh(j *weighed) {
 func undecided(results []check.Result) (names []string) {
 	for _, r := range results {
 		if r.Verdict == check.Unknown {
-			names = append(names, check.DisplayName(r.Check, r.ServiceCIDR)+": "+r.Reason)
+			names = append(names, r.Titled()+": "+r.Reason)
 		}
 	}
 	return names
