@@ -19,11 +19,14 @@ func Script(what candidate.Interference) string {
 const HasVirtualServers = `grep -qsE '^(TCP|UDP|SCTP|FWM) ' /proc/net/ip_vs`
 
 // flushScript deletes the tables of kube-proxy in every mode, whichever of the programs there are. Each goes at once: kube-proxy, whose partial syncs would
-// take chains that are empty for its own, must not come between.
+// take chains that are empty for its own, must not come between. The masquerade rules of kind's pod network stay, because kindnetd takes
+// up to a minute to put them back.
 const flushScript = `
 for program in iptables ip6tables; do
 	command -v $program-restore >/dev/null || continue
-	for table in nat filter mangle; do printf '*%s\nCOMMIT\n' $table | $program-restore -w; done
+	for table in nat filter mangle; do
+		printf '*%s\n%s\nCOMMIT\n' $table "$($program-save -t $table | sed -n '/^[:-].*KIND-MASQ-AGENT/p')" | $program-restore -w
+	done
 done
 if command -v nft >/dev/null; then
 	for family in ip ip6; do

@@ -77,3 +77,24 @@ esac
 		}
 	}
 }
+
+func TestFlushKeepsThePodNetworkOfKind(t *testing.T) {
+	const kept = ":KIND-MASQ-AGENT - [0:0]\n-A POSTROUTING -j KIND-MASQ-AGENT\n-A KIND-MASQ-AGENT -j MASQUERADE\n"
+	dir := t.TempDir()
+	sed, err := exec.LookPath("sed")
+	fakes.Must(t, err)
+	fakes.Must(t, os.Symlink(sed, filepath.Join(dir, "sed")))
+	for name, script := range map[string]string{
+		"iptables-save":    `[ "$2" != nat ] || echo '*nat` + "\n:KUBE-SERVICES - [0:0]\n" + kept + "-A PREROUTING -j KUBE-SERVICES\nCOMMIT'",
+		"iptables-restore": `sed '/^$/d'`,
+		"grep":             "exit 1", // there are no virtual servers
+	} {
+		fakes.Must(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
+	}
+	cmd := exec.Command("/bin/sh", "-ec", flushScript)
+	cmd.Env = []string{"PATH=" + dir}
+	out, err := cmd.CombinedOutput()
+	if want := "*nat\n" + kept + "COMMIT\n*filter\nCOMMIT\n*mangle\nCOMMIT\n"; err != nil || string(out) != want {
+		t.Errorf("got %q, %v; want %q", out, err, want)
+	}
+}
