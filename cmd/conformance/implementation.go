@@ -60,7 +60,11 @@ func parseImplementation(path string, data []byte) (*implementation, error) {
 	if err != nil {
 		return nil, err
 	}
-	return implementationOf(path, root)
+	i, err := implementationOf(path, root)
+	if err == nil && i.Submitter != nil && slices.Contains(i.Submitter.Contact, "") { // stored bundles may have one
+		return nil, fmt.Errorf(`%s: each contact must be plain text, such as "Team <team@example.com>" or "@handle"`, path)
+	}
+	return i, err
 }
 
 // storedClaim reads the implementation file of a bundle as the release that wrote it may have: only the first document

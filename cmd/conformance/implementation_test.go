@@ -55,8 +55,9 @@ func TestAWrongImplementationFileSaysWhatIsWrong(t *testing.T) {
 		"suites: [proxy]\nprofiles: [distribution]":                                          `:2: the profile distribution needs every suite`,
 		"name: x\nname: y":                                                                   `:2: name appears twice`,
 		"- x":                                                                                `:1: an implementation file must be a mapping`,
-		"name: [x":                                                                           `:1: `,
-		"features: NodePort":                                                                 `:1: features must be a list`,
+		"{organization: o, project: p, version: v, url: 'https://example.com', contact: [{email: x}]}": ": each contact must be plain text",
+		"name: [x":           `:1: `,
+		"features: NodePort": `:1: features must be a list`,
 	} {
 		path := filepath.Join(t.TempDir(), "i.yaml")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {

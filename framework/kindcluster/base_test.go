@@ -146,6 +146,7 @@ var unusable = map[string]string{
 	"": "expected `kind: Cluster`",
 	"kind: Cluster\napiVersion: kind.sigs.k8s.io/v1alpha3":                                                                             `apiVersion "kind.sigs.k8s.io/v1alpha3"`,
 	header + "networking:\n  podsubnet: x":                                                                                             `kind.yaml:4: unknown field "podsubnet"`,
+	header + "networking:\n  apiServerPort: '6443'":                                                                                    "kind.yaml:4: expected a number without quotes",
 	header + "networking:\n  ipFamily: ${FAMILY}":                                                                                      "fill in its placeholders",
 	header + "networking: {serviceSubnet: 'fd00::/112'}":                                                                               "needs `ipFamily: ipv6`",
 	header + "networking: {serviceSubnet: 10.244.0.0/24}":                                                                              "overlaps the pod CIDR",

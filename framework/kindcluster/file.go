@@ -73,7 +73,7 @@ func ParseFile(path string, data []byte) (c File, err error) {
 		problems = append(problems, fmt.Errorf("serviceCIDR: %w", err))
 	}
 	if err := candidate.CheckProxyMode(c.ProxyMode); err != nil && c.ProxyMode != NoProxy {
-		problems = append(problems, fmt.Errorf("proxyMode: %w, and none", err))
+		problems = append(problems, fmt.Errorf("proxyMode: %w, or none to omit kube-proxy", err))
 	}
 	if c.Network != "" && c.Network != noNetwork {
 		problems = append(problems, fmt.Errorf("network: unknown value %q; omit it for kind's default network, or set it to none", c.Network))

@@ -63,8 +63,9 @@ func Parse(name string, data []byte, image string) (*v1alpha4.Cluster, error) {
 }
 
 var (
-	placeholder  = regexp.MustCompile(`\$\{|\{\{|\{%`)
-	unknownField = regexp.MustCompile(`field (.+) not found in type \S+$`)
+	placeholder   = regexp.MustCompile(`\$\{|\{\{|\{%`)
+	unknownField  = regexp.MustCompile(`field (.+) not found in type \S+$`)
+	textForNumber = regexp.MustCompile("cannot unmarshal !!str `(.*)` into int\\d*$")
 )
 
 func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
@@ -85,7 +86,9 @@ func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
 	if typeErr, ok := errors.AsType[*yaml.TypeError](err); ok {
 		var problems []error
 		for _, text := range typeErr.Errors {
-			problems = append(problems, fmt.Errorf("%s:%s", name, unknownField.ReplaceAllString(strings.TrimPrefix(text, "line "), `unknown field "$1"`)))
+			text = unknownField.ReplaceAllString(strings.TrimPrefix(text, "line "), `unknown field "$1"`)
+			text = textForNumber.ReplaceAllString(text, `expected a number without quotes, but found the text "$1"`)
+			problems = append(problems, fmt.Errorf("%s:%s", name, text))
 		}
 		return nil, errors.Join(problems...)
 	}
@@ -203,7 +206,7 @@ func resolveProxyMode(n *v1alpha4.Networking, patches Patches) error {
 		n.KubeProxyMode = v1alpha4.ProxyMode(mode)
 	}
 	if err := candidate.CheckProxyMode(string(n.KubeProxyMode)); err != nil {
-		return fmt.Errorf("networking.kubeProxyMode: %w, and none", err)
+		return fmt.Errorf("networking.kubeProxyMode: %w, or none to omit kube-proxy", err)
 	}
 	return nil
 }

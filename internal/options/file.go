@@ -50,7 +50,7 @@ func set(flags *pflag.FlagSet, flag *pflag.Flag, value *yaml.Node) error {
 	}
 	for _, item := range items {
 		if item = cmp.Or(item.Alias, item); item.Kind != yaml.ScalarNode {
-			return fmt.Errorf("%s needs a plain value; quote it if it starts with a bracket or a brace", flag.Name)
+			return fmt.Errorf(`%s needs a plain value; write a label as KEY=VALUE, and quote text that contains ": " or starts with a bracket or a brace`, flag.Name)
 		}
 		text, enabled := item.Value, false
 		if flag.Value.Type() == "bool" && item.Decode(&enabled) == nil { // YAML also has yes and no

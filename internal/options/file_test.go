@@ -20,6 +20,7 @@ var files = map[string]string{
 	"slow: true\n---\ncidr: a":       "document",
 	"cidr: []":                       "cidr is empty",
 	"version: {name}":                "needs a plain value",
+	"cidr:\n  team: net":             "write a label as KEY=VALUE",
 	"slow: true\nslow: false":        "slow",
 }
 
