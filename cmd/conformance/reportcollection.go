@@ -67,7 +67,7 @@ func newReportIndex() *cobra.Command {
 	return &cobra.Command{
 		Use:   "index DIR",
 		Short: "write an index of a directory of bundles, with a badge and a report.md for each",
-		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\n" + collectionHelp,
+		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\nREADME.md lists the reports of the newest catalogue, and EARLIER.md any others.\n" + collectionHelp,
 		Args:  oneCollection,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := openCollection(args[0])

@@ -17,7 +17,7 @@ var (
 		"index.html": Page, "site.js": Script, "site.css": Style,
 		"implementations/*.html": Page, "requirements/*.html": Page, "reports/*/*/*.html": Page, "reports/*/*/*.tar.gz": Bundle,
 	}
-	Collection = Layout{"README.md": Index, "*/*/*/report.md": Markdown, "*/*/*/badge.svg": Badge}
+	Collection = Layout{"README.md": Index, "EARLIER.md": Index, "*/*/*/report.md": Markdown, "*/*/*/badge.svg": Badge}
 )
 
 func (l Layout) kind(name string) *Kind {
