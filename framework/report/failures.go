@@ -40,7 +40,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 			fmt.Fprint(w, indented(c.Line()))
 			continue
 		}
-		text := failureBlock(c) + alsoFailed(g.checks)
+		text := failureBlock(g.checks...) + alsoFailed(g.checks)
 		if t := c.Failure.Transcript; t != nil && t.Obstacle == "" && path != "" {
 			text += fmt.Sprintf("reproducer: conformance report defect %s %s --script\n", shellescape.Quote(path), g.id)
 		}

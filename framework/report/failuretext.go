@@ -24,7 +24,7 @@ const (
 func failureText(c *CheckVerdict) string {
 	var b strings.Builder
 	b.WriteString(strings.TrimSpace(c.Failure.Message) + "\n")
-	for _, line := range slices.Concat(c.offendingLines(), c.requirementLines(), c.unverifiedLines()) {
+	for _, line := range slices.Concat(c.offendingLines(), c.requirementLines(), unverifiedLines(c)) {
 		b.WriteString(line + "\n")
 	}
 	if x := c.KnownDeviation; x != nil {
@@ -40,14 +40,16 @@ func failureText(c *CheckVerdict) string {
 	return b.String()
 }
 
-// failureBlock is what a person needs to understand a failure, in about a dozen lines.
-func failureBlock(c *CheckVerdict) string {
+// failureBlock is what a person needs to understand a failure, in about a dozen lines. It shows the first of the checks
+// that failed alike.
+func failureBlock(checks ...*CheckVerdict) string {
+	c := checks[0]
 	requirements := c.requirementLines()
 	if n := len(requirements) - blockRequirements; n > 0 {
 		requirements = append(requirements[:blockRequirements], "and "+counted(n, "more requirement"))
 	}
 	var b strings.Builder
-	for _, line := range slices.Concat(requirements, shortMessage(c.Failure.Message), c.offendingLines(), c.unverifiedLines()) {
+	for _, line := range slices.Concat(requirements, shortMessage(c.Failure.Message), c.offendingLines(), unverifiedLines(checks...)) {
 		b.WriteString(cut(line, blockWidth) + "\n")
 	}
 	return b.String() + "asserted at " + c.Failure.Location + "\n"
@@ -63,17 +65,19 @@ func (c *CheckVerdict) requirementLines() (lines []string) {
 }
 
 // unverifiedLines explains why a run in which only a SHOULD failed can end as unknown.
-func (c *CheckVerdict) unverifiedLines() []string {
+func unverifiedLines(checks ...*CheckVerdict) []string {
 	var musts []string
-	for _, id := range c.Requirements {
-		if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.Unknown {
-			musts = append(musts, string(id))
+	for _, c := range checks {
+		for _, id := range c.Requirements {
+			if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.Unknown && !c.BreaksMust() && !slices.Contains(musts, string(id)) {
+				musts = append(musts, string(id))
+			}
 		}
 	}
-	if len(musts) == 0 || c.BreaksMust() {
+	if len(musts) == 0 {
 		return nil
 	}
-	return []string{"the check stopped here, which leaves MUST requirements unknown: " + shortList(musts, blockRequirements)}
+	return []string{"this failure stopped a check, which leaves MUST requirements unknown: " + shortList(musts, blockRequirements)}
 }
 
 // serverFields matches the parts of an object in a command that the client only sent back.
