@@ -3,13 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/plaintext"
 	"github.com/service-conformance/conformance/internal/reproducer"
 )
 
@@ -63,9 +63,14 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 	if _, err := r.FailedChecks(id); err != nil {
 		return usage("%w", err)
 	}
-	script, err := reproducer.Script(cmd.Context(), r, id)
+	f := recordedFlags(r)
+	policy, err := f.scriptPolicy()
+	var script []byte
+	if err == nil {
+		script, err = reproducer.Script(cmd.Context(), r, id, policy)
+	}
 	if _, none := errors.AsType[*reproducer.NoScriptError](err); none {
-		return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, rerunOf(r, id))}
+		return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerun([]string{r.Focus(id)}))}
 	}
 	if err != nil {
 		return harness("%w", err)
@@ -74,11 +79,38 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 	return err
 }
 
-// rerunOf is the command that tests a requirement as the run of a report did.
-func rerunOf(r *report.Report, id spec.ID) string {
-	arguments := []string{"run", "--tier", r.Candidate.Tier}
-	if r.Selection != nil && len(r.Selection.Arguments) > 0 && r.Selection.Arguments[0] == "run" {
-		arguments = withoutFlags(r.Selection.Arguments, "--focus", "--report-dir", "--shard")
+// recordedFlags returns the flags of the run that wrote a report, as far as this release knows them.
+func recordedFlags(r *report.Report) *runFlags {
+	f := newRunFlags(&cobra.Command{})
+	f.given.ParseErrorsAllowlist.UnknownFlags = true // those of certify itself
+	command := []string{"run", "--tier", r.Candidate.Tier}
+	if s := r.Selection; s != nil && len(s.Arguments) > 0 && (s.Arguments[0] == "run" || s.Arguments[0] == "certify") {
+		command = s.Arguments
 	}
-	return commandLine(slices.Concat(arguments, []string{"--focus", r.Focus(id)}))
+	_ = f.given.Parse(command[1:]) // the flags before a malformed one still count
+	f.table.TrimLists()
+	f.pin("seed", r.Seed)
+	if command[0] == "certify" {
+		f.pin("slow", true)
+	}
+	return f
+}
+
+// scriptPolicy returns what a reproducer must do to fit into the cluster of a run.
+func (f *runFlags) scriptPolicy() (reproducer.Policy, error) {
+	flags := &f.cluster.policy
+	if err := flags.parse(); err != nil {
+		return reproducer.Policy{}, &reproducer.NoScriptError{Reason: "the command line in the report is malformed: " + plaintext.Line(err.Error())}
+	}
+	p := reproducer.Policy{Metadata: flags.metadata, Resources: *flags.pods.Resources, NodeSelector: flags.nodeSelector, Tolerations: flags.tolerations}
+	if f.Tier != onCluster { // as on kind, where the control plane is the third node
+		p.Tolerations = []string{"node-role.kubernetes.io/control-plane:NoSchedule"}
+	}
+	if f.given.Changed("base-image") && flags.baseImage != noBaseImage {
+		p.Image = flags.baseImage
+	}
+	if len(flags.pullSecrets) > 0 {
+		p.PullSecret = flags.pullSecrets[0]
+	}
+	return p, nil
 }

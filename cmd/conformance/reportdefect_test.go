@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -16,10 +17,10 @@ func TestDefectScript(t *testing.T) {
 	}{
 		{"port-names-repeated", "api-port-names-unique", report.ExitConformant, []string{"#!/usr/bin/env bash\n", "expect status is 422"}},
 		{"update-keeps-address", "alloc-external-name-releases", report.ExitConformant, []string{"request PATCH", "retry"}},
-		{"watch-repeats", "api-watch-from-version", report.ExitUnknown, []string{"no sound script: the check observes a watch", "rerun: conformance run --fault watch-repeats --focus api-watch-from-version"}},
+		{"watch-repeats", "api-watch-from-version", report.ExitUnknown, []string{"no sound script: the check observes a watch", "rerun: conformance run --seed 7 --fault watch-repeats --focus api-watch-from-version"}},
 	} {
 		dir := t.TempDir()
-		ran, _, _ := conformance(t, dir, "run", "--fault", c.fault, "--focus", c.requirement)
+		ran, _, _ := conformance(t, dir, "run", "--seed", "7", "--fault", c.fault, "--focus", c.requirement)
 		if offered := strings.Contains(ran, "reproducer: conformance report defect conformance-report "+c.requirement+" --script"); offered != (c.code == report.ExitConformant) {
 			t.Errorf("%s: the run offers a reproducer: %t\n%s", c.fault, offered, ran)
 		}
@@ -29,6 +30,27 @@ func TestDefectScript(t *testing.T) {
 				t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", c.fault, code, c.code, want, stdout, stderr)
 			}
 		}
+	}
+}
+
+func TestReproducersFollowTheRecordedCommand(t *testing.T) {
+	r := &report.Report{Seed: 7, Selection: &report.Selection{Arguments: strings.Fields("certify --out bundle --tier cluster --kubeconfig kc --disposable " +
+		"--namespace-label team=net --toleration dedicated=test --node-selector pool=test --base-image mirror.example/busybox --image-pull-secret ci/login")}}
+	f := recordedFlags(r)
+	if got, want := f.rerun([]string{"proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want it to start with %q", got, want)
+	}
+	p, err := f.scriptPolicy()
+	got := fmt.Sprintln(p.NamespaceLabels, p.Tolerations, p.NodeSelector, p.Image, p.PullSecret, p.Resources.Limits.Cpu())
+	if want := "map[team:net] [dedicated=test] pool=test mirror.example/busybox ci/login 500m\n"; err != nil || got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestAFailedShouldExplainsAnUnknownMust(t *testing.T) {
+	stdout, _, code := conformance(t, t.TempDir(), "run", "--fault", "restarted-proxy-flushes", "--focus", "proxy-restart-keeps-traffic")
+	if code != report.ExitUnknown || !strings.Contains(stdout, "leaves MUST requirements unknown: proxy-config-not-reloaded") {
+		t.Errorf("exit code %d: %s", code, stdout)
 	}
 }
 

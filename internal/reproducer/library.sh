@@ -171,11 +171,9 @@ need_unused() {
   for value; do [[ $used != *" $value "* ]] || unfit "this script needs $value, which a Service is using"; done
 }
 
-# create_namespace NAME [POD_SECURITY_LEVEL]
+# create_namespace NAME [LABELS [ANNOTATIONS]]
 create_namespace() {
-  local labels=''
-  [ $# = 1 ] || labels='"pod-security.kubernetes.io/enforce":"'$2'"'
-  send POST /api/v1/namespaces '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"'"$1"'","labels":{'"$labels"'}}}'
+  send POST /api/v1/namespaces '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"'"$1"'","labels":'"${2-null}"',"annotations":'"${3-null}"'}}'
   [ "$status" = 201 ] || unfit "cannot create a namespace: $status ${body:0:600}"
   created+=("/api/v1/namespaces/$1")
 }
@@ -187,15 +185,55 @@ drop_finalizers() {
   for name in $(field '.items[*].metadata.name'); do send PATCH "$1/$name" '{"metadata":{"finalizers":null}}' application/merge-patch+json; done
 }
 
+# is_tolerated NODE tests the taints of a node against TOLERATIONS, a list of words like KEY[=VALUE][:EFFECT].
+is_tolerated() {
+  local taints taint toleration
+  taints=$(kubectl get node "$1" -o 'jsonpath={range .spec.taints[*]}{.key}={.value}:{.effect} {end}') || return
+  for taint in $taints; do
+    [[ $taint == *:NoSchedule || $taint == *:NoExecute ]] || continue
+    for toleration in $TOLERATIONS; do
+      case $toleration in "$taint" | "${taint%:*}" | "${taint%%=*}" | "${taint%%=*}:${taint##*:}") continue 2 ;; esac
+    done
+    return 1
+  done
+}
+
+# pod_tolerations prints TOLERATIONS as the items of a list.
+pod_tolerations() {
+  local toleration key effect
+  for toleration in $TOLERATIONS; do
+    IFS=: read -r key effect <<<"$toleration"
+    case $key in
+    *=*) printf '{key: "%s", value: "%s", effect: "%s"}, ' "${key%%=*}" "${key#*=}" "$effect" ;;
+    *) printf '{key: "%s", operator: Exists, effect: "%s"}, ' "$key" "$effect" ;;
+    esac
+  done
+}
+
+# restrict_pods makes the pods meet the Pod Security level "restricted".
+restrict_pods() {
+  pod_security='{runAsNonRoot: true, runAsUser: 65534, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, seccompProfile: {type: RuntimeDefault}}'
+}
+
+# copy_pull_secret gives the pods the Secret that PULL_SECRET names as NAMESPACE/NAME, if it is set.
+copy_pull_secret() {
+  local content
+  [ -n "${PULL_SECRET-}" ] || return 0
+  content=$(kubectl get secret -n "${PULL_SECRET%%/*}" "${PULL_SECRET#*/}" -o 'jsonpath="type":"{.type}","data":{.data}') &&
+    printf '{"apiVersion":"v1","kind":"Secret","metadata":{"name":"pull","labels":%s},%s}' "$pod_labels" "$content" | kubectl create -n "$ns" -f - >&2 ||
+    unfit "cannot copy the Secret $PULL_SECRET"
+  pull_secrets='[{name: pull}]'
+}
+
 # need_nodes VARIABLE... gives each variable the name of another node, workers first.
 need_nodes() {
   local role node ready='{range .items[*]}{.metadata.name}={.spec.unschedulable}{.status.conditions[?(@.type=="Ready")].status} {end}' count=$#
   for role in '!node-role.kubernetes.io/control-plane' node-role.kubernetes.io/control-plane; do
-    for node in $(kubectl get nodes -l "kubernetes.io/os=linux,$role" -o "jsonpath=$ready"); do
-      [[ $# -gt 0 && $node == *=True ]] && printf -v "$1" %s "${node%=*}" && shift
+    for node in $(kubectl get nodes -l "kubernetes.io/os=linux,$role${NODE_SELECTOR:+,$NODE_SELECTOR}" -o "jsonpath=$ready"); do
+      [[ $# -gt 0 && $node == *=True ]] && is_tolerated "${node%=*}" && printf -v "$1" %s "${node%=*}" && shift
     done
   done
-  [ $# = 0 ] || unfit "this script needs $count ready nodes"
+  [ $# = 0 ] || unfit "this script needs $count ready nodes that match NODE_SELECTOR='$NODE_SELECTOR' and have no taint but TOLERATIONS='$TOLERATIONS'"
 }
 
 # pick_address VARIABLE FAMILY ADDRESS...
@@ -221,11 +259,12 @@ start_pod() {
     kubectl create -n "$ns" -f - >&2 <<POD && return
 apiVersion: v1
 kind: Pod
-metadata: {name: "$1", labels: ${3-null}}
+metadata: {name: "$1", labels: ${3-$pod_labels}}
 spec:
   nodeName: "$2"
   hostNetwork: ${host_network-false}
-  tolerations: [{operator: Exists}]
+  tolerations: [$(pod_tolerations)]
+  imagePullSecrets: ${pull_secrets-null}
   automountServiceAccountToken: false
   terminationGracePeriodSeconds: 1
   containers:
@@ -233,6 +272,8 @@ spec:
     image: "${IMAGE:-registry.k8s.io/e2e-test-images/busybox:1.37.0-2}"
     ports: ${4-$ports}
     readinessProbe: $probe
+    resources: $pod_resources
+    securityContext: ${pod_security-null}
     command:
     - sh
     - -c
@@ -254,7 +295,7 @@ POD
 await_pod() {
   local state=condition=Ready
   [[ $unready != *" $1 "* ]] || state='jsonpath={.status.phase}=Running'
-  kubectl wait -n "$ns" "pod/$1" "--for=$state" --timeout=180s >&2 || unfit "pod $1 did not start; set IMAGE if the nodes cannot pull busybox"
+  kubectl wait -n "$ns" "pod/$1" "--for=$state" --timeout=180s >&2 || unfit "pod $1 did not start; set IMAGE or PULL_SECRET if the nodes cannot pull busybox"
 }
 
 set_ready() {
@@ -350,7 +391,7 @@ cleanup() {
 }
 
 set -uf
-unset ready host_network node1
+unset ready host_network node1 pod_security pull_secrets
 export LC_ALL=C
 ns=reproducer-$$-$RANDOM created=() before_cleanup=: findings='' status='' body='' unready='' waited=0
 command -v kubectl >/dev/null || unfit "kubectl is not installed"

@@ -24,6 +24,8 @@ type plan struct {
 	bound map[string]*variable
 	named map[string]bool
 	needs transcript.Needs
+
+	policy Policy
 }
 
 // step is a step of the transcript, and what the script makes of it.

@@ -34,7 +34,7 @@ const maxChecks = 8
 
 // Script returns a reproducer for a failed requirement, from the simplest of its failed checks that allows one. The error
 // is a *NoScriptError if none does.
-func Script(ctx context.Context, r *report.Report, id spec.ID) ([]byte, error) {
+func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([]byte, error) {
 	failed, err := r.FailedChecks(id)
 	if err != nil {
 		return nil, err
@@ -43,6 +43,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID) ([]byte, error) {
 	for _, c := range failed[:min(len(failed), maxChecks)] {
 		p, err := planFor(ctx, c.Failure.Transcript, c.Failure.Message, r.Candidate.Version)
 		if err == nil {
+			p.policy = policy
 			return p.script(heading(r, c, spec.Default().Get(id))), nil
 		}
 		first = cmp.Or(first, err)

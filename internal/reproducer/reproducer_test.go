@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/prerequisite"
 	"github.com/service-conformance/conformance/internal/transcript"
 )
@@ -113,6 +114,32 @@ func TestScripts(t *testing.T) {
 	}
 }
 
+func TestScriptsFollowThePolicyOfTheRun(t *testing.T) {
+	p, err := planFor(t.Context(), probed("", transcript.Probe{To: "10.96.7.7:80"}), "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.policy = Policy{
+		Metadata: candidate.Metadata{
+			NamespaceLabels: map[string]string{candidate.PodSecurityLabel: "restricted"}, NamespaceAnnotations: map[string]string{"owner": "it's $HOME"},
+			ObjectLabels: map[string]string{"app": "required", "team": "net"},
+		},
+		NodeSelector: "pool in (a, b)", Tolerations: []string{"a=b", "c:NoExecute"}, Image: "mirror.example/busybox",
+	}
+	script := string(p.script(""))
+	for _, text := range []string{
+		`create_namespace "$ns" '{"pod-security.kubernetes.io/enforce":"restricted"}' '{"owner":"it'\''s $HOME"}'`,
+		`NODE_SELECTOR=${NODE_SELECTOR-'pool in (a, b)'} TOLERATIONS=${TOLERATIONS-'a=b c:NoExecute'}`,
+		`start_pod web-1 "$node1" '{"app":"web","team":"net"}'`, "# To pull as the run did, set IMAGE=mirror.example/busybox\n",
+		"\nrestrict_pods() {", "\nis_tolerated() {", "\npod_tolerations() {", "\ncopy_pull_secret() {",
+	} {
+		if !strings.Contains(script, text) {
+			t.Errorf("there is no %q in\n%s", text, script)
+		}
+	}
+	bash(t, "-n", "-c", script)
+}
+
 func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 	concurrent := rejection(create("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"))
 	concurrent.Concurrent = true
@@ -174,18 +201,22 @@ func FuzzTextStaysText(f *testing.F) {
 func TestTheShellJudges(t *testing.T) {
 	functions, _, _ := strings.Cut(library, "\nset -uf\n")
 	for command, want := range map[string]bool{
-		`body='"clusterIP":"10.96.0.100"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`: true,
-		`body='"clusterIP":"10.96.0.2"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:   false,
-		`body='"clusterIP":"fd00::1:0:a"'; expect_between .spec.clusterIP fd00::101 fd00::f:0:0`:  true,
-		`body='"clusterIP":"fd00::ff"'; expect_between .spec.clusterIP fd00::101 fd00::f:0:0`:     false,
-		`body=; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:                            false,
-		`outcomes_allowed 10.0.0.1 any-of a:80 <<<$'a:80 10.0.0.2\ndropped'`:                      false,
-		`outcomes_allowed 10.0.0.1 any-of a:80:preserved <<<'a:80 [::ffff:10.0.0.1]'`:             true,
-		`outcomes_allowed 10.0.0.1 any-of a:80:preserved <<<'a:80 10.0.0.2'`:                      false,
-		`outcomes_allowed 10.0.0.1 each-of a:80 b:80 <<<$'a:80 x\na:80 x'`:                        false,
-		`outcomes_allowed 10.0.0.1 each-of a:80 b:80 <<<$'a:80 x\nb:80 x'`:                        true,
-		`outcomes_allowed 10.0.0.1 one-of any-pod <<<$'a:80 x\nb:80 x'`:                           false,
-		`outcomes_allowed 10.0.0.1 one-of any-pod <<<$'b:80 x\nb:80 x'`:                           true,
+		`body='"clusterIP":"10.96.0.100"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:      true,
+		`body='"clusterIP":"10.96.0.2"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:        false,
+		`body='"clusterIP":"fd00::1:0:a"'; expect_between .spec.clusterIP fd00::101 fd00::f:0:0`:       true,
+		`body='"clusterIP":"fd00::ff"'; expect_between .spec.clusterIP fd00::101 fd00::f:0:0`:          false,
+		`body=; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:                                 false,
+		`outcomes_allowed 10.0.0.1 any-of a:80 <<<$'a:80 10.0.0.2\ndropped'`:                           false,
+		`outcomes_allowed 10.0.0.1 any-of a:80:preserved <<<'a:80 [::ffff:10.0.0.1]'`:                  true,
+		`outcomes_allowed 10.0.0.1 any-of a:80:preserved <<<'a:80 10.0.0.2'`:                           false,
+		`outcomes_allowed 10.0.0.1 each-of a:80 b:80 <<<$'a:80 x\na:80 x'`:                             false,
+		`outcomes_allowed 10.0.0.1 each-of a:80 b:80 <<<$'a:80 x\nb:80 x'`:                             true,
+		`outcomes_allowed 10.0.0.1 one-of any-pod <<<$'a:80 x\nb:80 x'`:                                false,
+		`outcomes_allowed 10.0.0.1 one-of any-pod <<<$'b:80 x\nb:80 x'`:                                true,
+		`kubectl() { echo a=b:PreferNoSchedule; }; TOLERATIONS=; is_tolerated n`:                       true,
+		`kubectl() { echo a=b:NoSchedule; }; TOLERATIONS='a=c a:NoExecute'; is_tolerated n`:            false,
+		`kubectl() { echo a=b:NoSchedule c=:NoExecute; }; TOLERATIONS='a=b'; is_tolerated n`:           false,
+		`kubectl() { echo a=b:NoSchedule c=:NoExecute; }; TOLERATIONS='c:NoExecute a'; is_tolerated n`: true,
 	} {
 		if got := bash(t, "-c", "export LC_ALL=C\n"+functions+"\n"+command+" && echo true || echo false"); got != fmt.Sprintln(want) {
 			t.Errorf("%s: %s", command, got)

@@ -29,7 +29,7 @@ func (p *plan) script(heading string) []byte {
 		more = false
 		for i, paragraph := range paragraphs {
 			name := functionName.FindStringSubmatch(paragraph)
-			if !included[i] && (name == nil || regexp.MustCompile(`(?m)^(?:[^#\n]*[\s;(=])?`+name[1]+`([\s;)]|$)`).MatchString(text)) {
+			if !included[i] && (name == nil || regexp.MustCompile(`(?m)^(?:[ \t]*(?:[^#\s].*)?[\s;(=])?`+name[1]+`([\s;)]|$)`).MatchString(text)) {
 				included[i], more, text = true, true, text+paragraph+"\n"
 			}
 		}

@@ -106,7 +106,7 @@ func (w *writer) preconditions() {
 			w.line("%s=$ns-%d", w.name(v), i+1)
 		}
 		if i == 0 || w.used[v] {
-			w.line(`create_namespace "$%s"%s`, w.name(v), map[bool]string{true: " privileged"}[traffic])
+			w.createNamespace(v, traffic)
 		}
 	}
 	if slices.ContainsFunc(w.steps, func(s *step) bool { return strings.Contains(string(s.body), "finalizers") }) {
@@ -119,6 +119,7 @@ func (w *writer) preconditions() {
 		w.line("need_node_ports %s", w.nodePorts)
 	}
 	if traffic {
+		w.podSettings()
 		w.chooseNodes()
 	}
 }

@@ -1,7 +1,6 @@
 package reproducer
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -51,8 +50,7 @@ func (w *writer) pod(s *step) {
 	pod := s.Pod
 	switch pod.Action {
 	case transcript.Start:
-		labels, _ := json.Marshal(pod.Labels) // of plain values
-		ports, _ := json.Marshal(pod.Ports)
+		labels := jsonWord(overlay(w.policy.ObjectLabels, pod.Labels))
 		var listening []string
 		for _, port := range pod.Ports {
 			if port.Protocol == "TCP" {
@@ -62,9 +60,9 @@ func (w *writer) pod(s *step) {
 		command := fmt.Sprintf(`start_pod %s "$%s"`, pod.Name, w.name(w.bound[pod.Node]))
 		switch {
 		case !slices.Equal(pod.Ports, defaultPorts):
-			command += fmt.Sprintf(" %s %s %s", quote(string(labels)), quote(string(ports)), quote(strings.Join(listening, " ")))
+			command += fmt.Sprintf(" %s %s %s", labels, jsonWord(pod.Ports), quote(strings.Join(listening, " ")))
 		case len(pod.Labels) > 0:
-			command += " " + quote(string(labels))
+			command += " " + labels
 		}
 		if pod.HostNetwork {
 			command = "host_network=true " + command
@@ -104,7 +102,7 @@ func (w *writer) probe(s *step) {
 		node = w.started(client).Pod.Node
 	} else if client = "host-of-" + w.name(w.bound[node]); !w.hosts[node] {
 		w.hosts[node] = true
-		w.line(`host_network=true start_pod %s "$%s" null null ''`, client, w.name(w.bound[node]))
+		w.line(`host_network=true start_pod %s "$%s" "$pod_labels" null ''`, client, w.name(w.bound[node]))
 		w.line("await_pod %s", client)
 	}
 	allowed := make([]string, len(p.Allowed))
