@@ -15,7 +15,7 @@ func newList() *cobra.Command {
 	format := "table"
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "list the requirements and their checks",
+		Short: "list the requirements and count their checks; the formats json and markdown name them",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), checksByRequirement()

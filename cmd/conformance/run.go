@@ -26,7 +26,7 @@ func newRun() *cobra.Command {
 Exit codes:
   0   every MUST requirement that was tested passed or is an expected failure
   1   a MUST requirement failed, or a failure listed in --expectations passed
-  2   inconclusive: the environment failed, the run was interrupted, or --require-complete is not met
+  2   inconclusive: a MUST requirement is unknown, the run was interrupted, nothing was tested, or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,
 		Example: `  conformance run --tier kind --service-cidr 10.96.0.0/24 --service-cidr 10.96.0.0/20,fd00:10:96::/112

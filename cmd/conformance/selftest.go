@@ -53,6 +53,7 @@ The self-test fails if:
   - a fault is not detected by a check of a requirement that it targets;
   - the reference implementation is not conformant without faults;
   - no fault makes some check fail;
+  - a fault in an optional feature costs a core requirement, or a fault in creation is blamed on an update or deletion;
   - a declared value hides every fault of its behavior, or cannot be met; or
   - faults cause too many failures in requirements that they do not target.`,
 		Example: `  conformance selftest
