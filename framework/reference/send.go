@@ -140,7 +140,7 @@ func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
 			if o, goesOn := d.goOn(f, p); goesOn {
 				return o
 			}
-			source = f.source
+			source = netip.AddrPortFrom(source.Addr(), f.source.Port()) // f.source may be a masqueraded address
 		}
 	}
 	ended := flowKey{from: p.From, protocol: p.Protocol, port: p.SourcePort, to: p.To}

@@ -520,6 +520,7 @@ const (
 	ProxyDNSExternalNameDangling     ID = "proxy-dns-externalname-dangling"
 	ProxyDNSExternalNameTrailingDot  ID = "proxy-dns-externalname-trailing-dot"
 	ProxyDNSExternalNameNoSubdomains ID = "proxy-dns-externalname-no-subdomains"
+	ProxyDNSParentsEmpty             ID = "proxy-dns-parents-empty"
 	ProxyDNSNameLeadingDigit         ID = "proxy-dns-name-leading-digit"
 	ProxyDNSSearchPath               ID = "proxy-dns-search-path"
 	ProxyDNSSearchPathHostNetwork    ID = "proxy-dns-search-path-host-network"
@@ -540,6 +541,7 @@ const (
 
 	ProxyServiceAdded                  ID = "proxy-service-added"
 	ProxyServiceRemoved                ID = "proxy-service-removed"
+	ProxyServiceRecreated              ID = "proxy-service-recreated"
 	ProxyAddressWithdrawn              ID = "proxy-address-withdrawn"
 	ProxyEndpointAdded                 ID = "proxy-endpoint-added"
 	ProxyEndpointRemoved               ID = "proxy-endpoint-removed"
@@ -754,6 +756,7 @@ const (
 	ProxyNotAnsweredBySingleHost   ID = "proxy-not-answered-by-single-host"
 	ProxyRedirectTransparent       ID = "proxy-redirect-transparent"
 	ProxySourcePortShared          ID = "proxy-source-port-shared"
+	ProxyOtherTrafficUnaffected    ID = "proxy-other-traffic-unaffected"
 	ProxyClientAddressKept         ID = "proxy-client-address-kept"
 	ProxyHairpin                   ID = "proxy-hairpin"
 	ProxyHairpinDeclared           ID = "proxy-hairpin-declared"

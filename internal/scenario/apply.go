@@ -86,6 +86,9 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 			commands = append(commands, "# wait until that has taken effect")
 		}
 		_, _ = p.move(state, func(r request) error { // only this function can fail
+			if from := p.inherits(r); from != nil {
+				commands = append(commands, "# add the clusterIPs and the nodePorts that the deleted Service "+p.name(*from)+" had")
+			}
 			commands = append(commands, r.command())
 			return nil
 		})
@@ -103,6 +106,17 @@ type request struct {
 }
 
 func (p *Placement) move(state State, do func(request) error) (map[int]*apierrors.StatusError, error) {
+	replaced := func(id int) bool {
+		was, is := p.state.Service(id), state.Service(id)
+		return was != nil && is != nil && was.Incarnation != is.Incarnation
+	}
+	staleServices, staleSlices := map[int]bool{}, map[int]bool{}
+	for id := range p.services {
+		staleServices[id] = replaced(id)
+	}
+	for _, l := range p.state.Slices {
+		staleSlices[l.ID] = state.SlicesFirst && replaced(l.Service)
+	}
 	p.state = state
 	services, endpointSlices := map[int]*corev1.Service{}, map[int]*discoveryv1.EndpointSlice{}
 	for i := range state.Services {
@@ -111,12 +125,22 @@ func (p *Placement) move(state State, do func(request) error) (map[int]*apierror
 	for i := range state.Slices {
 		endpointSlices[state.Slices[i].ID] = p.slice(&state.Slices[i])
 	}
-	// Services go first: for each UDP endpoint that a Service loses, older kube-proxies run conntrack once per address.
-	if err := removeStale(p.services, func(id int) bool { return !updatable(p.services[id], services[id]) }, do); err != nil {
-		return nil, err
+	// By default Services go first: for each UDP endpoint that a Service loses, older kube-proxies run conntrack once per address.
+	removals := []func() error{
+		func() error {
+			return removeStale(p.services, func(id int) bool { return staleServices[id] || !updatable(p.services[id], services[id]) }, do)
+		},
+		func() error {
+			return removeStale(p.slices, func(id int) bool { return staleSlices[id] || endpointSlices[id] == nil }, do)
+		},
 	}
-	if err := removeStale(p.slices, func(id int) bool { return endpointSlices[id] == nil }, do); err != nil {
-		return nil, err
+	if state.SlicesFirst {
+		slices.Reverse(removals)
+	}
+	for _, remove := range removals {
+		if err := remove(); err != nil {
+			return nil, err
+		}
 	}
 	rejected := map[int]*apierrors.StatusError{}
 	unlessRejected := func(service int, err error) error {
@@ -201,7 +225,15 @@ func (p *Placement) send(ctx context.Context, r request) error {
 		}
 		return err
 	}
-	svc, err := send(ctx, p.env.API.CoreV1().Services(p.env.Namespace), r.object.(*corev1.Service), r)
+	services, object := p.env.API.CoreV1().Services(p.env.Namespace), r.object.(*corev1.Service)
+	if from := p.inherits(r); from != nil && p.former[*from] != nil {
+		object = withAddressesOf(p.former[*from], object)
+	}
+	svc, err := send(ctx, services, object, r)
+	if apierrors.IsAlreadyExists(err) && p.env.AwaitGone != nil {
+		p.env.AwaitGone(object.Name)
+		svc, err = send(ctx, services, object, r)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -214,6 +246,26 @@ func (p *Placement) send(ctx context.Context, r request) error {
 	}
 	p.stored[r.id] = svc
 	return nil
+}
+
+// inherits returns the Inherits of the Service that a request creates, or nil.
+func (p *Placement) inherits(r request) *int {
+	if _, ok := r.object.(*corev1.Service); !ok || r.remove || r.patch != nil {
+		return nil
+	}
+	return p.state.Service(r.id).Inherits
+}
+
+// withAddressesOf returns a copy of svc that requests the cluster IPs and node ports of old.
+func withAddressesOf(old, svc *corev1.Service) *corev1.Service {
+	svc = svc.DeepCopy()
+	svc.Spec.ClusterIP, svc.Spec.ClusterIPs = old.Spec.ClusterIP, old.Spec.ClusterIPs
+	if svc.Spec.Type != corev1.ServiceTypeClusterIP {
+		for i := range min(len(svc.Spec.Ports), len(old.Spec.Ports)) {
+			svc.Spec.Ports[i].NodePort = old.Spec.Ports[i].NodePort
+		}
+	}
+	return svc
 }
 
 type client[T any] interface {

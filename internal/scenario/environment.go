@@ -32,6 +32,8 @@ type Environment struct {
 	LoadBalancerAnnotations map[string]string
 	// AwaitIngress waits until a Provisioned Service has an address, and returns the Service.
 	AwaitIngress func(*corev1.Service) *corev1.Service
+	// AwaitGone waits until finalizers no longer hold a deleted Service.
+	AwaitGone func(name string)
 }
 
 // Family returns the IP family that the number 4 or 6 stands for.

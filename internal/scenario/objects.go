@@ -84,6 +84,12 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	}
 	if v.Affinity {
 		spec.SessionAffinity = corev1.ServiceAffinityClientIP
+		if v.AffinityTimeout != 0 {
+			spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: new(v.AffinityTimeout)}}
+		}
+	}
+	if v.Leftovers && !v.IsLoadBalancer() {
+		spec.ExternalName, spec.LoadBalancerIP = "leftover.example.com", "203.0.113.1"
 	}
 	spec.TrafficDistribution = optional(v.Distribution)
 	for _, number := range v.External {
@@ -107,7 +113,7 @@ func optional[T comparable](value T) *T {
 func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 	out := corev1.ServicePort{
 		Name: port.Name, Protocol: port.Protocol, AppProtocol: optional(port.AppProtocol),
-		Port:       cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*MaxPorts+index)),
+		Port:       cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*defaultPorts+index)),
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
 	}
 	if port.NodePort != 0 && p.env.FreeNodePort != nil {
@@ -115,6 +121,9 @@ func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 			p.nodePorts[port.NodePort] = p.env.FreeNodePort()
 		}
 		out.NodePort = p.nodePorts[port.NodePort]
+		if port.SameAsNodePort {
+			out.Port = out.NodePort
+		}
 	}
 	return out
 }
@@ -170,7 +179,14 @@ func (p *Placement) sourceRanges(source Source, family corev1.IPFamily) (ranges 
 			add(p.env.AddressOf(p.env.Client(FromOutside, node), family))
 		}
 	default:
-		return []netip.Prefix{unused}
+		var number uint8
+		if n, _ := fmt.Sscanf(string(source), unusedFormat, &number); n == 0 {
+			return []netip.Prefix{unused}
+		}
+		bytes := unused.Addr().AsSlice()
+		bytes[len(bytes)-1] = number
+		a, _ := netip.AddrFromSlice(bytes)
+		add(a)
 	}
 	return ranges
 }

@@ -60,6 +60,8 @@ func (s *State) validateServices() error {
 			return fmt.Errorf("service %d: families must be 4, 6, 46 or 64, or absent for kind %s", v.ID, ExternalName)
 		case len(v.Ports) > MaxPorts:
 			return fmt.Errorf("service %d: it has more than %d ports", v.ID, MaxPorts)
+		case slices.ContainsFunc(v.Ports[min(defaultPorts, len(v.Ports)):], func(p Port) bool { return p.Number == 0 }):
+			return fmt.Errorf("service %d: only the first %d ports may be without a number", v.ID, defaultPorts)
 		case !below(Externals, addresses...):
 			return fmt.Errorf("service %d: external addresses must be below %d", v.ID, Externals)
 		}

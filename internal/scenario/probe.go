@@ -28,6 +28,10 @@ type Probe struct {
 	Unconnected bool `json:"unconnected,omitempty"`
 	// Flow keeps one UDP socket open from state to state.
 	Flow bool `json:"flow,omitempty"`
+	// SamePort opens each TCP connection from the source port that the client last used for the same destination.
+	SamePort bool `json:"samePort,omitempty"`
+	// Brief sends a few requests: enough to show that the address works, but not how it chooses among backends.
+	Brief bool `json:"brief,omitempty"`
 }
 
 // From is a kind of client.
@@ -69,6 +73,9 @@ func (p Probe) String() string {
 		to += fmt.Sprintf(" on node %d", p.At)
 	case ToExternal, ToIngress:
 		to += fmt.Sprintf(" %d", p.At)
+	}
+	if p.SamePort {
+		from += ", always from the same source port,"
 	}
 	if p.Former {
 		to = "former " + to

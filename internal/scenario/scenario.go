@@ -7,6 +7,7 @@ package scenario
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,7 +19,9 @@ const (
 	Backends    = 6
 	Externals   = 4 // external addresses of each IP family
 	MaxServices = 3
-	MaxPorts    = 2
+	MaxPorts    = 4
+	// defaultPorts is the number of ports of a Service that may leave their number to the default.
+	defaultPorts = 2
 )
 
 // Backends listen on both of these ports, for TCP and UDP.
@@ -38,6 +41,10 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
+	// SlicesFirst deletes EndpointSlices before Services. Those of a Service that is replaced are then replaced too.
+	SlicesFirst bool `json:"slicesFirst,omitempty"`
+	// Epilogue marks a state that follows those which the scenario was planned for.
+	Epilogue bool `json:"epilogue,omitempty"`
 }
 
 // Kind says whether a Service has a cluster IP. The zero value means Virtual.
@@ -54,6 +61,10 @@ const (
 type Service struct {
 	ID   int  `json:"id"`
 	Kind Kind `json:"kind,omitempty"`
+	// Incarnation replaces the Service if it differs from the previous state: it is deleted, and created again at once.
+	Incarnation int `json:"incarnation,omitempty"`
+	// Inherits is the ID of a Service of the previous state, whose cluster IPs and node ports this one is created with.
+	Inherits *int `json:"inherits,omitempty"`
 	// Type applies to a Virtual Service, and defaults to ClusterIP.
 	Type corev1.ServiceType `json:"type,omitempty"`
 	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
@@ -70,7 +81,10 @@ type Service struct {
 	// InternalLocal and ExternalLocal set the traffic policies to Local.
 	InternalLocal bool `json:"internalLocal,omitempty"`
 	ExternalLocal bool `json:"externalLocal,omitempty"`
-	// Affinity sets sessionAffinity to ClientIP.
+	// Leftovers sets externalName and loadBalancerIP, which have no effect on the types ClusterIP and NodePort.
+	Leftovers bool `json:"leftovers,omitempty"`
+	// Affinity sets sessionAffinity to ClientIP. AffinityTimeout is in seconds, and must outlast the scenario.
+	AffinityTimeout int32  `json:"affinityTimeout,omitempty"`
 	Affinity        bool   `json:"affinity,omitempty"`
 	Distribution    string `json:"distribution,omitempty"`
 	PublishNotReady bool   `json:"publishNotReady,omitempty"`
@@ -99,6 +113,8 @@ type Port struct {
 	// NodePort requests a specific node port if it is not 0. Equal values stand for the same port.
 	NodePort    int    `json:"nodePort,omitempty"`
 	AppProtocol string `json:"appProtocol,omitempty"`
+	// SameAsNodePort uses the requested node port in place of Number.
+	SameAsNodePort bool `json:"sameAsNodePort,omitempty"`
 }
 
 // Selector names a group of backends.
@@ -148,6 +164,11 @@ const (
 	FirstNode     Source = "node-0"
 	FirstExternal Source = "external-0"
 )
+
+// Unused returns one of several different source ranges that have no client in them.
+func Unused(number int) Source { return Source(fmt.Sprintf(unusedFormat, number)) }
+
+const unusedFormat = "unused-%d"
 
 // Slice is a manually managed EndpointSlice. It keeps its ID from state to state, and may precede its Service.
 type Slice struct {

@@ -126,3 +126,26 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestTheOrderOfDeletion(t *testing.T) {
+	const slice = `"slices":[{"id":0,"service":0,"family":4}]`
+	verbs := func(next string) string {
+		var all []string
+		for _, c := range environment().Commands(0, mustParse(t, `{"states":[{"services":[{"id":0,"families":"4"}],`+slice+`},`+next+`]}`))[3:] {
+			all = append(all, strings.Join(strings.Fields(c)[1:3], " "))
+		}
+		return strings.Join(all, ", ")
+	}
+	for next, want := range map[string]string{
+		`{` + slice + `}`:      "delete service",
+		`{}`:                   "delete service, delete endpointslice",
+		`{"slicesFirst":true}`: "delete endpointslice, delete service",
+		`{"services":[{"id":0,"families":"4","incarnation":1}],` + slice + `}`:                    "delete service, create -f",
+		`{"services":[{"id":0,"families":"4","incarnation":1}],"slicesFirst":true,` + slice + `}`: "delete endpointslice, delete service, create -f, create -f",
+		`{"services":[{"id":1,"families":"4","inherits":0}],` + slice + `}`:                       "delete service, add the, create -f",
+	} {
+		if got := verbs(next); got != want {
+			t.Errorf("%s: %s, want %s", next, got, want)
+		}
+	}
+}

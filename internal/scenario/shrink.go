@@ -43,6 +43,11 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 		}
 		return edits, harmless, len(failures) > 0
 	}
+	if len(s.States) > 2 { // every other edit takes longer with more states
+		if _, _, ok := attempt([]edit{lastStates(1), lastStates(2), lastStates(3)}, false); !ok {
+			return s, failure
+		}
+	}
 	for pass, progress := 0, true; progress; pass++ {
 		edits := removals(s)
 		if progress = false; pass < 2 { // no longer, because a removal can undo a simplification
@@ -135,6 +140,10 @@ var simplifications = []edit{
 	}),
 }
 
+func lastStates(n int) edit {
+	return func(s Scenario) any { return Scenario{States: s.States[max(0, len(s.States)-n):]} }
+}
+
 func inEveryState(change func(*State)) edit {
 	return func(s Scenario) any {
 		s = Clone(s)
@@ -187,7 +196,7 @@ func paths(node any) (all []removal) {
 	switch node := node.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(node)) {
-			if key != "id" && key != "service" && key != "protocol" { // these identify, and have no ordinary value
+			if key != "id" && key != "service" && key != "protocol" && key != "epilogue" { // these identify, and have no ordinary value
 				add(key, node[key])
 			}
 		}
@@ -221,7 +230,7 @@ func tests(s Scenario) int {
 func changes(s Scenario) (n int) {
 	var previous map[string]bool
 	for i, state := range s.States {
-		state.Probes, state.Questions = nil, nil
+		state.Probes, state.Questions, state.Epilogue = nil, nil, false
 		values := map[string]bool{}
 		flatten("", tree(Scenario{States: []State{state}}), values)
 		if i > 0 {
@@ -282,12 +291,16 @@ func tree(s Scenario) (root map[string]any) {
 }
 
 // Focus returns the states up to the one with an index, without any test but one Probe or Question.
-// Earlier states keep it too, because the outcome can depend on earlier traffic.
+// Earlier states keep it too, because the outcome can depend on earlier traffic. For the same reason they keep
+// the probes that may have used its source port.
 func (s Scenario) Focus(index int, test any) Scenario {
 	s = Clone(Scenario{States: s.States[:index+1]})
+	focused, _ := test.(Probe)
 	for i := range s.States {
 		state := &s.States[i]
-		state.Probes = slices.Compact(slices.DeleteFunc(state.Probes, func(p Probe) bool { return p != test }))
+		state.Probes = slices.Compact(slices.DeleteFunc(state.Probes, func(p Probe) bool {
+			return p != test && !(i < index && p.SamePort && focused.SamePort && p.From == focused.From && p.Node == focused.Node)
+		}))
 		state.Questions = slices.Compact(slices.DeleteFunc(state.Questions, func(q Question) bool { return q != test }))
 	}
 	return s

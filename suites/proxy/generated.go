@@ -64,7 +64,58 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			scenarios, total := coverage.ConditionsWithHints(func(needs []spec.ID) bool { return st.supports(needs...) })
+			life := st.lifecycle()
+			for i := range scenarios {
+				scenarios[i] = life.Extend(scenarios[i], i, coverage.Delete)
+			}
 			st.runScenarios(ctx, scenarios, total, total-len(scenarios), "")
+		})
+
+	for _, c := range []struct {
+		requirement spec.ID
+		title       string
+		classes     []coverage.Class
+		epilogue    []coverage.Step
+	}{
+		{spec.ProxyEveryWay, "serves every entry of lists with one, two and many entries", coverage.Lists, nil},
+		{spec.ProxyExternalIPReachable, "serves each of one, two and many external IPs", coverage.ExternalIPLists, nil},
+		{spec.ProxyEveryWay, "routes traffic correctly with equal port numbers, other spellings and fields of other types", coverage.Oddities, []coverage.Step{coverage.Delete}},
+	} {
+		check.It(c.requirement, "generated: "+c.title, check.Timeout(generatedTimeout), func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			life := st.lifecycle()
+			st.runClasses(ctx, c.classes, func(s scenario.Scenario, i int) scenario.Scenario { return life.Extend(s, i, c.epilogue...) })
+		})
+	}
+
+	check.It(spec.ProxyServiceRecreated, "generated: serves a Service each time that it is deleted and created again at once, until it stays deleted",
+		check.Also(spec.ProxyServiceRemoved), check.Timeout(generatedTimeout),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			life := st.lifecycle()
+			st.runClasses(ctx, coverage.Recreations, func(s scenario.Scenario, i int) scenario.Scenario {
+				s = life.Extend(s, i, coverage.Replace, coverage.ReplaceInPlace, coverage.Replace, coverage.Delete)
+				for k := range s.States { // they are what this check is about
+					s.States[k].Epilogue = false
+				}
+				return s
+			})
+		})
+
+	check.It(spec.ProxyEndpointRemoved, "generated: keeps a reused source port with its Service while backends move to another", check.Timeout(generatedTimeout),
+		func(ctx context.Context, net *check.Network) {
+			scenarios := coverage.BackendsChangingHands()
+			newStage(net).runScenarios(ctx, scenarios, len(scenarios), 0, spec.ProxyEndpointRemoved)
+		})
+
+	check.It(spec.ProxyOtherTrafficUnaffected, "generated: leaves pods and other ports of the nodes reachable while Services come and go", check.Timeout(generatedTimeout),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			st.aboutBystanders = true
+			life := st.lifecycle()
+			st.runClasses(ctx, coverage.Intruders, func(s scenario.Scenario, i int) scenario.Scenario {
+				return life.Extend(coverage.WithSamePort(s), i, coverage.Delete)
+			})
 		})
 
 	for _, d := range coverage.DNSDimensions {
@@ -99,12 +150,18 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 	rows, err := group.Rows()
 	check.Must(err)
 	var scenarios []scenario.Scenario
-	reduced := 0
+	reduced, life := 0, st.lifecycle()
 	for i := range rows {
 		if !st.supports(rows[i].Needs()...) {
 			reduced++
 		}
 		if s, ok := rows[i].Scenario(func(needs []spec.ID) bool { return st.supports(needs...) }); ok {
+			if group.Dimension() == nil && st.supports(spec.ProxyAffinityTimeout) {
+				s = coverage.WithTimeout(s, i)
+			}
+			if st.aroundWrites == nil {
+				s = life.Extend(s, i, group.Epilogue(i, &rows[i])...)
+			}
 			scenarios = append(scenarios, s)
 		}
 	}
@@ -113,6 +170,18 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 		updated = d.Requirement
 	}
 	st.runScenarios(ctx, scenarios, len(rows), reduced, updated)
+}
+
+// runClasses tests the classes that are supported. finish completes the scenario of the one with an index.
+func (st *stage) runClasses(ctx context.Context, classes []coverage.Class, finish func(s scenario.Scenario, index int) scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	var scenarios []scenario.Scenario
+	for i := range classes {
+		if st.supports(classes[i].Needs...) {
+			scenarios = append(scenarios, finish(classes[i].Scenario(), i))
+		}
+	}
+	st.runScenarios(ctx, scenarios, len(classes), len(classes)-len(scenarios), "")
 }
 
 // runScenarios tests those of the planned scenarios that can run, and gives the check its verdict. updated is the
@@ -133,13 +202,17 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 		}
 	}
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
-	check.Record("scenarios", "%d of %d ran; %d probes held after the last change, and %d could not be sent", len(scenarios), planned, st.held, st.skipped)
+	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.held, st.later, st.skipped)
 	if len(missing) > 0 {
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
-	if len(findings) > 0 {
-		held := st.held > 0 // a diagnosis may send more probes
+	disturbed := st.others.findings(ctx)
+	if len(findings) > 0 { // which may also be what disturbed the bystanders
+		held := st.held > 0 && (len(disturbed) == 0 || !st.aboutBystanders) // a diagnosis may send more probes
+		st.others = nil
 		check.FailWith(held, st.diagnose(ctx, findings, updated)...)
+	} else if len(disturbed) > 0 {
+		check.FailWith(st.held > 0, disturbed...)
 	}
 	if st.held > 0 {
 		return

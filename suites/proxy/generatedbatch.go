@@ -33,6 +33,28 @@ type member struct {
 	failed []scenario.Probe
 }
 
+// goesOnTo reports whether the member has a state with an index. An epilogue presumes that all before it worked.
+func (m *member) goesOnTo(index int) bool {
+	return index < len(m.States) && !(m.States[index].Epilogue && len(m.failed) > 0)
+}
+
+// change says what the state with an index does to Service 0, unless that is an update or its first creation.
+func (m *member) change(index int) string {
+	if index == 0 {
+		return ""
+	}
+	was, is := m.States[index-1].Service(0), m.States[index].Service(0)
+	switch {
+	case was != nil && is == nil:
+		return "was deleted"
+	case was == nil && is != nil && m.States[0].Service(0) != nil:
+		return "was deleted earlier and created again"
+	case was != nil && was.Incarnation != is.Incarnation:
+		return "was deleted and created again at once"
+	}
+	return ""
+}
+
 // finding is a failed probe, in a scenario that ends with it and has no other.
 type finding struct {
 	scenario    scenario.Scenario
@@ -40,6 +62,8 @@ type finding struct {
 	table       string
 	control     bool
 }
+
+func (f *finding) inEpilogue() bool { return f.scenario.States[len(f.scenario.States)-1].Epilogue }
 
 func (st *stage) member(s scenario.Scenario, control bool) *member {
 	st.slots++
@@ -59,7 +83,7 @@ func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 		batch = append(batch, st.member(s, false))
 	}
 	batch = append(batch, st.member(coverage.Plain(false), true))
-	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 }) {
+	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 && !m.States[1].Epilogue }) {
 		batch = append(batch, st.member(coverage.Plain(true), true))
 	}
 	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation { return st.await(ctx, what, trials) })
@@ -96,13 +120,18 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
-		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return m.stopped || index >= len(m.States) })
+		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return m.stopped || !m.goesOnTo(index) })
 		if len(active) == 0 {
 			break
 		}
 		write := func() {
 			for _, m := range active {
-				m.stopped = !st.apply(ctx, m.placement, index, counts)
+				// Another client may take an address between its release and the request for it.
+				state := &m.States[index]
+				inherits := slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.Inherits != nil })
+				if m.stopped = !st.apply(ctx, m.placement, index, counts && !state.Epilogue && !inherits); m.stopped && counts {
+					st.skipped += len(state.Probes)
+				}
 			}
 		}
 		if st.aroundWrites != nil && !batch[0].control {
@@ -114,7 +143,10 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 		if index > 0 {
 			what = "the objects are updated"
 		}
-		// A UDP flow that starts before its Service is programmed is a different subject, so flows come second.
+		if index > 0 && slices.ContainsFunc(active, func(m *member) bool { return m.change(index) != "" }) {
+			what = "Services are updated, deleted or created again"
+		}
+		// Traffic that keeps its source port comes second, because nodes may remember an attempt from before the change.
 		for _, flows := range []bool{false, true} {
 			trials := st.trials(batch, active, index, flows, counts)
 			if len(trials) > 0 || !flows { // an observer may have to wait for a state that has no probes
@@ -123,6 +155,12 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 				}
 			}
 		}
+		if counts {
+			if index == 0 {
+				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
+			}
+			st.others.look(ctx, what)
+		}
 		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.
 		for _, m := range active {
 			if index == 0 && !m.control && len(m.failed) > 0 && len(m.previous) > 0 {
@@ -130,10 +168,14 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 			}
 		}
 	}
+	st.others.endBatch()
 	for _, m := range batch {
 		check.Must(m.placement.Remove(ctx))
 	}
 }
+
+// briefRequests is the number of requests of a brief probe.
+const briefRequests = 2
 
 // trial is a probe that is being sent.
 type trial struct {
@@ -165,7 +207,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
-			if m.stopped || p.Flow != flows || slices.Contains(m.failed, p) {
+			if m.stopped || (p.Flow || p.SamePort) != flows || slices.Contains(m.failed, p) {
 				continue
 			}
 			out, specified := st.cluster.Expect(m.Scenario, index, p)
@@ -174,7 +216,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 				continue
 			}
 			previous, answered := m.previous[p]
-			if !st.supports(out.Requirements()...) || p.From.External() && !st.hasClient(probe.From) || out.SameBackend && !answered {
+			if !st.canSend(p, &out) || out.SameBackend && !answered {
 				if counts {
 					st.skipped++
 				}
@@ -184,9 +226,22 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
 			want.Text, want.Shots = st.describe(&out, previous)
-			want.Silent = out.Backends == 0 && out.Health == 0
+			if p.Brief {
+				want.Shots = min(want.Shots, briefRequests)
+			}
+			if change := m.change(index); change != "" && p.Service == 0 {
+				want.Text += ", as the Service " + change
+			} else if change != "" {
+				want.Text += ", after another Service on that address or with those backends " + change
+			}
+			// A load balancer's client may have no route to a pod for a control. It was answered just before the deletion.
+			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
+			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
+				probe.SourcePort = st.sourcePort(&probe)
+			}
 			t.Case = check.Case{
-				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected, Want: want,
+				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
+				SourcePort: probe.SourcePort, Want: want,
 			}
 			trials = append(trials, t)
 		}
@@ -212,12 +267,17 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
 		t.previous[t.probe] = st.backendOf(&o.Outcomes[0])
+		if counts && t.SourcePort != 0 {
+			st.others.revisit(ctx, t, &o.Outcomes[0], st.env.Backends[t.previous[t.probe]])
+		}
 	}
 	switch {
 	case !counts || t.control:
 	case o.Outcomes == nil:
 		st.skipped++
-	case index == len(t.States)-1:
+	case t.States[index].Epilogue:
+		st.later++
+	case index == len(t.States)-1 || t.States[index+1].Epilogue:
 		st.held++
 	}
 }

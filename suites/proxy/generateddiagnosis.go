@@ -37,6 +37,10 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			all[0].requirement = st.plain
 		}
 	}
+	// What fails before any deletion or repetition is likely to be the cause of what fails after one.
+	if slices.ContainsFunc(all, func(f finding) bool { return !f.inEpilogue() && !knownDeviation(lastProbe(f.scenario), f.requirement) }) {
+		all = slices.DeleteFunc(all, func(f finding) bool { return f.inEpilogue() })
+	}
 	if st.env.AwaitIngress != nil {
 		each = 0 // each attempt would provision a load balancer
 	}
@@ -75,9 +79,13 @@ func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
 }
 
-// detour is 1 for a failure on an external IP. Another failure of the same requirement says more about the cause.
+// detour is above 0 for a failure on an optional kind of address. Another failure of the same requirement says more
+// about the cause.
 func (f *finding) detour() int {
-	if lastProbe(f.scenario).To == scenario.ToExternal {
+	switch to := lastProbe(f.scenario).To; {
+	case to == scenario.ToExternal:
+		return 2
+	case to != scenario.ToClusterIP && oracle.AboutLifecycle(f.requirement):
 		return 1
 	}
 	return 0
@@ -115,6 +123,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 			var result *finding
 			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) {
 				switch g := &m.findings[0]; {
+				case oracle.AboutLifecycle(f.requirement) && g.requirement != f.requirement && len(m.States) > 1: // another failure
 				case g.weight() == f.weight():
 					result = g
 				case g.weight() > f.weight():

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"slices"
 	"time"
@@ -30,11 +31,18 @@ type stage struct {
 	withoutZones bool
 	// aroundWrites, if set, is called with a function that writes the last state of a batch.
 	aroundWrites func(write func())
+	// aboutBystanders adds the bystanders that are too costly to watch in every check.
+	aboutBystanders bool
 
-	supported map[spec.ID]bool
-	slots     int // used so far
-	// held counts the probes of final states that passed, and skipped those that could not be sent.
-	held, skipped int
+	others *bystanders
+	// sourcePorts are those of probes with SamePort, by client and destination. They are consecutive.
+	sourcePorts     map[candidate.Probe]int
+	firstSourcePort int
+	supported       map[spec.ID]bool
+	slots           int // used so far
+	// held counts the probes that passed in the last planned state, later those that passed in an epilogue, and skipped
+	// those that could not be sent.
+	held, later, skipped int
 }
 
 func newStage(net *check.Network) *stage {
@@ -78,8 +86,46 @@ func (st *stage) supports(ids ...spec.ID) bool {
 }
 
 // hasClient reports whether the environment has an external client.
-func (st *stage) hasClient(c candidate.Client) bool {
-	return len(st.env.Externals) > 0 && (st.net.Has(spec.RoutedClient) || c.Address == 0 && (c.Balanced || st.net.Has(spec.ExternalClient)))
+func (st *stage) hasClient(from scenario.From) bool {
+	return len(st.env.Externals) > 0 && (st.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && st.net.Has(spec.ExternalClient))
+}
+
+// canSend reports whether a probe with an outcome can be tested.
+func (st *stage) canSend(p scenario.Probe, out *oracle.Outcome) bool {
+	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !st.net.Has(spec.RoutedClient) {
+		return false
+	}
+	return st.supports(out.Requirements()...) && (!p.From.External() || st.hasClient(p.From))
+}
+
+// lifecycle returns what adds an epilogue to a scenario. In a cluster in use, no Service requests a released address.
+func (st *stage) lifecycle() *coverage.Lifecycle {
+	st.describeCluster()
+	return &coverage.Lifecycle{Cluster: &st.cluster, Inherit: !st.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {
+		return st.canSend(p, out) && (p.From != scenario.FromHost || st.net.Declared(spec.HostAccess) == "served")
+	}}
+}
+
+func (st *stage) describeCluster() {
+	st.cluster = oracle.Cluster{NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
+	for i, node := range st.env.Nodes {
+		st.cluster.Zones[i] = node.Zone
+	}
+}
+
+// Fixed source ports lie below firstChosenPort. They start at random, because client pods outlive the check.
+const firstGeneratedPort, generatedPorts = 15000, 10000
+
+// sourcePort returns the same port for the same client and destination, and different ports otherwise.
+func (st *stage) sourcePort(p *candidate.Probe) int {
+	if st.sourcePorts == nil {
+		st.sourcePorts, st.firstSourcePort = map[candidate.Probe]int{}, st.net.Rand().IntN(generatedPorts)
+	}
+	key := candidate.Probe{From: p.From, To: p.To}
+	if st.sourcePorts[key] == 0 {
+		st.sourcePorts[key] = firstGeneratedPort + (st.firstSourcePort+len(st.sourcePorts))%generatedPorts
+	}
+	return st.sourcePorts[key]
 }
 
 // width is the number of scenarios that run side by side.
@@ -93,10 +139,16 @@ func (st *stage) width() int {
 // start prepares for scenarios with probes.
 func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
-	st.cluster = oracle.Cluster{NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
+	st.describeCluster()
 	st.startBackends(ctx, scenarios)
 	for i, node := range st.env.Nodes {
-		st.cluster.Zones[i], st.env.ClientPods[i] = node.Zone, st.net.ClientPod(ctx, node.Name)
+		st.env.ClientPods[i] = st.net.ClientPod(ctx, node.Name)
+	}
+	st.watch(ctx)
+	st.env.AwaitGone = func(name string) {
+		for waited := time.Duration(0); st.net.Get(ctx, name).Code != http.StatusNotFound && waited < st.net.Patiently(st.bound); waited += time.Second {
+			st.net.Pass(ctx, time.Second)
+		}
 	}
 	type source struct {
 		client candidate.Client

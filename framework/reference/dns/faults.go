@@ -81,6 +81,17 @@ var wrongs = []wrong{
 		spec.ProxyDNSExternalNameNoSubdomains), func(b *book) {
 		nothingBelowAlias.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return aliasOfExternalName.In(z.book).Do(z, q) })
 	}},
+	{rulebook.Fault("dns-namespace-resolves", "The name of a namespace resolves to the cluster IPs of its Services.", spec.ProxyDNSParentsEmpty), func(b *book) {
+		nothingAtNamespace.In(b).Replace(func(z *Zone, q *query) (all []candidate.Record, exists bool) {
+			for _, q.svc = range z.services {
+				if q.name == q.svc.Namespace+".svc" {
+					records, _ := clusterIPsOfService.In(z.book).Do(z, q)
+					all = append(all, records...)
+				}
+			}
+			return all, len(all) > 0
+		})
+	}},
 	{rulebook.Fault("dns-alias-with-selector-hidden", "An ExternalName Service with a selector has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
 		aliasOfExternalName.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))

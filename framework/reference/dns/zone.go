@@ -89,6 +89,9 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 	}
 	labels := strings.Split(name, ".")
 	n := len(labels) - 3
+	if n == -1 && labels[1] == "svc" {
+		return nothingAtNamespace.In(z.book).Do(z, &query{name: name, recordType: t})
+	}
 	if n < 0 || labels[n+2] != "svc" {
 		return nil, false
 	}
@@ -128,6 +131,9 @@ var nameCompared = rulebook.Rule(registry, "dns-name-compared", strings.ToLower,
 
 // An alias is a name alone.
 var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalNameNoSubdomains)
+
+// The name of a namespace has no records.
+var nothingAtNamespace = rulebook.Rule(registry, "dns-nothing-at-namespace", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSParentsEmpty)
 
 // The name of a Service is name.namespace.svc in the domain of the cluster, whatever character it begins with.
 var serviceFound = rulebook.Rule(registry, "dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {

@@ -78,6 +78,9 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 		if takenForNode.In(c.book).Do(c) {
 			return Decision{Answer: Forward, To: netip.AddrPortFrom(c.Address(p.To.Addr()), p.To.Port()), On: c.Name, Source: p.Source.Addr(), Kind: ClusterIP}
 		}
+		if !othersPassed.In(c.book).Do(c) {
+			return Decision{Answer: Refuse}
+		}
 		return Decision{Answer: c.unclaimed()}
 	}
 	for i := range admits.In(c.book) {
@@ -110,6 +113,9 @@ func (p *servicePort) flow() string { return string(p.service.UID) + p.port.Name
 func (c *connection) realServerWins() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }
+
+// Services have no effect on packets that are for none of them.
+var othersPassed = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
 
 // What was programmed stays in effect when the proxy stops.
 var inEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {

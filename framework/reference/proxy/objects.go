@@ -117,7 +117,7 @@ var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, 
 		}
 		healthPort.In(o.book).Do(o, s)
 	}
-}, spec.ProxyServiceAdded, spec.ProxyServiceRemoved, spec.ProxyAddressWithdrawn, spec.ProxySliceRelabeled, spec.ProxyFinalizerKeepsTraffic, spec.ProxyManyServices, spec.ProxyVIPForEveryType,
+}, spec.ProxyServiceAdded, spec.ProxyServiceRemoved, spec.ProxyServiceRecreated, spec.ProxyAddressWithdrawn, spec.ProxySliceRelabeled, spec.ProxyFinalizerKeepsTraffic, spec.ProxyManyServices, spec.ProxyVIPForEveryType,
 	spec.ProxyDualStackTransition)
 
 // A slice with the headless label is not looked at.

@@ -24,6 +24,8 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 	switch {
 	case minimal && hinted && slices.Contains(local, broken):
 		return spec.ProxyTrafficDistributionLocalFirst
+	case minimal && v.AffinityTimeout != 0 && broken == spec.ProxyAffinityClientIP:
+		return spec.ProxyAffinityTimeout
 	case !slices.Contains([]spec.ID{reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected}, broken):
 		return broken
 	case !minimal && p.To == scenario.ToHealth:
@@ -79,14 +81,22 @@ func anyWay(p scenario.Probe) spec.ID {
 
 // OutsideCore returns the requirement to report for a probe, given that external IPs are optional.
 // On one of those, a core MUST becomes the MUST of that feature. A core SHOULD has no counterpart, and becomes "".
+// Likewise, a recreated Service or an heir to its addresses costs a core requirement only if it fails on its cluster IP.
 func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 	switch {
+	case p.To != scenario.ToClusterIP && !p.Former && AboutLifecycle(broken):
+		return anyWay(p)
 	case p.To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
 		return broken
 	case isMust(broken):
 		return spec.ProxyExternalIPReachable
 	}
 	return ""
+}
+
+// AboutLifecycle reports whether a requirement is about deletion or recreation.
+func AboutLifecycle(id spec.ID) bool {
+	return id == spec.ProxyServiceRemoved || id == spec.ProxyServiceRecreated
 }
 
 func hasHints(l scenario.Slice) bool {

@@ -90,26 +90,61 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 			out.Premise = spec.ProxySliceRelabeled
 		}
 	}
+	if step := lifecycle(s.States[:index+1], p); step != "" {
+		out.restOn(step)
+	}
 	if !ok || !slices.Contains(previous.Probes, p) {
 		return out, ok
 	}
 	before, known := c.Against(previous, previous, p)
 	v := state.Service(p.Service)
 	unchanged := known && before.Backends != 0 && reflect.DeepEqual(v, previous.Service(p.Service))
+	returning := index > 1 && out.Backends != before.Backends // the client may have been pinned to a backend that comes back
 	switch {
-	case unchanged && before.Affinity && before.Backends&^out.Backends == 0 && before.Port == out.Port && !v.InternalLocal && !v.ExternalLocal && v.Distribution == "":
+	case unchanged && before.Affinity && !returning && before.Backends&^out.Backends == 0 && before.Port == out.Port && !v.InternalLocal && !v.ExternalLocal && v.Distribution == "":
 		out.SameBackend = true
 		if out.Backends != before.Backends {
 			out.spread = spec.ProxyAffinityBackendAdded
 		}
 	case !p.Flow:
 	case unchanged && c.UDPFlows == "follow" && out.removedAll(before.Backends):
-		out.Premise = cmp.Or(out.Premise, spec.ProxyUDPFlowFollowsEndpoints)
+		out.restOn(spec.ProxyUDPFlowFollowsEndpoints)
 	default:
 		return out, false
 	}
 	return out, true
 }
+
+// restOn makes the requirement behind a change the premise, unless the outcome already rests on less than a MUST.
+func (o *Outcome) restOn(id spec.ID) {
+	if o.Premise == "" || isMust(o.Premise) {
+		o.Premise, o.needs = id, cmp.Or(o.needs, o.Premise)
+	}
+}
+
+// lifecycle returns the requirement behind the last change, if that deleted or recreated a Service that concerns the probe.
+func lifecycle(states []scenario.State, p scenario.Probe) spec.ID {
+	state, previous := &states[len(states)-1], &states[len(states)-2]
+	was, is := previous.Service(p.Service), state.Service(p.Service)
+	existed := slices.ContainsFunc(states[:len(states)-1], func(s scenario.State) bool { return s.Service(p.Service) != nil })
+	switch {
+	case is == nil, p.Flow:
+		return ""
+	case was == nil && existed, was != nil && was.Incarnation != is.Incarnation:
+		if is.Provisioned {
+			return ""
+		}
+		return spec.ProxyServiceRecreated
+	case was == nil && is.Inherits != nil && previous.Service(*is.Inherits) != nil:
+		return spec.ProxyServiceRemoved
+	}
+	if a, ok := addressOf(was, p); ok && len(state.Services) < len(previous.Services) && a.sharedIn(previous, was) {
+		return sharing[p.To]
+	}
+	return ""
+}
+
+var sharing = map[scenario.To]spec.ID{scenario.ToExternal: spec.ProxyExternalIPShared, scenario.ToIngress: spec.ProxyLoadBalancerAddressShared}
 
 func (o *Outcome) removedAll(backends Set) bool {
 	for b, why := range o.excluded {
@@ -138,7 +173,7 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 		return out, false
 	}
 	if len(state.Services) > 1 && a.sharedIn(state, v) {
-		out.Premise = cmp.Or(out.Premise, map[scenario.To]spec.ID{scenario.ToExternal: spec.ProxyExternalIPShared, scenario.ToIngress: spec.ProxyLoadBalancerAddressShared}[p.To])
+		out.Premise = cmp.Or(out.Premise, sharing[p.To])
 	}
 	return out, !p.Flow || out.Backends != 0
 }
@@ -247,6 +282,8 @@ func (a *address) sharedIn(state *scenario.State, v *scenario.Service) bool {
 // blocked returns the requirement that keeps the probe from reaching any endpoint of v, or "".
 func (a *address) blocked(v *scenario.Service, claimed bool, p scenario.Probe) spec.ID {
 	switch {
+	case v == nil && p.From == scenario.FromBalancer:
+		return spec.ProxyLoadBalancerCleanupDeletion
 	case v == nil:
 		return spec.ProxyServiceRemoved
 	case v.Kind == scenario.ExternalName:

@@ -64,6 +64,12 @@ func TestOutcomes(t *testing.T) {
 		"former address":             {state(balanced, two, toIngress) + "," + state("", two, toIngress+`,"former":true`), []int{0}, spec.ProxyAddressWithdrawn},
 		"flow with a replaced pod":   {state("", ready(0, ""), fromPod+`,"flow":true`) + "," + state("", ready(1, ""), fromPod+`,"flow":true`), []int{0}, spec.ProxyUDPFlowFollowsEndpoints},
 		"flow after a policy change": {state("", two, fromPod+`,"flow":true`) + "," + state(`,"internalLocal":true`, two, fromPod+`,"flow":true`), nil, ""},
+		"deleted":                    {state("", two, fromPod) + `,{"probes":[{"family":6,"former":true,` + fromPod + `}]}`, []int{0}, spec.ProxyServiceRemoved},
+		"created again":              {state("", two, fromPod) + ",{}," + state("", two, fromPod), []int{-1}, spec.ProxyServiceRecreated},
+		"replaced at once":           {state("", two, fromPod) + "," + state(`,"incarnation":1`, two, fromPod), []int{-1}, spec.ProxyServiceRecreated},
+		"created late":               {"{}," + state("", two, fromPod), []int{-1}, spec.ProxyUDPForwarded},
+		"inherited address":          {`{"services":[{"id":1,"families":"46"}]},` + state(`,"inherits":1`, two, fromPod), []int{2}, spec.ProxyServiceRemoved},
+		"brief":                      {state("", two, fromPod+`,"brief":true`), []int{0, 0}, ""},
 		"affinity with a new pod": {
 			state(`,"affinity":true`, two, fromPod) + "," + state(`,"affinity":true`, two+","+ready(2, ""), fromPod), []int{1, 1}, spec.ProxyAffinityBackendAdded,
 		},

@@ -286,7 +286,7 @@ func (r *route) finish(local bool) {
 	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP
 	}
-	r.Each = r.Each && several && !r.service.Affinity && !p.Flow
+	r.Each = r.Each && several && !r.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
 	switch {
 	case p.From == scenario.FromPod && p.To == scenario.ToClusterIP:
 		r.KeepsSource, r.source = true, spec.ProxyClientAddressKept

@@ -1,0 +1,199 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/scenario"
+)
+
+// lossBudget is the number of requests to bystanders that one check may lose. A lost request is sent again at once,
+// so only a single, passing loss stays within it.
+const lossBudget = 1
+
+// bystander is traffic that no scenario concerns. It worked once, and must keep working.
+type bystander struct {
+	what  string
+	probe candidate.Probe
+	pod   candidate.PodName // which answers
+}
+
+// bystanders watches them while scenarios run. The methods of a nil value do nothing.
+type bystanders struct {
+	net *check.Network
+	// lasting are watched until the check ends, and ofBatch until the batch does.
+	lasting, ofBatch []bystander
+	// revisits enables revisit.
+	revisits bool
+	sent     int
+	lost     []string
+}
+
+// working returns those that answer now.
+func (b *bystanders) working(ctx context.Context, candidates []bystander) (all []bystander) {
+	ginkgo.GinkgoHelper()
+	for i, o := range b.send(ctx, candidates) {
+		if candidates[i].answered(&o[0]) {
+			all = append(all, candidates[i])
+		}
+	}
+	return all
+}
+
+func (b *bystanders) send(ctx context.Context, all []bystander) [][]candidate.Outcome {
+	ginkgo.GinkgoHelper()
+	if len(all) == 0 {
+		return nil
+	}
+	probes := make([]candidate.Probe, len(all))
+	for i := range all {
+		probes[i] = all[i].probe
+	}
+	return b.net.Send(ctx, probes...)
+}
+
+func (by *bystander) answered(o *candidate.Outcome) bool {
+	return o.Result == candidate.Answered && o.Pod == by.pod
+}
+
+// watchPods adds direct connections from a client to a port of some pods, in each IP family of the cluster.
+func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.Client, port int, pods ...candidate.Pod) {
+	ginkgo.GinkgoHelper()
+	if b == nil {
+		return
+	}
+	var all []bystander
+	for _, pod := range pods {
+		for _, family := range []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol} {
+			if a := check.AddressOf(pod.Addresses, family); a.IsValid() && b.net.CIDROf(family).IsValid() {
+				all = append(all, bystander{what, candidate.Probe{From: from, To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP}, pod.PodName})
+			}
+		}
+	}
+	b.lasting = append(b.lasting, b.working(ctx, all)...)
+}
+
+// watchService adds new connections to a Service that does not change, and one that stays open, from each node.
+func (b *bystanders) watchService(ctx context.Context, m *member) {
+	ginkgo.GinkgoHelper()
+	if b == nil || m.stopped {
+		return
+	}
+	var all []bystander
+	for _, p := range m.States[0].Probes {
+		if probe, ok := m.placement.Probe(p); ok {
+			pod := m.placement.Backend(0, m.previous[p]).PodName
+			all = append(all, bystander{"a new connection to an unchanged Service", probe, pod})
+			probe.Connection = fmt.Sprintf("bystander of %s", m.placement.DNSName(0))
+			all = append(all, bystander{"an established connection to an unchanged Service", probe, pod})
+		}
+	}
+	b.ofBatch = b.working(ctx, all)
+}
+
+// look sends a request to each bystander.
+func (b *bystanders) look(ctx context.Context, after string) {
+	ginkgo.GinkgoHelper()
+	if b != nil {
+		b.count(ctx, after, slices.Concat(b.lasting, b.ofBatch))
+	}
+}
+
+// revisit connects to a backend directly, from the source port that has just reached it through a Service.
+func (b *bystanders) revisit(ctx context.Context, t *trial, o *candidate.Outcome, pod candidate.Pod) {
+	ginkgo.GinkgoHelper()
+	if b == nil || !b.revisits || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
+		return
+	}
+	to := netip.AddrPortFrom(pod.Addresses[slices.IndexFunc(pod.Addresses, func(a netip.Addr) bool { return a.Is4() == t.To.Addr().Is4() })], uint16(o.PodPort))
+	what := fmt.Sprintf("a direct connection from the source port of an earlier one to the %s", t.probe.To)
+	for _, direct := range b.working(ctx, []bystander{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
+		direct.probe.SourcePort = t.SourcePort
+		b.count(ctx, "a client connects through a Service", []bystander{direct})
+	}
+}
+
+func (b *bystanders) count(ctx context.Context, after string, all []bystander) {
+	ginkgo.GinkgoHelper()
+	for i := range all {
+		all[i].probe.Timeout = check.LossTimeout
+	}
+	for len(all) > 0 && len(b.lost) <= lossBudget {
+		var again []bystander
+		for i, outcomes := range b.send(ctx, all) {
+			if by, o := all[i], &outcomes[0]; !by.answered(o) {
+				b.lost = append(b.lost, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.what, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
+				again = append(again, by)
+			}
+		}
+		b.sent, all = b.sent+len(all), again
+	}
+}
+
+// endBatch forgets the bystanders that are deleted with a batch.
+func (b *bystanders) endBatch() {
+	if b != nil {
+		b.ofBatch = nil
+	}
+}
+
+// findings records the count, and returns a finding if it is over the budget.
+func (b *bystanders) findings(ctx context.Context) []check.Finding {
+	ginkgo.GinkgoHelper()
+	if b == nil {
+		return nil
+	}
+	check.Record("bystanders", "%d of %d requests were lost; the budget is %d", len(b.lost), b.sent, lossBudget)
+	if len(b.lost) <= lossBudget {
+		return nil
+	}
+	b.net.PodsLive(ctx)
+	return []check.Finding{{
+		Requirement: spec.ProxyOtherTrafficUnaffected,
+		Message:     fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lost), b.sent, lossBudget, strings.Join(b.lost, "\n")),
+	}}
+}
+
+// watch starts to watch the bystanders that every scenario has, and those of a stage that is about them.
+func (st *stage) watch(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	if st.aroundWrites != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
+		return
+	}
+	st.others = &bystanders{net: st.net, revisits: st.aboutBystanders}
+	st.others.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
+	if !st.aboutBystanders {
+		return
+	}
+	program, port := hostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)
+	program.Addresses = st.env.Nodes[0].Addresses
+	clients := []candidate.Client{st.env.ClientPods[0], st.env.ClientPods[1], check.Host(st.env.Nodes[1].Name)}
+	if st.net.Has(spec.RoutedClient) {
+		clients = append(clients, check.Outside(st.env.Nodes[0].Name))
+	}
+	for _, from := range clients {
+		st.others.watchPods(ctx, "a connection to another port of a node", from, port, program)
+	}
+}
+
+var _ = ginkgo.Describe("the DNS names above a Service's", func() {
+	check.It(spec.ProxyDNSParentsEmpty, "returns no address for the name of a namespace that has Services",
+		func(ctx context.Context, net *check.Network) {
+			svc := exposeSelectorless(ctx, net, "app")
+			net.ExpectRecords(ctx, "the Service is created", named(net, svc))
+			var above []check.Lookup
+			for _, t := range []candidate.RecordType{candidate.A, candidate.AAAA} {
+				above = append(above, check.Ask(t, svc.Namespace+".svc", check.NoRecords()), check.Ask(t, "svc", check.NoRecords()))
+			}
+			net.ExpectRecords(ctx, "the Service exists", above...)
+		})
+})
