@@ -275,7 +275,7 @@ func (r *Report) judge(catalogue *spec.Catalogue) {
 			}
 			v.Checks++
 			on := c.VerdictOn(id)
-			if r.Revision >= scoped && passed[id] && c.onlyPathsLost(catalogue, id) {
+			if r.Revision >= scoped && passed[id] && c.OnlyPathsLost(catalogue, id) {
 				on = check.NotJudged
 			}
 			if on == check.NotJudged {

@@ -246,9 +246,9 @@ func (d *reds) blockers(x *CheckVerdict, id spec.ID, on check.Verdict) []spec.ID
 	return slices.Compact(by)
 }
 
-// onlyPathsLost reports whether all that blocks a requirement in a check belongs to other, optional features. The check
+// OnlyPathsLost reports whether all that blocks a requirement in a check belongs to other, optional features. The check
 // then says nothing about the requirement, and takes nothing from what other checks have shown.
-func (c *CheckVerdict) onlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
+func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
 	own := catalogue.Get(id)
 	return own != nil && len(c.BlockedBy[id]) > 0 && !slices.ContainsFunc(c.BlockedBy[id], func(root spec.ID) bool {
 		q := catalogue.Get(root)

@@ -286,6 +286,17 @@ func Run(ctx context.Context, o Options) error {
 	}
 }
 
+// Repeat runs the named checks in worker processes, after Run has returned. It needs a binary that is a worker (Work).
+func Repeat(ctx context.Context, o Options, names []string) error {
+	open := &gate{sink: o.Sink}
+	defer open.close()
+	o.Sink, o.Parallel, o.round = open.pass, min(o.Parallel, len(names)), repeatRound
+	return runParallel(ctx, o, names)
+}
+
+// repeatRound keeps the namespaces of Repeat apart from those of the rounds before it.
+const repeatRound = 99
+
 // runSupervised is runAll that continues after a crash, if there is a Supervisor.
 func runSupervised(ctx context.Context, o Options) error {
 	if o.Supervisor == nil {

@@ -65,6 +65,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o.KnownDeviations = run.Expectations.Known(&run.Candidate, run.Started)
 	stopMonitors := e.monitor(running, t.Monitors)
 	err := runner.Run(running, o)
+	if err == nil && running.Err() == nil && !p.InProcess {
+		err = e.retestBlocked(running, run, o)
+	}
 	stopMonitors()
 	e.progress.Stop()
 

@@ -120,8 +120,11 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			s := exposeFull(ctx, net, "app", netip.Addr{}, withoutSelector(), stickyTime(1))
 			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
 			destinations := net.WithinClaims(connections(arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(pods...)))...)
-			net.Expect(ctx, "the Service is created", destinations...)
-			for _, c := range destinations {
+			outcomes := net.Expect(ctx, "the Service is created", destinations...)
+			for i, c := range destinations {
+				if outcomes[i] == nil { // its path is broken
+					continue
+				}
 				v := visitors{net: net, paths: fromEach(crowd(net.Node(0))[scouts:], c.To, corev1.ProtocolTCP)}
 				v.lose(ctx, 2*time.Second, time.Second)
 			}
