@@ -108,6 +108,12 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 		target, err := f.chosen().provision(ctx, f, p)
 		if err == nil {
 			fmt.Fprintf(out, "observing with %d checks\n", p.Checks)
+			done := 0
+			p.OnVerdict = func(*report.CheckVerdict) {
+				if done++; done%10 == 0 {
+					fmt.Fprintf(out, "%d/%d checks\n", done, p.Checks)
+				}
+			}
 		}
 		p.Out = io.Discard
 		return target, err

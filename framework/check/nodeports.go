@@ -22,20 +22,20 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	own := cp.ownNodePorts()
 	var free, tried []int32
 	var refusal Response
-	if !claimed(spec.FeatureDryRun) { // the stored Services then tell which ports are free
-		used := cp.NodePortsInUse(ctx)
-		if free = slices.DeleteFunc(slices.Clone(own), func(port int32) bool { return used[port] }); len(free) < n {
-			Abort("only %d of the node ports that this check may request are free, but it needs %d", len(free), n)
-		}
-		return free[:n]
+	var options []RequestOption
+	if claimed(spec.FeatureDryRun) {
+		options = append(options, DryRun())
 	}
+	// Only a request tells whether a port is free: one that the server has leaked belongs to no Service.
 	for _, port := range own {
 		if len(free) == n {
 			break
 		}
 		probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
-		if a := cp.Create(ctx, probe, DryRun()); a.Accepted() {
-			free = append(free, port)
+		if a := cp.Create(ctx, probe, options...); a.Accepted() {
+			if free = append(free, port); len(options) == 0 {
+				cp.Delete(ctx, probe.Name)
+			}
 		} else {
 			tried, refusal = append(tried, port), a
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Response is what the API server says to one request.
@@ -94,7 +97,20 @@ func (cp *ControlPlane) Create(ctx context.Context, svc *corev1.Service, options
 // Update replaces the Service (PUT).
 func (cp *ControlPlane) Update(ctx context.Context, svc *corev1.Service, options ...RequestOption) Response {
 	ginkgo.GinkgoHelper()
-	return cp.Do(ctx, http.MethodPut, cp.servicePath(svc)+"/"+svc.Name, "application/json", encode(svc), options...)
+	path := cp.servicePath(svc) + "/" + svc.Name
+	a := cp.Do(ctx, http.MethodPut, path, "application/json", encode(svc), options...)
+	if svc.ResourceVersion != "" || current == nil || slices.Contains(current.declared.Requirements, spec.APIUnconditionalUpdate) {
+		return a
+	}
+	// Whether an update needs no resourceVersion is a requirement of its own.
+	if required, _ := BeInvalid("metadata.resourceVersion").Match(a); required {
+		if stored := cp.Do(ctx, http.MethodGet, path, "", nil).Service; stored != nil {
+			svc = svc.DeepCopy()
+			svc.ResourceVersion = stored.ResourceVersion
+			a = cp.Do(ctx, http.MethodPut, path, "application/json", encode(svc), options...)
+		}
+	}
+	return a
 }
 
 // UpdateStatus replaces the status of the Service (PUT on the status subresource).

@@ -244,6 +244,11 @@ func (p *Placement) send(ctx context.Context, r request) error {
 	if v := p.state.Service(r.id); v.IsLoadBalancer() && v.Provisioned && p.env.AwaitIngress != nil {
 		svc = p.env.AwaitIngress(svc)
 	}
+	// Probes name a port by its index, and a server need not keep the order.
+	sent := func(port corev1.ServicePort) int {
+		return slices.IndexFunc(object.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })
+	}
+	slices.SortStableFunc(svc.Spec.Ports, func(a, b corev1.ServicePort) int { return sent(a) - sent(b) })
 	p.stored[r.id] = svc
 	return nil
 }

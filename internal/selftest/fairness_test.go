@@ -27,3 +27,11 @@ func TestUnfairBlameFailsTheSelfTest(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryExceptionNamesAFaultOrAFeature(t *testing.T) {
+	for name := range reachesCore {
+		if _, err := fault.Parse(name); err != nil && !spec.IsOptional(name) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -61,6 +61,7 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 	for _, name := range checks[:min(shown, len(checks))] {
 		fmt.Fprintf(&b, "| %s | %d |\n", strings.ReplaceAll(spec.TitledCheck(name), "|", "\\|"), forOthers[name])
 	}
+	writeExceptions(&b)
 	c.writeDeclared(&b)
 	b.WriteString("\n## Public bugs\n\nCatching a fault does not show that a similar real bug is caught. docs/public-bugs.md classifies public bug reports by how well the checks cover them.\n")
 	return b.String()

@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a node port on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosenPort(ctx, cp)
-			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`, check.DryRun())).To(check.BeAccepted())
+			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 

@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes existing Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			full := exhaust(ctx, cp)
-			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"type":"NodePort"}}`, `{"spec":{"type":"ClusterIP"}}`} {
+			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"type":"NodePort"}}`, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`} {
 				a := cp.MergePatch(ctx, full[0].Name, body)
 				Expect(a).To(check.BeAccepted())
 				Expect(a.Service.Spec.ClusterIP).To(Equal(full[0].Spec.ClusterIP))

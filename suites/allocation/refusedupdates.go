@@ -41,24 +41,25 @@ type refusing struct {
 	fields   string // further ones of the spec
 	taken    bool   // the second port names a node port that another Service has
 	send     func(ctx context.Context, cp *check.ControlPlane, name, metadata, fields string) check.Response
-	stays    bool // it is accepted, and changes nothing
+	feature  string // optional, and needed
+	stays    bool   // it is accepted, and changes nothing
 }
 
 // ways are those of a server that refuses before, while or after it allocates.
 var ways = []refusing{
 	{what: "a merge patch that requests a node port in use", taken: true, send: byMergePatch},
-	{what: "a merge patch with an invalid field", fields: `"sessionAffinity":"Never",`, send: byMergePatch},
+	{what: "a merge patch with an invalid field", fields: `"internalTrafficPolicy":"Never",`, send: byMergePatch},
 	{what: "a merge patch with a stale resourceVersion", metadata: `"resourceVersion":"1"`, send: byMergePatch},
 	{what: "a merge patch with a mismatched uid", metadata: `"uid":"8c1b7e52-0000-4000-8000-000000000000"`, send: byMergePatch},
 	{what: "a PUT with a stale resourceVersion", metadata: `"resourceVersion":"1"`, send: byReplacement},
-	{what: "a PUT with an invalid field", fields: `"sessionAffinity":"Never",`, send: byReplacement},
+	{what: "a PUT with an invalid field", fields: `"internalTrafficPolicy":"Never",`, send: byReplacement},
 	{what: "a PUT that requests a node port in use", taken: true, send: byReplacement},
-	{what: "a server-side apply that conflicts with another field manager", send: byApply},
-	{what: "a forced server-side apply with an invalid field", fields: `"sessionAffinity":"Never",`, send: byForce},
-	{what: "a forced server-side apply that requests a node port in use", taken: true, send: byForce},
+	{what: "a server-side apply that conflicts with another field manager", send: byApply, feature: spec.FeatureServerSideApply},
+	{what: "a forced server-side apply with an invalid field", fields: `"internalTrafficPolicy":"Never",`, send: byForce, feature: spec.FeatureServerSideApply},
+	{what: "a forced server-side apply that requests a node port in use", taken: true, send: byForce, feature: spec.FeatureServerSideApply},
 	{what: "a patch to the status subresource", send: byStatus, stays: true},
-	{what: "a dry run", send: byDryRun, stays: true},
-	{what: "a dry run that requests a node port in use", taken: true, send: byDryRun},
+	{what: "a dry run", send: byDryRun, stays: true, feature: spec.FeatureDryRun},
+	{what: "a dry run that requests a node port in use", taken: true, send: byDryRun, feature: spec.FeatureDryRun},
 }
 
 func body(metadata, fields string) string {
@@ -172,16 +173,26 @@ func (w *wanted) next(cp *check.ControlPlane) *corev1.Service {
 
 // leavesFree demands of each way that the Service stays as it is, and that what was asked for can be had by another one.
 func (u updated) leavesFree(ctx context.Context, cp *check.ControlPlane) {
-	numbers := cp.FreeNodePorts(ctx, 2)
-	cp.Arrange(ctx, check.Service("taken", onNodePort(int(numbers[1]))))
+	numbers, withNodePorts := []int32{0, 0}, u.port || cp.Claims(spec.FeatureNodePort)
+	if withNodePorts {
+		numbers = cp.FreeNodePorts(ctx, 2)
+		cp.Arrange(ctx, check.Service("taken", onNodePort(int(numbers[1]))))
+	}
 	before := cp.Arrange(ctx, check.Service("updated", u.from...))
 	for _, way := range ways {
+		if way.taken && !withNodePorts || way.feature != "" && !cp.Claims(way.feature) {
+			continue
+		}
 		second := int32(0)
 		if way.taken {
 			second = numbers[1]
 		}
 		w := u.wants(ctx, cp, numbers[0], second)
-		a := way.send(ctx, cp, before.Name, way.metadata, way.fields+u.fields(before, w))
+		fields := u.fields(before, w)
+		if !withNodePorts {
+			fields = strings.NewReplacer(`"NodePort"`, `"ClusterIP"`, `,"nodePort":0`, "").Replace(fields)
+		}
+		a := way.send(ctx, cp, before.Name, way.metadata, way.fields+fields)
 		switch {
 		case way.stays:
 			Expect(a).To(check.BeAccepted(), way.what)

@@ -53,7 +53,7 @@ var (
 		},
 	}
 	portOfOtherType = returned{
-		what: "the node port", patch: `"type":"ClusterIP"`,
+		what: "the node port", patch: `"type":"ClusterIP","externalTrafficPolicy":null`,
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
 		},

@@ -239,7 +239,9 @@ func oneNodePort(cp *check.ControlPlane) *plot {
 		}
 		return fmt.Sprintf(`"type":"NodePort","ports":[{"port":80%s}]`, named)
 	}}
-	inside := &form{weight: 1, set: func([]string, string) string { return `"type":"ClusterIP","ports":[{"port":80}]` }}
+	inside := &form{weight: 1, set: func([]string, string) string {
+		return `"type":"ClusterIP","externalTrafficPolicy":null,"ports":[{"port":80}]`
+	}}
 	open.next, inside.next = []*form{inside, open}, []*form{open}
 	return &plot{forms: []*form{open, inside}, pools: []*pool{ports}, without: "no node port", crowd: 20, holds: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {

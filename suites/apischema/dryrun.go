@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 
 	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run update of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Update(ctx, check.Service("dry"), check.DryRun())).To(check.BeAccepted())
+			Expect(cp.Update(ctx, check.Service("dry"), check.DryRun())).To(Or(check.BeAccepted(), HaveField("Code", http.StatusNotFound))) // an update need not create
 			objectAbsent(ctx, cp, "dry")
 		})
 

@@ -195,10 +195,10 @@ var _ = ginkgo.Describe("the metadata", func() {
 	check.It(spec.APIFinalizerQualified, "requires finalizers to be standard or domain-qualified names",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, finalizer := range []string{"unqualified", "example.com/with space", "/"} {
-				a := cp.Create(ctx, check.Service("finalizer", check.With(func(s *corev1.Service) { s.Finalizers = []string{finalizer} })))
+				a := cp.Create(ctx, check.Service("invalid", check.With(func(s *corev1.Service) { s.Finalizers = []string{finalizer} })))
 				Expect(a).To(check.BeInvalid("metadata.finalizers", "metadata.finalizers[0]"), "finalizer %q", finalizer)
 			}
-			cp.NotStored(ctx, "finalizer")
+			cp.NotStored(ctx, "invalid")
 			a := cp.Create(ctx, check.Service("finalizer", check.With(func(s *corev1.Service) {
 				s.Finalizers = []string{metadataFinalizer, metav1.FinalizerOrphanDependents}
 			})))

@@ -236,7 +236,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 	check.It(spec.APINodePortOwner, "keeps a node port allocated when the Service that used it previously is deleted", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		cp.Arrange(ctx, check.Service("former", nodePortOf(port)))
-		Expect(cp.MergePatch(ctx, "former", `{"spec":{"type":"ClusterIP"}}`)).To(check.BeAccepted())
+		Expect(cp.MergePatch(ctx, "former", `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`)).To(check.BeAccepted())
 		cp.Arrange(ctx, check.Service("owner", nodePortOf(port)))
 		Expect(cp.Delete(ctx, "former")).To(check.BeAccepted())
 		nodePortTaken(ctx, cp, port, "its new Service exists")

@@ -55,10 +55,17 @@ func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if more != "" {
 		more = "," + more
 	}
+	if isExternal(from) && !isExternal(to) { // that the server clears it is a requirement of its own
+		more = `,"externalTrafficPolicy":null` + more
+	}
 	if to == corev1.ServiceTypeExternalName {
 		more = `,"externalName":"` + externalNameHost + `"` + more
 	}
 	return fmt.Sprintf(`{"spec":{"type":%q%s}}`, to, more)
+}
+
+func isExternal(t corev1.ServiceType) bool {
+	return t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer
 }
 
 // typeChangeSendBack is the Service as it was read, with another type and what that requires.
@@ -67,6 +74,9 @@ func typeChangeSendBack(read *corev1.Service, to corev1.ServiceType) *corev1.Ser
 	svc.Spec.Type = to
 	if from == to {
 		return svc
+	}
+	if !isExternal(to) {
+		svc.Spec.ExternalTrafficPolicy = ""
 	}
 	switch to {
 	case corev1.ServiceTypeExternalName:

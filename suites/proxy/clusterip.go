@@ -172,9 +172,11 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			// finds its way back without passing where the address was translated.
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			inside := slices.Concat(clients, hosts(net), []candidate.Client{check.FromPod(pods[0])})
+			by, self := check.AnsweredBy(pods...), check.FromPod(pods[0])
 			net.Expect(ctx, "the Service is created", slices.Concat(
-				toClusterIP(svc, check.AnsweredBy(pods...), inside...),
-				toNodePorts(net, svc, check.AnsweredBy(pods...), append(outsiders(net), clients[0], check.FromPod(pods[0]))...))...)
+				toClusterIP(svc, by, slices.Concat(clients, hosts(net))...),
+				toNodePorts(net, svc, by, append(outsiders(net), clients[0])...),
+				check.About(spec.ProxyHairpin, toClusterIP(svc, by, self)...),
+				check.About(spec.ProxyHairpinDeclared, toNodePorts(net, svc, by, self)...))...)
 		})
 })

@@ -23,12 +23,13 @@ const generatedTimeout = 15 * time.Minute
 
 var _ = ginkgo.Describe("generated scenarios", func() {
 	for _, group := range coverage.Plan() {
-		name := "generated: " + group.Name()
+		name := "generated: routes traffic correctly after each update of " + group.Subject
 		id, options := spec.ProxyEveryWay, []any{check.Timeout(generatedTimeout)}
 		switch group.Kind {
 		case coverage.Update:
 			id, options = group.Dimension().Requirement, append(options, check.Versions(group.Dimension().Versions))
 		case coverage.Provisioned:
+			name = "generated: routes load balancer traffic correctly after each update of " + group.Subject
 			id, options = spec.ProxyLoadBalancerCreated, []any{check.Timeout(balancersTimeout)}
 		case coverage.Pairs:
 			name = "generated: routes traffic correctly for pairs of field values, group " + group.Subject
@@ -45,7 +46,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		}})...)
 	}
 
-	check.It(spec.ProxyGapFollowed, "generated: pairs of field values written while the proxy is stopped", check.Timeout(generatedTimeout), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "generated: serves pairs of field values that were written while the proxy is stopped", check.Timeout(generatedTimeout), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			node := stoppable(ctx, net)
@@ -60,7 +61,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			st.run(ctx, &coverage.Plan()[slices.IndexFunc(coverage.Plan(), func(g coverage.Group) bool { return g.Kind == coverage.Pairs })])
 		})
 
-	check.It(spec.ProxyTopologyHintsUsed, "generated: endpoint conditions with each kind of hint", check.Timeout(generatedTimeout), check.Versions(">=1.31"),
+	check.It(spec.ProxyTopologyHintsUsed, "generated: honors endpoint conditions with each kind of hint", check.Timeout(generatedTimeout), check.Versions(">=1.31"),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			scenarios, total := coverage.ConditionsWithHints(func(needs []spec.ID) bool { return st.supports(needs...) })
@@ -119,7 +120,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 
 	for _, d := range coverage.DNSDimensions {
-		check.It(d.Requirement, "generated: DNS update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...),
+		check.It(d.Requirement, "generated: answers DNS queries correctly after each update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...),
 			func(ctx context.Context, net *check.Network) { newStage(net).resolve(ctx, d.Name, d.Scenario()) })...)
 	}
 })

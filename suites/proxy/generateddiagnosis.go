@@ -54,6 +54,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if each > 0 && !knownDeviation(lastProbe(f.scenario), f.requirement) {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
+		if f.requirement == spec.ProxyEndpointRemoved && len(f.scenario.States) == 1 { // the pod that answered never was an endpoint
+			f.requirement = spec.ProxyEqualPortsSeparate
+		}
 		id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
 		if id == "" {
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)

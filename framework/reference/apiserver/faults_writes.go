@@ -64,7 +64,7 @@ var createFaults = []requestWrong{
 	{rulebook.Fault("generate-name-long", "A long generateName prefix is not truncated.",
 		spec.APIGenerateName), generate(func(obj object, suffix string) { obj.SetName(obj.GetGenerateName() + suffix) })},
 	{rulebook.Fault("refused-create-stored", "A rejected create still persists the Service.",
-		spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused), func(b *requestBook) {
+		spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused, spec.AllocNodePortExhaustedRefused), func(b *requestBook) {
 		createAccepted.In(b).Wrap(func(right accepting) accepting {
 			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
 				tx, err := right(s, res, obj, dryRun)

@@ -52,7 +52,7 @@ var portFaults = []wrong{
 
 	{rulebook.Fault("ports-optional", "A Service with a cluster IP and no ports is accepted.",
 		spec.APIPortsNeeded), func(b *book) { serviceChecks.Find(b, portsNeeded).Off() }},
-	{rulebook.Fault("ports-always-needed", "Headless and ExternalName Services must also have a port.", spec.APIPortsNeeded), func(b *book) {
+	{rulebook.Fault("ports-always-needed", "Headless and ExternalName Services must also have a port.", spec.APIPortsNeeded, spec.APITypeExternalName), func(b *book) {
 		serviceChecks.Find(b, portsNeeded).Replace(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Ports) == 0 {
 				return field.ErrorList{field.Required(portsPath, "")}
