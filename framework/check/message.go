@@ -56,7 +56,10 @@ var fieldMismatch = regexp.MustCompile(`Value for field '([^']*)' failed to sati
 var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
 
 // plainDemands name the expected value where Gomega describes it.
-var plainDemands = map[string]string{"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value"}
+var plainDemands = map[string]string{
+	"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value",
+	"not to be zero-valued": "a value other than 0",
+}
 
 // unsetField is a line of Gomega's dump of a struct that says nothing.
 var unsetField = regexp.MustCompile(`(?m)^ *\w+: (nil|""|0|false|\[\]|\{\}),\n`)
