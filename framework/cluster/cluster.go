@@ -114,6 +114,7 @@ type Cluster struct {
 	direct            directClient
 	hosts             hosts
 	backends          backends
+	activity          activity
 	spares            *spares // nil where there are none
 }
 

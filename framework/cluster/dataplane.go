@@ -60,7 +60,9 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		lent.back()
 		return nil, err
 	}
+	end := c.activity.begin(idleAfter, c.removeIdlePods)
 	unlock := func() {
+		end()
 		share()
 		lent.back()
 	}

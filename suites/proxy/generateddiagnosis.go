@@ -54,7 +54,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if each > 0 && !knownDeviation(lastProbe(f.scenario), f.requirement) {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
-		if f.requirement == spec.ProxyEndpointRemoved && len(f.scenario.States) == 1 { // the pod that answered never was an endpoint
+		if f.requirement == spec.ProxyEndpointRemoved && !removesEndpoint(f.scenario) { // the pod that answered never was an endpoint
 			f.requirement = spec.ProxyEqualPortsSeparate
 		}
 		id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
@@ -71,6 +71,26 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	}
 	check.Record("failed probes", "%d", len(all))
 	return diagnosed
+}
+
+// removesEndpoint reports whether the Service of the last probe ever had an endpoint that it lacks in the end.
+func removesEndpoint(s scenario.Scenario) bool {
+	id := lastProbe(s).Service
+	listed := func(state scenario.State) (pods oracle.Set) {
+		for _, l := range state.Slices {
+			for _, e := range l.Endpoints {
+				if l.Service == id {
+					pods |= 1 << e.Pod
+				}
+			}
+		}
+		return pods
+	}
+	kept := listed(s.States[len(s.States)-1])
+	return slices.ContainsFunc(s.States[:len(s.States)-1], func(state scenario.State) bool {
+		v := state.Service(id)
+		return listed(state)&^kept != 0 || v != nil && v.Selector != ""
+	})
 }
 
 // knownDeviation reports whether a failed probe would be reported, as it is, as a known deviation of the implementation.

@@ -1,0 +1,41 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// idleAfter is how long shared pods stay while no check sends traffic. The container runtime polls each of them, which
+// on a small machine halves the rate at which other checks create Services.
+const idleAfter = 8 * time.Second
+
+// activity counts the data plane leases, and notices when there has been none for a while.
+type activity struct {
+	mu     sync.Mutex
+	leases int
+	timer  *time.Timer
+}
+
+// begin counts a lease. Once the last one has ended and no other begins within the delay, onIdle runs.
+func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.leases++; a.timer != nil {
+		a.timer.Stop()
+	}
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.leases--; a.leases == 0 {
+			a.timer = time.AfterFunc(delay, onIdle)
+		}
+	}
+}
+
+// removeIdlePods deletes the shared pods that no lease has. Later leases start new ones.
+func (c *Cluster) removeIdlePods() {
+	for _, p := range append(c.hosts.idle.TakeAll(), c.backends.pods.TakeAll()...) {
+		_ = p.remove(context.Background()) // otherwise it goes with its namespace
+	}
+}
