@@ -192,6 +192,7 @@ linters:
             - github.com/service-conformance/conformance/framework/runner
             - github.com/service-conformance/conformance/framework/report
             - github.com/service-conformance/conformance/internal/pipeline
+            - github.com/service-conformance/conformance/internal/retest
             - github.com/service-conformance/conformance/internal/yamlfile
           deny: *everything
         clusterrun:

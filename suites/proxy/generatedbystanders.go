@@ -41,9 +41,10 @@ type bystanders struct {
 // working returns those that answer now.
 func (b *bystanders) working(ctx context.Context, candidates []bystander) (all []bystander) {
 	ginkgo.GinkgoHelper()
-	for i, o := range b.send(ctx, candidates) {
-		if candidates[i].answered(&o[0]) {
-			all = append(all, candidates[i])
+	outcomes := b.send(ctx, candidates)
+	for i, c := range candidates {
+		if c.answered(&outcomes[i][0]) {
+			all = append(all, c)
 		}
 	}
 	return all
