@@ -93,9 +93,15 @@ func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []
 
 // A Service is served while it is there, also while it is being deleted, and with all of its ports.
 var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
+	headless := map[string]bool{} // these keep their slices, although nothing is proxied to them
+	for _, svc := range services {
+		if svc.Spec.ClusterIP == corev1.ClusterIPNone {
+			headless[svc.Namespace+"/"+svc.Name] = true
+		}
+	}
 	bySvc := map[string][]*discoveryv1.EndpointSlice{}
 	for _, s := range slices {
-		if name := s.Labels[serviceLabel]; name != "" && !headlessSlice.In(o.book).Do(s) {
+		if name := s.Labels[serviceLabel]; name != "" && (!headlessSlice.In(o.book).Do(s) || headless[s.Namespace+"/"+name]) {
 			bySvc[s.Namespace+"/"+name] = append(bySvc[s.Namespace+"/"+name], s)
 		}
 	}
