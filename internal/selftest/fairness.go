@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Two properties keep a verdict fair: a fault in an optional feature costs no core requirement, and a fault in creation
@@ -63,10 +64,10 @@ func (c *Card) unfair() (lines []string) {
 	for i := range c.Faults {
 		s := &c.Faults[i]
 		if ids := s.coreCost(spec.Default()); len(ids) > 0 {
-			lines = append(lines, fmt.Sprintf("%s is in an optional feature, but costs core requirements: %s", s.Name, joined(ids)))
+			lines = append(lines, fmt.Sprintf("%s is in an optional feature, but costs core requirements: %s", s.Name, plaintext.List(ids)))
 		}
 		if ids := s.blamedOnChange(spec.Default()); len(ids) > 0 {
-			lines = append(lines, fmt.Sprintf("%s is in creation, but is blamed on an update or deletion: %s", s.Name, joined(ids)))
+			lines = append(lines, fmt.Sprintf("%s is in creation, but is blamed on an update or deletion: %s", s.Name, plaintext.List(ids)))
 		}
 	}
 	return lines

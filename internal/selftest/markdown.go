@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // shown is how many of the worst faults and checks the score card names.
@@ -46,7 +47,7 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 	})
 	fmt.Fprintf(&b, "\n## Least precise faults\n\nThese faults fail the most requirements that they do not target.\n\n| fault | failed | not targeted | blocked | failed but not targeted |\n|---|--:|--:|--:|---|\n")
 	for _, s := range worst[:min(shown, len(worst))] {
-		fmt.Fprintf(&b, "| `%s` | %d | %d | %d | %s |\n", s.Name, len(s.Red), len(s.others()), len(s.Blocked), joined(s.others()))
+		fmt.Fprintf(&b, "| `%s` | %d | %d | %d | %s |\n", s.Name, len(s.Red), len(s.others()), len(s.Blocked), plaintext.List(s.others()))
 	}
 
 	forOthers := map[string]int{}

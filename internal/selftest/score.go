@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // Score is what became of the suites on the reference with a fault.
@@ -83,7 +84,7 @@ func (s *Score) verdict() string {
 		several = fmt.Sprintf("%d checks, first ", n)
 	}
 	if others := s.others(); len(others) > 0 {
-		besides = "; also failed: " + joined(others)
+		besides = "; also failed: " + plaintext.List(others)
 	}
 	return fmt.Sprintf("caught      %-44s by %s%s%s", s.Name, several, spec.TitledCheck(s.CaughtBy[0]), besides)
 }
@@ -95,14 +96,6 @@ func (s *Score) titledProblem() string {
 		titles[i] = spec.TitledCheck(name)
 	}
 	return strings.Replace(s.Problem, strings.Join(s.AlsoFailed, "; "), strings.Join(titles, "; "), 1)
-}
-
-func joined(ids []spec.ID) string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = string(id)
-	}
-	return strings.Join(names, ", ")
 }
 
 // sorted are the names of a set. They are never nil, which JSON would write as null.
