@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"github.com/onsi/ginkgo/v2"
 
@@ -26,7 +25,7 @@ func AssertAbout(id spec.ID, failure string) {
 // deletes such a Service and goes on.
 func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
-	if a := cp.Get(ctx, name); a.Code != http.StatusNotFound {
+	if a := cp.Get(ctx, name); a.Accepted() {
 		AssertAbout(spec.AllocRefusedCreateLeaksNothing, fmt.Sprintf("a rejected Service must not be stored\nexpected 404 NotFound\nobserved %s", a))
 		cp.Delete(ctx, name)
 	}
