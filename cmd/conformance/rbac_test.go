@@ -246,6 +246,7 @@ func tierOn(t *testing.T, like standInOptions) []sent {
 	must(err)
 	lease.Release()
 	lendTwice(t, s, c)
+	lendToAPIChecks(t, s, c)
 	must(c.Close(ctx))
 
 	left := &corev1.Service{
@@ -259,6 +260,29 @@ func tierOn(t *testing.T, like standInOptions) []sent {
 	_, err = cluster.Cleanup(ctx, client, 0)
 	must(err)
 	return r.sent
+}
+
+// lendToAPIChecks tests that API checks take turns in a namespace, until one of them leaves a Service there.
+func lendToAPIChecks(t *testing.T, s *standIn, c *cluster.Cluster) {
+	t.Helper()
+	var names []string
+	for i := range 3 {
+		lease, err := c.ControlPlane(t.Context(), candidate.Request{LendNamespace: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		names = append(names, lease.(candidate.NamespaceLender).LentNamespace())
+		if i == 1 {
+			left := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "left"}, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}}}
+			if _, err := s.admin.CoreV1().Services(names[i]).Create(t.Context(), left, metav1.CreateOptions{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		lease.Release()
+	}
+	if names[0] == "" || names[1] != names[0] || names[2] == names[0] {
+		t.Errorf("the leases had the namespaces %q; want the same one twice, then another", names)
+	}
 }
 
 // lendTwice demands that a second lease is lent the namespace of the first one, without anything of it, and its pod.

@@ -138,6 +138,8 @@ type Request struct {
 	OwnServer bool `json:"ownServer,omitempty"`
 	// ServiceCIDRController asks for what holds a ServiceCIDR that is being deleted (capability service-cidr-controller).
 	ServiceCIDRController bool `json:"serviceCIDRController,omitempty"`
+	// LendNamespace accepts a namespace that earlier checks have used, see NamespaceLender. A candidate need not have one.
+	LendNamespace bool `json:"lendNamespace,omitempty"`
 }
 
 // ControlPlane is an API server with its Service ranges, leased to one check until Release.

@@ -18,11 +18,11 @@ type DataPlaneRequest struct {
 	OwnNodes int `json:"ownNodes,omitempty"`
 }
 
-// NamespaceLender is a DataPlane that has been lent a namespace together with the lease.
+// NamespaceLender is a ControlPlane or a DataPlane that has been lent a namespace together with the lease.
 type NamespaceLender interface {
-	// LentNamespace is that namespace, which has no Services, no endpoints and no pods with labels of checks; empty if
-	// none was lent. A user of the data plane deletes the Services that it has made there; the rest is removed by
-	// Release.
+	// LentNamespace is that namespace, or empty if none was lent. It has no Services and, for a DataPlane, no endpoints
+	// and no pods with labels of checks. The user of the lease deletes the Services that it has made there; Release
+	// removes the rest.
 	LentNamespace() string
 }
 

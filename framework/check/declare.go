@@ -65,9 +65,12 @@ func (d *Declaration) Alike() string {
 }
 
 // sharesNamespace reports whether the check may run in a namespace in which earlier checks have run. Resolvers remember names that were there before, and kubelets give
-// pods the Services of their namespace.
+// pods the Services of their namespace. Allocation checks look for IPAddress objects, which can outlive their Service.
 func (d *Declaration) sharesNamespace() bool {
-	return d.Traffic && !slices.Contains(d.needs, spec.ClusterDNS) && !slices.Contains(d.needs, spec.Kubelet)
+	if !d.Traffic {
+		return d.Suite == string(spec.APISchema)
+	}
+	return !slices.Contains(d.needs, spec.ClusterDNS) && !slices.Contains(d.needs, spec.Kubelet)
 }
 
 // Option refines a declaration.

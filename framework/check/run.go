@@ -141,6 +141,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	request := candidate.Request{
 		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
 		OwnServer: slices.Contains(d.needs, spec.RestartControlPlane) || slices.Contains(d.needs, spec.SeveralAPIServers), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
+		LendNamespace: d.sharesNamespace(),
 	}
 	if cidr != "" {
 		ranges, err := spec.ParseServiceCIDRs(cidr)
@@ -172,7 +173,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	if err == nil {
 		current.cp = cp
 		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(cleanTimeout))
-		if lender, ok := plane.(candidate.NamespaceLender); ok && lender.LentNamespace() != "" {
+		if lender, ok := lease.(candidate.NamespaceLender); ok && lender.LentNamespace() != "" {
 			cp.live(lender.LentNamespace())
 		} else {
 			_, err = cp.namespace(ctx)

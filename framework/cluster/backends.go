@@ -21,93 +21,15 @@ import (
 
 // backends are the namespaces that are lent to one lease after the other, and the pods in them that nobody has.
 type backends struct {
-	mu      sync.Mutex
-	changed chan struct{} // closed when a namespace becomes idle, or will not
-	idle    []string      // namespaces
-	busy    int           // how many namespaces are being cleaned
-	made    []string      // all namespaces that may exist
-
-	cleaning sync.WaitGroup
-	pods     candidate.IdlePods[*pod] // by namespace and node
+	namespaces namespacePool
+	pods       candidate.IdlePods[*pod] // by namespace and node
 }
 
 // lentLabel marks the pods that stay in a namespace that is lent.
 const lentLabel = "service-conformance/lent"
 
-// cleanWait is how long a lease waits for a namespace that is being cleaned. Then it gets a new one, whose pods must
-// start first.
-const cleanWait = 3 * time.Second
-
-// cleanTimeout bounds the cleaning of a namespace. One that does not get clean is deleted.
-const cleanTimeout = 20 * time.Second
-
-// takeNamespace returns a namespace that nobody has.
-func (c *Cluster) takeNamespace(ctx context.Context) (string, error) {
-	b := &c.backends
-	waited := time.NewTimer(cleanWait)
-	defer waited.Stop()
-	b.mu.Lock()
-	for len(b.idle) == 0 && b.busy > 0 {
-		if b.changed == nil {
-			b.changed = make(chan struct{})
-		}
-		changed, late := b.changed, false
-		b.mu.Unlock()
-		select {
-		case <-changed:
-		case <-waited.C:
-			late = true
-		case <-ctx.Done():
-			return "", context.Cause(ctx)
-		}
-		b.mu.Lock()
-		if late {
-			break
-		}
-	}
-	if n := len(b.idle); n > 0 {
-		name := b.idle[0]
-		b.idle = b.idle[1:]
-		b.mu.Unlock()
-		return name, nil
-	}
-	name := fmt.Sprintf("conformance-%s-lent-%d", c.runID, len(b.made)+1)
-	b.made = append(b.made, name) // before it exists: whatever becomes of the request, Close looks for it
-	b.mu.Unlock()
-	// An interruption must not cut the request off: the server could carry it out after Close has been here.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
-	defer cancel()
-	ns := c.trafficNamespace(name)
-	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil {
-		return "", fmt.Errorf("create a namespace for shared pods: %w", err)
-	}
-	return name, nil
-}
-
-// giveBack cleans a namespace in the background, and lends it again. Its pods are unlabelled before: nothing of a later lease may select them by chance.
-func (c *Cluster) giveBack(name string, pods []*pod) {
-	b := &c.backends
-	b.mu.Lock()
-	b.busy++
-	b.mu.Unlock()
-	b.cleaning.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
-		defer cancel()
-		err := c.cleanNamespace(ctx, name, pods)
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.busy--
-		if err == nil {
-			b.idle = append(b.idle, name)
-		}
-		if b.changed != nil {
-			close(b.changed)
-			b.changed = nil
-		}
-	})
-}
-
-// cleanNamespace removes what a lease has left, and returns its pods to those that are lent. Services are gone: the check has deleted them.
+// cleanNamespace removes what a lease has left, and returns its pods to those that are lent. The check has deleted its Services.
+// The pods lose their labels, so that nothing of a later lease selects them by chance.
 func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) error {
 	zero := int64(0)
 	now := metav1.DeleteOptions{GracePeriodSeconds: &zero}
@@ -129,9 +51,6 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 	}
 	done.Wait()
 	if err := errors.Join(errs...); err != nil {
-		for _, p := range pods {
-			_ = p.remove(ctx) // the namespace goes with the run
-		}
 		return err
 	}
 	for _, p := range pods {
@@ -208,21 +127,6 @@ func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 		return err
 	}
 	return candidate.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.JSONPatchType, string(value))
-}
-
-// removeBackends deletes the namespaces that were lent, and what is in them.
-func (c *Cluster) removeBackends(ctx context.Context) error {
-	c.backends.cleaning.Wait()
-	c.backends.mu.Lock()
-	made := c.backends.made
-	c.backends.mu.Unlock()
-	errs := make([]error, len(made))
-	var done sync.WaitGroup
-	for i, name := range made {
-		done.Go(func() { errs[i] = c.removeShared(ctx, name) })
-	}
-	done.Wait()
-	return errors.Join(errs...)
 }
 
 // removeShared deletes a namespace of pods that leases share. What is wrong with the pods does not let the namespace stay.

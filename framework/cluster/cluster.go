@@ -114,6 +114,7 @@ type Cluster struct {
 	direct            directClient
 	hosts             hosts
 	backends          backends
+	apiNamespaces     namespacePool // for checks without pods
 	activity          activity
 	spares            *spares // nil where there are none
 }
@@ -290,7 +291,8 @@ func (c *Cluster) Describe() candidate.Description { return c.description }
 
 // Close implements candidate.Candidate: it removes the agents that leases shared, and ends the servers of checks.
 func (c *Cluster) Close(ctx context.Context) error {
-	err := errors.Join(c.removeBackends(ctx), c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c), c.trialNamespace.remove(ctx, c))
+	err := errors.Join(c.backends.namespaces.remove(ctx, c), c.apiNamespaces.remove(ctx, c),
+		c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c), c.trialNamespace.remove(ctx, c))
 	if c.options.Servers != nil {
 		err = errors.Join(err, c.options.Servers.Close(ctx))
 	}
@@ -307,7 +309,7 @@ func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (
 	ports := request.NodePorts == "" || request.NodePorts == c.nodePorts.String()
 	switch {
 	case ranges && ports && !request.OwnServer && !request.Exclusive:
-		return c.share(ctx)
+		return c.share(ctx, request.LendNamespace)
 	case ranges && ports && !request.OwnServer && c.options.Disposable:
 		return c.whole(ctx)
 	case c.options.Servers != nil:
@@ -330,9 +332,13 @@ func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (
 
 // controlPlane is a lease of the cluster's own.
 type controlPlane struct {
-	cluster *Cluster
-	release func()
+	cluster   *Cluster
+	release   func()
+	namespace string // that was lent; empty if none was
 }
+
+// LentNamespace implements candidate.NamespaceLender.
+func (cp *controlPlane) LentNamespace() string { return cp.namespace }
 
 func (cp *controlPlane) Access() candidate.Access     { return cp.cluster.access }
 func (cp *controlPlane) ServiceCIDRs() []netip.Prefix { return cp.cluster.cidrs }

@@ -68,7 +68,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock}, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
 	if request.LendNamespace && c.reusesBackends() {
-		if d.namespace, err = c.takeNamespace(ctx); err != nil {
+		if d.namespace, err = c.backends.namespaces.take(ctx, c, "lent", c.trafficNamespace); err != nil {
 			unlock()
 			return nil, err
 		}
@@ -85,7 +85,6 @@ type dataPlane struct {
 	controlPlane
 	id        string
 	addresses []netip.Addr
-	namespace string // that was lent; empty if none was
 	pods      candidate.LeasedPods[*pod]
 	stopped   stoppedProxies
 	direct    traffic.Prober // sends from this machine
@@ -95,9 +94,6 @@ type dataPlane struct {
 }
 
 var _ candidate.DataPlane = (*dataPlane)(nil)
-
-// LentNamespace implements candidate.NamespaceLender.
-func (d *dataPlane) LentNamespace() string { return d.namespace }
 
 // Nodes implements candidate.DataPlane.
 func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.cluster.nodes) }
@@ -260,6 +256,8 @@ func (d *dataPlane) Release() {
 	gone.Go(func() { d.cluster.endLease(ctx, d.id) })
 	gone.Wait()
 	if d.namespace != "" {
-		d.cluster.giveBack(d.namespace, back)
+		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, func(ctx context.Context) error {
+			return d.cluster.cleanNamespace(ctx, d.namespace, back)
+		})
 	}
 }

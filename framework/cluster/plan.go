@@ -38,7 +38,7 @@ func (c *Cluster) Plan(traffic bool) string {
 	for _, leftOut := range c.NodesLeftOut() {
 		line("not used", "%s", leftOut)
 	}
-	line("namespaces", "about one per check, named conformance-… and labeled %s", candidate.RunLabel)
+	line("namespaces", "a few hundred short-lived ones, named conformance-… and labeled %s", candidate.RunLabel)
 	switch {
 	case c.options.AllowDisruptive:
 		line("disruptive", "yes: checks provision load balancers and store objects that could crash a faulty proxy")

@@ -49,12 +49,19 @@ func (c *Cluster) describeOwn() {
 }
 
 // share leases the cluster to a check beside others.
-func (c *Cluster) share(ctx context.Context) (candidate.ControlPlane, error) {
+func (c *Cluster) share(ctx context.Context, withNamespace bool) (candidate.ControlPlane, error) {
 	back, err := c.turn.share(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &controlPlane{cluster: c, release: back}, nil
+	lease := &controlPlane{cluster: c, release: back}
+	if withNamespace {
+		if err := c.lendNamespace(ctx, lease); err != nil {
+			back()
+			return nil, err
+		}
+	}
+	return lease, nil
 }
 
 // aside is where the Service of the DNS is kept while a check has the range for itself, so that it can be put back after a killed run.

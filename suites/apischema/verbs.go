@@ -146,13 +146,13 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 
 	check.It(spec.APIProxyNoEndpoints, "returns 503 from the proxy subresource of a Service without endpoints",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("empty", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
+			cp.Arrange(ctx, check.Service("no-endpoints", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			// Made by hand, for nothing else may: before 1.37 a Service without this object is not found.
 			endpoints := cp.Client().CoreV1().Endpoints(cp.Namespace())
-			_, err := endpoints.Create(ctx, &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: "empty"}}, metav1.CreateOptions{})
+			_, err := endpoints.Create(ctx, &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: "no-endpoints"}}, metav1.CreateOptions{})
 			check.Must(err)
-			ginkgo.DeferCleanup(func(ctx context.Context) { check.Must(endpoints.Delete(ctx, "empty", metav1.DeleteOptions{})) })
-			unavailable(ctx, cp, "empty")
+			ginkgo.DeferCleanup(func(ctx context.Context) { check.Must(endpoints.Delete(ctx, "no-endpoints", metav1.DeleteOptions{})) })
+			unavailable(ctx, cp, "no-endpoints")
 		})
 
 	check.It(spec.APIProxyUnknownPort, "returns 503 from the proxy subresource for a port that the Service does not have",

@@ -159,9 +159,9 @@ func (s *Server) hand(cp candidate.ControlPlane) (a leaseAnswer, handed bool) {
 	a.First, a.Last = cp.NodePorts()
 	if d, ok := cp.(candidate.DataPlane); ok {
 		a.Nodes, a.ExternalAddresses = d.Nodes(), d.ExternalAddresses()
-		if lender, ok := d.(candidate.NamespaceLender); ok {
-			a.Namespace = lender.LentNamespace()
-		}
+	}
+	if lender, ok := cp.(candidate.NamespaceLender); ok {
+		a.Namespace = lender.LentNamespace()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -329,6 +329,9 @@ func (l *leased) take(ctx context.Context, path string, request any) error {
 	}
 	return l.failure()
 }
+
+// LentNamespace implements candidate.NamespaceLender.
+func (l *leased) LentNamespace() string { return l.Namespace }
 
 func (l *leased) Access() candidate.Access     { return l.leaseAnswer.Access }
 func (l *leased) ServiceCIDRs() []netip.Prefix { return l.leaseAnswer.ServiceCIDRs }

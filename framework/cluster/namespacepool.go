@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// namespacePool lends namespaces to one lease after another. The zero value is ready for use.
+type namespacePool struct {
+	mu      sync.Mutex
+	changed chan struct{} // closed when a cleaning ends
+	idle    []string
+	busy    int      // how many namespaces are being cleaned
+	serial  int      // of the last name
+	made    []string // all that may exist
+
+	cleaning sync.WaitGroup
+}
+
+// cleanWait is how long a lease waits for a namespace that is being cleaned. Then it gets a new one.
+const cleanWait = 3 * time.Second
+
+// cleanTimeout bounds the cleaning of a namespace. One that does not get clean is deleted.
+const cleanTimeout = 20 * time.Second
+
+// take returns an idle namespace, or creates the one that object returns for a name with the given infix.
+func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, object func(name string) *corev1.Namespace) (string, error) {
+	waited := time.NewTimer(cleanWait)
+	defer waited.Stop()
+	p.mu.Lock()
+	for late := false; !late && len(p.idle) == 0 && p.busy > 0; p.mu.Lock() {
+		if p.changed == nil {
+			p.changed = make(chan struct{})
+		}
+		changed := p.changed
+		p.mu.Unlock()
+		select {
+		case <-changed:
+		case <-waited.C:
+			late = true
+		case <-ctx.Done():
+			return "", context.Cause(ctx)
+		}
+	}
+	if len(p.idle) > 0 {
+		name := p.idle[0]
+		p.idle = p.idle[1:]
+		p.mu.Unlock()
+		return name, nil
+	}
+	p.serial++
+	name := fmt.Sprintf("conformance-%s-%s-%d", c.runID, infix, p.serial)
+	p.made = append(p.made, name) // before it exists: whatever becomes of the request, remove looks for it
+	p.mu.Unlock()
+	// An interruption must not cut the request off: the server could carry it out after remove has run.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
+	defer cancel()
+	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), object(name)); err != nil {
+		return "", fmt.Errorf("%w %s: %w", errCreateNamespace, name, err)
+	}
+	return name, nil
+}
+
+// giveBack cleans a namespace in the background, and lends it again. If clean fails, the namespace is deleted instead.
+func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Context) error) {
+	p.mu.Lock()
+	p.busy++
+	p.mu.Unlock()
+	p.cleaning.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
+		defer cancel()
+		reusable := clean(ctx) == nil
+		deleted := !reusable && c.removeShared(ctx, name) == nil
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.busy--
+		if reusable {
+			p.idle = append(p.idle, name)
+		}
+		if deleted {
+			p.made = slices.DeleteFunc(p.made, func(other string) bool { return other == name })
+		}
+		if p.changed != nil {
+			close(p.changed)
+			p.changed = nil
+		}
+	})
+}
+
+// remove deletes all namespaces of the pool.
+func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
+	p.cleaning.Wait()
+	p.mu.Lock()
+	made := slices.Clone(p.made)
+	p.mu.Unlock()
+	errs := make([]error, len(made))
+	var done sync.WaitGroup
+	for i, name := range made {
+		done.Go(func() { errs[i] = c.removeShared(ctx, name) })
+	}
+	done.Wait()
+	return errors.Join(errs...)
+}
+
+// lendNamespace adds a namespace to a lease without pods. Deleting a namespace takes the namespace controller two
+// requests for every kind of resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1), which costs
+// the cluster more than most API checks do.
+func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error {
+	name, err := c.apiNamespaces.take(ctx, c, "api", c.plainNamespace)
+	if err != nil {
+		return err
+	}
+	release := lease.release
+	lease.namespace, lease.release = name, sync.OnceFunc(func() {
+		c.apiNamespaces.giveBack(c, name, func(ctx context.Context) error { return c.asNew(ctx, name) })
+		release()
+	})
+	return nil
+}
+
+// asNew returns an error if an earlier check could affect a later one in a namespace: a finalizer holds a Service, or
+// there is a ResourceQuota, which counts deleted Services for a while.
+func (c *Cluster) asNew(ctx context.Context, name string) error {
+	for resource, list := range map[string]runtime.Object{"services": &corev1.ServiceList{}, "resourcequotas": &corev1.ResourceQuotaList{}} {
+		err := c.client.CoreV1().RESTClient().Get().Namespace(name).Resource(resource).Do(ctx).Into(list)
+		if err != nil && !apierrors.IsNotFound(err) {
+			return err
+		}
+		if meta.LenList(list) > 0 {
+			return fmt.Errorf("namespace %s has %s", name, resource)
+		}
+	}
+	return nil
+}
