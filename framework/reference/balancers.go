@@ -74,6 +74,8 @@ var (
 		return svc.DeletionTimestamp == nil
 	}, spec.ProxyLoadBalancerCleanupType)
 
+	addressesAssigned = rulebook.Rule(registry, "load-balancer-addresses-assigned", (*world).assignAddresses, spec.ProxyLoadBalancerCreated)
+
 	// A load balancer follows the Nodes and its Service.
 	balancerUpdated = rulebook.Rule(registry, "load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
 		b.nodes, b.ports, b.health = nodes, svc.Spec.Ports, int(svc.Spec.HealthCheckNodePort)
@@ -117,8 +119,10 @@ func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 			}
 		}
 		if b == nil {
-			b = w.newBalancer(svc)
+			b = &balancer{}
+			w.balancers.of[svc.UID] = b
 		}
+		addressesAssigned.In(w.book).Do(w, b, svc)
 		balancerUpdated.In(w.book).Do(b, balancedNodes.In(w.book).Do(w), svc)
 		return w.showIngress(svc, b.addresses) || wrote
 	case holds && (deletedCleanedUp.In(w.book).Do(svc) || retypedCleanedUp.In(w.book).Do(svc)):
@@ -133,17 +137,18 @@ func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 	return false
 }
 
-func (w *world) newBalancer(svc *corev1.Service) *balancer {
-	b := &balancer{}
-	w.balancers.taken++
-	for _, family := range svc.Spec.IPFamilies {
+// assignAddresses gives a load balancer an address for each IP family of its Service. Only the secondary one can change.
+func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
+	b.addresses = b.addresses[:min(len(b.addresses), len(svc.Spec.IPFamilies))]
+	if len(b.addresses) < len(svc.Spec.IPFamilies) {
+		w.balancers.taken++
+	}
+	for _, family := range svc.Spec.IPFamilies[len(b.addresses):] {
 		a := balancerRanges[family].Addr().AsSlice()
 		a[len(a)-1] = byte(1 + w.balancers.taken%250)
 		address, _ := netip.AddrFromSlice(a)
 		b.addresses = append(b.addresses, address)
 	}
-	w.balancers.of[svc.UID] = b
-	return b
 }
 
 // nodesForBalancers are the nodes that load balancers use, in the order of their names.

@@ -101,6 +101,17 @@ var balancerFaults = []wrong{
 			return func(w *world, svc *corev1.Service) bool { return !had[svc.UID] && right(w, svc) }
 		})
 	}},
+	{rulebook.Fault("load-balancer-keeps-removed-family", "A load balancer still publishes its address of an IP family that the Service no longer has.",
+		spec.ProxyLoadBalancerCreated), func(b *book) {
+		type assigning = func(*world, *balancer, *corev1.Service)
+		addressesAssigned.In(b).Wrap(func(right assigning) assigning {
+			return func(w *world, b *balancer, svc *corev1.Service) {
+				if len(b.addresses) < len(svc.Spec.IPFamilies) {
+					right(w, b, svc)
+				}
+			}
+		})
+	}},
 	{rulebook.Fault("load-balancer-keeps-first-policy", "After externalTrafficPolicy changes to Local, a load balancer keeps using nodes that have no local endpoints.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
 		balancerUpdated.In(b).Wrap(func(right updating) updating {

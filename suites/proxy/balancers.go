@@ -309,9 +309,15 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			needBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			deleted, stays := net.Expose(ctx, ofBalancers("deleted", selecting("app"))), net.Expose(ctx, ofBalancers("stays", selecting("app")))
-			gone := balancerOf(ctx, net, deleted, nil)
-			served := throughBalancer(balancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
+			// With different ports, an implementation that shares addresses can give both Services the same one.
+			otherPort := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort+1, check.BackendPort))
+			deleted, stays := net.Expose(ctx, ofBalancers("deleted", selecting("app"))), net.Expose(ctx, ofBalancers("stays", selecting("app"), otherPort))
+			gone, kept := balancerOf(ctx, net, deleted, nil), balancerOf(ctx, net, stays, nil)
+			check.Record("addresses", "%v of the deleted Service, %v of the one that stays", gone, kept)
+			served := throughBalancer(kept, check.AnsweredBy(pods...))
+			for i := range served {
+				served[i].To = netip.AddrPortFrom(served[i].To.Addr(), exposedPort+1)
+			}
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCreated)

@@ -441,6 +441,7 @@ var BalancerFinalizerMissing = New("load-balancer-finalizer-missing", "A Service
 var BalancerFinalizerStays = New("load-balancer-finalizer-stays", "The load balancer finalizer is never removed from a deleted Service.", spec.ProxyLoadBalancerCleanupDeletion)
 var BalancerKeepsDeletedNodes = New("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.", spec.ProxyLoadBalancerNodeDeleted)
 var BalancerKeepsFirstPolicy = New("load-balancer-keeps-first-policy", "After externalTrafficPolicy changes to Local, a load balancer keeps using nodes that have no local endpoints.", spec.ProxyLoadBalancerLocal)
+var LoadBalancerKeepsRemovedFamily = New("load-balancer-keeps-removed-family", "A load balancer still publishes its address of an IP family that the Service no longer has.", spec.ProxyLoadBalancerCreated)
 var BalancerLeftBehind = New("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.", spec.ProxyLoadBalancerCleanupDeletion)
 var LoadBalancerNeedsNodePort = New("load-balancer-needs-node-port", "Load balancer IPs are proxied only for ports that have a node port.", spec.ProxyLoadBalancerWithoutNodePorts)
 var LoadBalancerNotFromInside = New("load-balancer-not-from-inside", "Load balancer IPs are unreachable from inside the cluster.", spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster)

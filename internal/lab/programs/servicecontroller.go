@@ -79,11 +79,12 @@ func (c *cloud) EnsureLoadBalancer(_ context.Context, _ string, svc *v1.Service,
 	b := c.balancers[svc.UID]
 	if b == nil {
 		b = &balancer{}
-		for _, family := range svc.Spec.IPFamilies {
-			b.Addresses = append(b.Addresses, c.next[family])
-			c.next[family] = c.next[family].Next()
-		}
 		c.balancers[svc.UID] = b
+	}
+	b.Addresses = b.Addresses[:min(len(b.Addresses), len(svc.Spec.IPFamilies))] // only the secondary family can change
+	for _, family := range svc.Spec.IPFamilies[len(b.Addresses):] {
+		b.Addresses = append(b.Addresses, c.next[family])
+		c.next[family] = c.next[family].Next()
 	}
 	b.use(svc, nodes)
 	return b.status(), c.write()
