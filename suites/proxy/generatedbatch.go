@@ -61,6 +61,8 @@ type finding struct {
 	requirement spec.ID
 	table       string
 	control     bool
+	// unanswered is set if no backend answered, and entangled if the scenario does not fail on its own.
+	unanswered, entangled bool
 }
 
 func (f *finding) inEpilogue() bool { return f.scenario.States[len(f.scenario.States)-1].Epilogue }
@@ -262,7 +264,10 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 			requirement = spec.ProxyLoadBalancerClassIgnored
 			o.Failure += "\nsomething replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass"
 		}
-		t.stopped, t.findings = true, append(t.findings, finding{t.Focus(index, t.probe), requirement, o.Failure, t.control})
+		t.stopped, t.findings = true, append(t.findings, finding{
+			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control,
+			unanswered: !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
+		})
 		t.failed = append(t.failed, t.probe)
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:

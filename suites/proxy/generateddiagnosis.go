@@ -54,6 +54,10 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if each > 0 && !knownDeviation(lastProbe(f.scenario), f.requirement) {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
+		if f.entangled && len(diagnosed) > 0 { // which is more likely to be the cause
+			check.Record("not reproducible on its own: "+string(f.requirement), "%s", f.table)
+			continue
+		}
 		if f.requirement == spec.ProxyEndpointRemoved && !removesEndpoint(f.scenario) { // the pod that answered never was an endpoint
 			f.requirement = spec.ProxyEqualPortsSeparate
 		}
@@ -122,7 +126,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	ginkgo.GinkgoHelper()
 	minimal := true
 	var graver *finding
-	_, f = scenario.Shrink(f.scenario, f, st.width(), st.admit, func(candidates []scenario.Scenario) (results []*finding) {
+	try := func(candidates []scenario.Scenario) (results []*finding) {
 		if minimal = graver == nil && time.Now().Before(deadline); !minimal {
 			return nil
 		}
@@ -156,11 +160,18 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 			results = append(results, result)
 		}
 		return results
-	})
+	}
+	_, f = scenario.Shrink(f.scenario, f, st.width(), st.admit, try)
 	if graver != nil {
 		started := time.Now()
 		if confirmed := st.test(ctx, []scenario.Scenario{graver.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == graver.requirement && !confirmed[0].control {
 			return st.shrink(ctx, confirmed[0], updated, deadline.Add(time.Since(started)))
+		}
+	}
+	if minimal && graver == nil { // its settings explain the failure only if they suffice for it
+		deadline = time.Now().Add(shrinkEach)
+		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 1 && alone[0] == nil && graver == nil {
+			return st.entangled(f)
 		}
 	}
 	if !minimal {
@@ -168,6 +179,19 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	}
 	if narrower := oracle.Narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
 		f.requirement = narrower
+	}
+	return f
+}
+
+// entangled returns a finding whose scenario passes on its own. An unanswered probe then counts against its kind of
+// address, unless that would change the level.
+func (st *stage) entangled(f finding) finding {
+	f.entangled = true
+	f.table += "\nthe scenario passes on its own, so the cause is timing, or another Service that was created or deleted"
+	general := f
+	general.requirement = oracle.Reachable(lastProbe(f.scenario))
+	if f.unanswered && general.weight() == f.weight() && st.supports(general.requirement) {
+		return general
 	}
 	return f
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -49,10 +50,8 @@ var _ = ginkgo.Describe("a Service", func() {
 			old, clients := backendsAndClients(ctx, net, "old", net.Node(0), net.Node(1))
 			next := net.Backends(ctx, "next", net.Node(0), net.Node(1))
 			first, addresses := exposeOutside(ctx, net, "old")
-			paths := func(want check.Want) []check.Case {
-				return everyAddress(net, first, addresses, want, slices.Concat(clients, hosts(net)), outsiders(net))
-			}
-			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(old...))...)
+			inside := slices.Concat(clients, hosts(net))
+			net.Expect(ctx, "the Service is created", everyAddress(net, first, addresses, check.AnsweredBy(old...), inside, outsiders(net))...)
 			net.Unexpose(ctx, first.Name)
 			second := net.Expose(ctx, exposed("next", check.WithClusterIP(first.Spec.ClusterIP), onExternalIPs(addresses[0]), check.With(func(s *corev1.Service) {
 				s.Spec.Type, s.Spec.LoadBalancerClass = first.Spec.Type, first.Spec.LoadBalancerClass
@@ -63,7 +62,33 @@ var _ = ginkgo.Describe("a Service", func() {
 			if len(addresses) > 1 {
 				announce(ctx, net, second, addresses[1])
 			}
-			net.Expect(ctx, "another Service reuses its cluster IP", paths(exactlyBy(4, next...))...)
+			const what = "another Service reuses its addresses"
+			served := exactlyBy(4, next...)
+			net.Expect(ctx, what, toClusterIP(first, served, inside...)...)
+			byOld := func(o candidate.Outcome) bool {
+				return slices.ContainsFunc(old, func(p candidate.Pod) bool { return p.PodName == o.Pod })
+			}
+			// An optional address that merely stops working costs its own feature.
+			var findings []check.Finding
+			for _, kind := range []struct {
+				requirement spec.ID
+				cases       []check.Case
+			}{
+				{spec.ProxyNodePortReachable, toNodePorts(net, first, served, outsiders(net)...)},
+				{spec.ProxyExternalIPReachable, toOutside(addresses[:1], served, outsiders(net)...)},
+				{spec.ProxyLoadBalancerReachable, toOutside(addresses[1:], served, outsiders(net)...)},
+			} {
+				seen := net.Await(ctx, what, check.ConvergenceBound, kind.cases...)
+				if i := slices.IndexFunc(seen, func(o check.Observation) bool { return o.Failure != "" }); i >= 0 {
+					if slices.ContainsFunc(seen[i].Outcomes, byOld) {
+						kind.requirement = spec.ProxyServiceRemoved
+					}
+					findings = append(findings, check.Finding{Requirement: kind.requirement, Message: seen[i].Failure})
+				}
+			}
+			if len(findings) > 0 {
+				check.FailWith(true, findings...)
+			}
 		})
 
 	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Long(),

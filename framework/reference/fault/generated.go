@@ -8,6 +8,7 @@ var AddedEndpointIgnored = New("added-endpoint-ignored", "An endpoint added to a
 var AddedServiceCIDRUnserved = New("added-service-cidr-unserved", "Only cluster IPs from the Service CIDRs that the cluster started with are proxied.", spec.ProxyAddedServiceCIDR)
 var AddressFreedTwice = New("address-freed-twice", "An update releases a cluster IP twice, even if another Service has claimed it in between.", spec.AllocUpdateFreesOwn)
 var AddressHeldLate = New("address-held-late", "A cluster IP is reserved shortly after its Service becomes visible.", spec.AllocAddressBeforeService, spec.AllocDuplicateRefused)
+var AddressTakenOverLost = New("address-taken-over-lost", "A Service is unreachable on an external IP or load balancer IP that it takes over at once from a deleted Service.", spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster)
 var AddressTwinWins = New("address-twin-wins", "If two Pods have the same IP address, the unready one becomes the endpoint.", spec.ProxyOddPodHarmless)
 var AddresslessBlocks = New("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.", spec.ProxyOddPodHarmless)
 var AffinityAlways = New("affinity-always", "Session affinity applies even when it is not enabled.", spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads)

@@ -123,7 +123,9 @@ var endpointFaults = []wrong{
 		if len(before) == 0 {
 			return now
 		}
-		return slices.DeleteFunc(now, func(e *Endpoint) bool { return indexOf(before, e.Address) < 0 })
+		return slices.DeleteFunc(now, func(e *Endpoint) bool {
+			return !slices.ContainsFunc(before, func(old *Endpoint) bool { return old.Address.Addr() == e.Address.Addr() })
+		})
 	})},
 	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
 		spec.ProxyEndpointComesBack), terminatedStay},

@@ -197,7 +197,9 @@ var announceFaults = []wrong{
 		})
 	})},
 	{rulebook.Fault("shared-address-goes-with-first", "Deleting a Service makes other Services unreachable on the external IPs and load balancer IPs that they shared with it.",
-		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), loseShared},
+		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), loseAddress(false)},
+	{rulebook.Fault("address-taken-over-lost", "A Service is unreachable on an external IP or load balancer IP that it takes over at once from a deleted Service.",
+		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), loseAddress(true)},
 	{rulebook.Fault("cluster-ip-service-on-node-addresses", "A ClusterIP Service is also exposed on node IPs.",
 		spec.ProxyClusterIPClusterInternal), func(b *book) {
 		announces.Append(b, func(o *Objects, sp *servicePort) {
@@ -208,35 +210,29 @@ var announceFaults = []wrong{
 	}},
 }
 
-// loseShared is a fault: with a Service, the addresses go that others have in common with it.
-func loseShared(b *book) {
-	lost := map[target]types.UID{} // of whom
-	remembering(func(b *book, earlier func() *Objects) {
-		indexed.In(b).Wrap(func(right indexing) indexing {
-			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
-				right(o, services, of)
-				there := map[types.UID]bool{}
-				for _, s := range o.services {
-					there[s.UID] = true
+// loseAddress is a fault: a deleted Service takes its external addresses with it. They are lost to the Services that
+// shared them or, if takenOver is set, to one that gets them in the same sync.
+func loseAddress(takenOver bool) func(*book) {
+	return remembering(func(b *book, earlier func() *Objects) {
+		lost := map[target]types.UID{} // of whom
+		afterIndexing(b, func(o *Objects) {
+			gone := map[netip.Addr]bool{}
+			for t, ds := range earlier().byTarget {
+				if d := ds[0]; (d.kind == ExternalIP || d.kind == LoadBalancer) && o.findService(d.port.service.UID) == nil {
+					gone[t.address] = true
 				}
-				gone := map[netip.Addr]bool{}
-				for t, ds := range earlier().byTarget {
-					if d := ds[0]; (d.kind == ExternalIP || d.kind == LoadBalancer) && !there[d.port.service.UID] {
-						gone[t.address] = true
-					}
+			}
+			for t, ds := range o.byTarget {
+				uid := ds[0].port.service.UID
+				if was := earlier().byTarget[t]; gone[t.address] && len(was) > 0 && takenOver == (was[0].port.service.UID != uid) {
+					lost[t] = uid
 				}
-				for t, ds := range o.byTarget {
-					uid := ds[0].port.service.UID
-					if gone[t.address] && len(earlier().byTarget[t]) > 0 {
-						lost[t] = uid
-					}
-					if lost[t] == uid {
-						delete(o.byTarget, t)
-					}
+				if lost[t] == uid {
+					delete(o.byTarget, t)
 				}
 			}
 		})
-	})(b)
+	})
 }
 
 func isFirst(sp *servicePort) bool { return sp == sp.service.ports[0] }

@@ -38,6 +38,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		needed      bool
 		requirement spec.ID
 	}{
+		{len(s.States) > 1 && updated == spec.ProxyEndpointRemoved, spec.ProxyEndpointAdded}, // its replacement does not answer
 		{len(s.States) > 1 && updated != "" && isMust(updated), updated},
 		{slices.Contains(v.Sources, scenario.Everybody), spec.ProxyLoadBalancerSourceRangesZero},
 		{len(v.Sources) > 0, spec.ProxyLoadBalancerSourceRanges},
@@ -68,15 +69,20 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 	return broken
 }
 
-// anyWay returns the requirement that the address of a probe is reachable, whatever else the Service has.
-func anyWay(p scenario.Probe) spec.ID {
-	switch {
-	case p.To == scenario.ToClusterIP:
+// Reachable returns the requirement that the address of a probe is reachable, whatever else the Service has.
+func Reachable(p scenario.Probe) spec.ID {
+	if p.To == scenario.ToClusterIP {
 		return spec.ProxyEveryWay
-	case p.To == scenario.ToIngress && !p.From.External():
-		return spec.ProxyLoadBalancerFromCluster
 	}
 	return reachable[p.To]
+}
+
+// anyWay is Reachable for a failure that may depend on the client.
+func anyWay(p scenario.Probe) spec.ID {
+	if p.To == scenario.ToIngress && !p.From.External() {
+		return spec.ProxyLoadBalancerFromCluster
+	}
+	return Reachable(p)
 }
 
 // OutsideCore returns the requirement to report for a probe, given that external IPs are optional.
