@@ -23,6 +23,10 @@ const (
 	shrinkAll  = 6 * time.Minute
 )
 
+// triesAlone is how often a reduced scenario must pass on its own before its settings are ruled out as the cause. Some
+// bugs depend on the order of generated names, and show only every other time.
+const triesAlone = 6
+
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
 // updated is the requirement of the field that the scenarios update, if there is one.
 func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
@@ -168,9 +172,13 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 			return st.shrink(ctx, confirmed[0], updated, deadline.Add(time.Since(started)))
 		}
 	}
-	if minimal && graver == nil { // its settings explain the failure only if they suffice for it
-		deadline = time.Now().Add(shrinkEach)
-		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 1 && alone[0] == nil && graver == nil {
+	// Its settings explain the failure only if they suffice for it.
+	deadline = time.Now().Add(shrinkEach)
+	for passes := 1; minimal && graver == nil && st.sync(ctx); passes++ { // the sync settles the last deletions
+		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
+			break
+		}
+		if passes == triesAlone {
 			return st.entangled(f)
 		}
 	}

@@ -38,7 +38,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		needed      bool
 		requirement spec.ID
 	}{
-		{len(s.States) > 1 && updated == spec.ProxyEndpointRemoved, spec.ProxyEndpointAdded}, // its replacement does not answer
+		{len(s.States) > 1 && updated == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // its replacement does not answer
 		{len(s.States) > 1 && updated != "" && isMust(updated), updated},
 		{slices.Contains(v.Sources, scenario.Everybody), spec.ProxyLoadBalancerSourceRangesZero},
 		{len(v.Sources) > 0, spec.ProxyLoadBalancerSourceRanges},
