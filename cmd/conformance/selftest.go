@@ -116,8 +116,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		if err != nil {
 			return usage("--resume: cannot use %s: %w; run a full self-test first", path, err)
 		}
-	}
-	if err := owned.Selftest.SetAside(path); err != nil {
+	} else if err := owned.Selftest.SetAside(path); err != nil { // a resumed run keeps it, in case it fails too
 		return usage("--report-dir: %w", err)
 	}
 	if err := owned.Scorecard.Check(f.write); f.write != "" && err != nil {
