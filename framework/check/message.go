@@ -33,6 +33,9 @@ func plainMessage(message string) string {
 				value, observed = differingFields(strings.TrimSpace(value), observed)
 				return described(said, value, observed)
 			}
+			if m := consistsOf.FindStringSubmatch(demand); m != nil {
+				return described(said, compact(m[1])+" in any order", compact(observed))
+			}
 			return described(said, cmp.Or(plainDemands[demand], "it "+compact(demand)), compact(observed))
 		case "Unexpected error:":
 			text, demand := indented(lines[i+1:])
@@ -51,6 +54,9 @@ var retried = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\
 
 // fieldMismatch is what Gomega says before the message about a field of a struct.
 var fieldMismatch = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
+
+// consistsOf captures the expected list, without the differences that Gomega adds after it.
+var consistsOf = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:missing|extra) elements were`)
 
 // truncationNotice is Gomega's advice to programmers after a long value.
 var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)

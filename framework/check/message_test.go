@@ -40,6 +40,7 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 			g.Eventually(context.Background(), func(g gomega.Gomega) { g.Expect(3).To(gomega.Equal(4), "the count") }).
 				WithTimeout(time.Millisecond).Should(gomega.Succeed(), "the Service is served within 30s")
 		}, "the Service is served within 30s (at check/message_test.go:40):\nthe count\nexpected 4\nobserved 3"},
+		{func() { g.Expect([]string{"a"}).To(gomega.ConsistOf("b", "c")) }, "expected [\"b\", \"c\"] in any order\nobserved [\"a\"]"},
 		{func() { g.Expect(Response{Code: 200}).To(BeRefused()) }, BeRefused().FailureMessage(nil) + Response{Code: 200}.String()},
 	} {
 		if c.demand(); got != c.want {
