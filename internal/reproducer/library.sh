@@ -48,6 +48,7 @@ request() {
   last_request=("$@") findings=''
   send "$@" || unfit "no response to $1 $2"
   say "$1 $2: $status" >&2
+  [[ $2 != */services/*/proxy* || $status != 50[23] ]] || return 0 # which is about the endpoints of the Service
   case $status:$body in
   401:* | 429:* | 50[234]:* | *'admission webhook \"'* | *'failed calling webhook \"'* | *"ValidatingAdmissionPolicy '"*) unfit "$status ${body:0:600}" ;;
   403:*'"causes"'* | 500:*Status*) ;;
