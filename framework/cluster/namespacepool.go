@@ -81,6 +81,8 @@ func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Con
 		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
 		defer cancel()
 		reusable := clean(ctx) == nil
+		ctx, cancel = context.WithTimeout(context.Background(), candidate.InsistTimeout) // the cleaning may have timed out
+		defer cancel()
 		deleted := !reusable && c.removeShared(ctx, name) == nil
 		p.mu.Lock()
 		defer p.mu.Unlock()
