@@ -61,8 +61,8 @@ type finding struct {
 	requirement spec.ID
 	table       string
 	control     bool
-	// unanswered is set if no backend answered, and entangled if the scenario does not fail on its own.
-	unanswered, entangled bool
+	// unanswered is set if no backend answered, and passesAlone if the scenario does not fail on its own.
+	unanswered, passesAlone bool
 }
 
 func (f *finding) inEpilogue() bool { return f.scenario.States[len(f.scenario.States)-1].Epilogue }

@@ -58,7 +58,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if each > 0 && !knownDeviation(lastProbe(f.scenario), f.requirement) {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
-		if f.entangled && len(diagnosed) > 0 { // which is more likely to be the cause
+		if f.passesAlone && len(diagnosed) > 0 { // which is more likely to be the cause
 			check.Record("not reproducible on its own: "+string(f.requirement), "%s", f.table)
 			continue
 		}
@@ -179,7 +179,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 			break
 		}
 		if passes == triesAlone {
-			return st.entangled(f)
+			return st.blameAddress(f)
 		}
 	}
 	if !minimal {
@@ -191,10 +191,10 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	return f
 }
 
-// entangled returns a finding whose scenario passes on its own. An unanswered probe then counts against its kind of
+// blameAddress marks a finding whose scenario passes on its own. An unanswered probe then counts against its kind of
 // address, unless that would change the level.
-func (st *stage) entangled(f finding) finding {
-	f.entangled = true
+func (st *stage) blameAddress(f finding) finding {
+	f.passesAlone = true
 	f.table += "\nthe scenario passes on its own, so the cause is timing, or another Service that was created or deleted"
 	general := f
 	general.requirement = oracle.Reachable(lastProbe(f.scenario))
