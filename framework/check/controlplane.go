@@ -31,7 +31,7 @@ import (
 	"github.com/service-conformance/conformance/internal/kubeconfig"
 )
 
-// ControlPlane is what a check sees of the control plane under test: its ranges, a namespace of its own, and the API.
+// ControlPlane is what a check sees of the control plane under test: its ranges, a namespace that no other running check uses, and the API.
 // The request methods (Create, Get, Patch …) return the server's Response, be it success or refusal. They abort the
 // check as unknown when there is no response. All methods are safe for concurrent use.
 type ControlPlane struct {
