@@ -34,7 +34,10 @@ const (
 	// largestFill bounds what a check fills when a run replaces its ranges (--service-cidr).
 	largestFill = 1 << 16
 	// quickFill is what a check fills unless the run asks for slow checks: a /20.
-	quickFill   = 1 << 12
+	quickFill = 1 << 12
+	// plainFill is the largest range of which a run without slow checks gives every address to a Service, if it can reserve
+	// addresses instead: a /23, which has addresses that end in .0 and .255.
+	plainFill   = 1 << 9
 	fillClients = 8
 	// orderedTail is how many addresses of the upper band are left for the one client whose order is observed.
 	orderedTail = 16
@@ -52,7 +55,7 @@ func fillRange(ctx context.Context, cp *check.ControlPlane) *fill {
 	case f.bands.Usable.Cmp(big.NewInt(quickFill)) > 0 && !check.SlowAsked():
 		check.LeaveUnjudged(check.BySlow+", or "+check.ByAnotherRange+" of at most a /20", "filling Service CIDR %s takes minutes on a real server", f.cidr)
 	}
-	if f.bands.Usable.Cmp(big.NewInt(quickFill)) > 0 && cp.Has(spec.ManageServiceCIDRs) {
+	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > quickFill || usable > plainFill && !check.SlowAsked() && f.canReserve(ctx, cp)) {
 		f.reserveInside(ctx, cp)
 	}
 	f.fillConcurrently(ctx, cp, f.freeIn(check.Upper)-orderedTail)

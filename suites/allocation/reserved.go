@@ -28,6 +28,27 @@ const (
 	reservedPage = 500
 )
 
+// canReserve tries with one address whether an IPAddress object keeps it from Services. That is another requirement, and a
+// range that Services can fill must not depend on it.
+func (f *fill) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
+	ginkgo.GinkgoHelper()
+	addr := f.bands.DynamicFirst
+	for f.before[addr] {
+		addr = addr.Next()
+	}
+	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: map[string]string{candidate.RunLabel: cp.Namespace()}}}
+	foreign()(ip)
+	if _, err := candidate.Create(ctx, cp.Client().NetworkingV1().IPAddresses(), ip); err != nil {
+		return false
+	}
+	ignored := cp.Create(ctx, check.Service("trial", check.Unserved(), check.WithClusterIP(ip.Name))).Accepted()
+	if ignored {
+		cp.Delete(ctx, "trial")
+	}
+	cp.Do(ctx, "DELETE", ipAddresses+"/"+ip.Name, "", nil)
+	return !ignored
+}
+
 // reserveInside reserves the free addresses of the upper band, but for those at its ends and some between them, until the end of the check.
 func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
