@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	"github.com/service-conformance/conformance/internal/agent"
@@ -27,6 +28,7 @@ func run() int {
 		return exitUsage
 	}
 	fmt.Printf("agent of pod %s: %d ports, commanded on port %d\n", config.Pod, len(config.Ports), config.Control)
+	runtime.GOMAXPROCS(agent.Threads)
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // a pod that is told to terminate goes on answering until it is killed
 	if err := agent.Run(context.Background(), config); err != nil {
 		fmt.Fprintf(os.Stderr, "conformance-agent: agent of pod %s: %v\n", config.Pod, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 
 	"github.com/spf13/cobra"
 
@@ -22,6 +23,7 @@ func newAgent() *cobra.Command {
 				return usage("environment variable %s: %w", agent.ConfigVariable, err)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "agent in pod %s: serving %d ports, control port %d\n", config.Pod, len(config.Ports), config.Control)
+			runtime.GOMAXPROCS(agent.Threads)
 			ending.leave() // a pod that is told to terminate goes on answering until it is killed
 			if err := agent.Run(context.WithoutCancel(cmd.Context()), config); err != nil {
 				return harness("agent in pod %s: %w", config.Pod, err)

@@ -47,6 +47,10 @@ const (
 	shutdownTimeout = 5 * time.Second
 )
 
+// Threads is the GOMAXPROCS of an agent's process. It mostly waits for packets, and with more threads it would spend much of
+// its CPU time waking them.
+const Threads = 1
+
 // agent is a running agent. Its methods are safe for concurrent use.
 type agent struct {
 	tokenDigest string
