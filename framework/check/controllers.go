@@ -30,9 +30,10 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 		return
 	}
 	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*Bounded(patiently(bound))) }
-	if unmet := converge(ctx, what, bound, more, demand); unmet != "" {
+	if unmet := converge(ctx, what, n.unlessKnownToFail(bound), more, demand); unmet != "" {
 		ginkgo.Fail(unmet)
 	}
+	note(func(l *ledger) { l.converged = true })
 }
 
 // controllersPace returns how long a plain pod takes from its creation until an EndpointSlice lists it as ready. It

@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -61,9 +60,6 @@ func (c *Case) probe() candidate.Probe {
 // a loaded one must not make a red verdict.
 const ConvergenceBound = 30 * time.Second
 
-// flaps is how often a demand that held may cease to hold before it counts as unmet: nodes follow a change one after the other.
-const flaps = 3
-
 // Expect demands that all cases hold at a time within ConvergenceBound, and still hold when they are looked at again. It records how long that
 // took under the name what, which says what was changed, for example "the Service is created". It returns the outcomes of the look that
 // decided. If they do not hold, the check fails with the table of what was demanded and observed. Silent demands are
@@ -87,7 +83,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if n.account(&s); len(s.cases) == 0 && len(cases) > 0 {
 		return all
 	}
-	within = n.unlessKnownToFail(Bounded(n.Patiently(within)))
+	within = Bounded(n.Patiently(n.unlessKnownToFail(within)))
 	outcomes, failed, held := n.await(ctx, what, within, s.cases)
 	n.noteProbes(what, within, cases, failed, outcomes)
 	var elsewhere []int
@@ -109,20 +105,6 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	return all
 }
 
-// unlessKnownToFail shortens a wait that is known to be in vain: that of a check which kube-proxy is expected to fail,
-// once its set-up works. Such a check has one requirement, so a wait that is too short accuses no other.
-func (n *Network) unlessKnownToFail(within time.Duration) time.Duration {
-	shorten := false
-	note(func(l *ledger) {
-		d := current.declared
-		shorten = l.pastSetUp && len(d.Requirements) == 1 && slices.Contains(setup.ExpectedToFail, d.Name)
-	})
-	if shorten && within == n.Patiently(ConvergenceBound) && n.what.Has(spec.KubeProxy) {
-		return within / 4
-	}
-	return within
-}
-
 // credit records that a case has held.
 func (n *Network) credit(c *Case, outcomes []candidate.Outcome) {
 	if slices.ContainsFunc(outcomes, answeredByPod) && !n.isPod(c.To) && !n.isBroken(c) {
@@ -135,173 +117,6 @@ func (n *Network) credit(c *Case, outcomes []candidate.Outcome) {
 		Asserted()
 		endSetUp()
 	}
-}
-
-// await sends the cases until they all hold or the time is up. In the second case, it also returns them as they were
-// last sent, and how often they all held for a moment.
-func (n *Network) await(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, _ int) {
-	ginkgo.GinkgoHelper()
-	n.shots.expecting(what, cases)
-	probes := make([]candidate.Probe, len(cases))
-	for i := range cases {
-		if probes[i] = cases[i].probe(); within == 0 && !cases[i].Want.Silent {
-			probes[i].Timeout = LossTimeout
-		}
-	}
-	limit, paced := within, false
-	var passed time.Duration // on the candidate's clock
-	watch, pause, held := startStopwatch(), n.Patiently(pollInterval), 0
-	defer watch.stop()
-	var first time.Duration
-	var silentBefore map[int][]candidate.Outcome
-	patience := firstPatience
-	for {
-		silent, unmet := n.scout(ctx, cases, probes, within, patience)
-		if unmet && watch.elapsed() < limit {
-			if silentBefore = silent; len(silent) > 0 {
-				patience = min(2*patience, candidate.DefaultProbeTimeout)
-			}
-			n.pause(ctx, pause)
-			pause = n.nextPause(pause, watch.elapsed(), limit)
-			continue
-		}
-		// A scout waits only briefly, so one that times out for the first time does not decide its case.
-		maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return silentBefore[i] == nil })
-		outcomes := n.refusedOnly(ctx, cases, n.sendExcept(ctx, silent, probes))
-		if !n.virtual {
-			passed = watch.elapsed()
-		}
-		judged, met, last := cases, allMet(cases, outcomes), false
-		if last = !met && passed >= limit; last || !met && onlyWithheld(cases, outcomes) {
-			outcomes = n.refusedOnly(ctx, cases, n.findLost(ctx, within, cases, outcomes))
-			met = allMet(cases, outcomes)
-		}
-		if met {
-			if held++; held == 1 {
-				first = passed
-			}
-			again, looked := cases, outcomes
-			if within > 0 {
-				again, looked = n.lookAgain(ctx, cases, probes)
-				looked = n.refusedOnly(ctx, again, n.findLost(ctx, within, again, looked))
-			}
-			if allMet(again, looked) {
-				n.control(ctx, cases)
-				if within > 0 { // else nothing was waited for
-					record(what, first)
-				}
-				return outcomes, nil, held
-			}
-			judged, outcomes = again, looked
-		}
-		if last || held > flaps {
-			n.control(ctx, cases)
-			n.controlUnanswered(ctx, judged, outcomes)
-			n.controlStrangers(ctx, judged, outcomes)
-			if last && !paced && within > 0 && !n.virtual { // a virtual clock waits for every node
-				paced = true
-				if took := n.controlPace(ctx, within, judged, outcomes); took > 0 {
-					limit = watch.elapsed() + took
-					continue
-				}
-			}
-			return outcomes, judged, held
-		}
-		if n.virtual {
-			passed += pause
-			n.pause(ctx, pause)
-			pause = min(2*pause, time.Second)
-		} else {
-			n.pause(ctx, pause)
-			pause = n.nextPause(pause, passed, limit)
-		}
-	}
-}
-
-// nextPause is the time between two looks after a wait of that length: a tenth of the wait. So the looks do not slow
-// down a slow candidate, and the time is known within a tenth. It does not reach beyond the bound: that would be more
-// time for the candidate.
-func (n *Network) nextPause(pause, waited, within time.Duration) time.Duration {
-	return min(2*pause, max(n.Patiently(shortPause), min(waited/10, within-waited)))
-}
-
-// shortPause is what a pause grows to however short the wait was, times the candidate's patience.
-const shortPause = 200 * time.Millisecond
-
-// firstPatience is how long the first scouts wait for an answer; later ones wait longer, up to what a shot waits.
-const firstPatience = 100 * time.Millisecond
-
-// scout sends one shot of each case that demands answers. It reports whether one of them shows already that its case is
-// unmet. It also returns, by case, what met silence for as long as its patience lasts. A look at what is not served yet
-// would cost many shots without scouts, and a second of silence for each. Where waiting takes no time none are sent.
-func (n *Network) scout(ctx context.Context, cases []Case, probes []candidate.Probe, within, patience time.Duration) (silent map[int][]candidate.Outcome, unmet bool) {
-	ginkgo.GinkgoHelper()
-	if n.virtual || within == 0 {
-		return nil, false
-	}
-	var scouts []candidate.Probe
-	var of []int
-	for i, p := range probes {
-		if !cases[i].Want.Silent {
-			p.Count, p.Timeout = 1, patience
-			scouts, of = append(scouts, p), append(of, i)
-		}
-	}
-	if len(scouts) == 0 {
-		return nil, false
-	}
-	silent = map[int][]candidate.Outcome{}
-	for k, os := range n.Send(ctx, scouts...) {
-		if os[0].Result == candidate.Dropped {
-			silent[of[k]], unmet = os, true
-		} else if still, ok := cases[of[k]].Want.again(); ok && !still.Met(os) {
-			unmet = true
-		}
-	}
-	return silent, unmet
-}
-
-// sendExcept is Send for all probes but those whose outcomes are known.
-func (n *Network) sendExcept(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
-	ginkgo.GinkgoHelper()
-	var rest []candidate.Probe
-	for i, p := range probes {
-		if known[i] == nil {
-			rest = append(rest, p)
-		}
-	}
-	sent := n.Send(ctx, rest...)
-	outcomes := make([][]candidate.Outcome, len(probes))
-	for i := range probes {
-		if outcomes[i] = known[i]; outcomes[i] == nil {
-			outcomes[i], sent = sent[0], sent[1:]
-		}
-	}
-	return outcomes
-}
-
-// lookAgain sends few shots and returns what is demanded of them, and their outcomes.
-func (n *Network) lookAgain(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
-	ginkgo.GinkgoHelper()
-	cases, probes = slices.Clone(cases), slices.Clone(probes)
-	for i := range cases {
-		if still, ok := cases[i].Want.again(); ok {
-			if still.Text == "" {
-				still.Text = cases[i].Want.Text
-			}
-			cases[i].Want, probes[i].Count = still, min(probes[i].Count, shotsAgain)
-		}
-	}
-	return cases, n.Send(ctx, probes...)
-}
-
-func allMet(cases []Case, outcomes [][]candidate.Outcome) bool {
-	for i := range cases {
-		if !cases[i].Want.Met(outcomes[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 func record(what string, took time.Duration) {

@@ -56,6 +56,19 @@ func KnownToBreak(id spec.ID) bool {
 	})
 }
 
+// unlessKnownToFail shortens the default bound in a check that is known to fail, once its set-up works. Such a check has
+// one requirement, so a wait that is too short accuses no other.
+func (n *Network) unlessKnownToFail(bound time.Duration) time.Duration {
+	note(func(l *ledger) {
+		d := current.declared
+		known := KnownToBreak(d.Requirements[0]) || slices.Contains(setup.ExpectedToFail, d.Name) && n.what.Has(spec.KubeProxy)
+		if known && bound == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged) {
+			bound /= 4
+		}
+	})
+	return bound
+}
+
 // Observation is the result of one case.
 type Observation struct {
 	// Outcomes is nil if the case needs something that the implementation does not claim, or the environment lacks.
@@ -91,7 +104,8 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 		for i := range claimed {
 			probes[i] = claimed[i].probe()
 		}
-		silent, _ := n.scout(ctx, claimed, probes, ConvergenceBound, candidate.DefaultProbeTimeout)
+		p := polling{Network: n, cases: claimed, probes: probes, scoutTimeout: candidate.DefaultProbeTimeout}
+		silent, _ := p.scout(ctx, indexes(len(claimed)))
 		outcomes := n.sendExcept(ctx, silent, probes)
 		return outcomes, func(i int) string {
 			if claimed[i].Want.Met(outcomes[i]) {

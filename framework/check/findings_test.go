@@ -10,6 +10,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 var _ = ginkgo.Describe("Await", func() {
@@ -30,6 +31,17 @@ var _ = ginkgo.Describe("Await", func() {
 		)
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
+	}, judged{verdict: Conformant})
+
+	it("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
+		net.virtual = false
+		gomega.Expect(net.unlessKnownToFail(ConvergenceBound)).To(gomega.Equal(ConvergenceBound))
+		setup.KnownDeviations = map[spec.ID][]string{spec.ProxyClusterIPReachable: {"*"}}
+		defer func() { setup.KnownDeviations = nil }()
+		gomega.Expect(net.unlessKnownToFail(ConvergenceBound)).To(gomega.Equal(ConvergenceBound))
+		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
+		gomega.Expect(net.unlessKnownToFail(ConvergenceBound)).To(gomega.Equal(ConvergenceBound / 4))
+		gomega.Expect(net.unlessKnownToFail(time.Minute)).To(gomega.Equal(time.Minute))
 	}, judged{verdict: Conformant})
 
 	it("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {

@@ -31,6 +31,8 @@ type ledger struct {
 	findings []Finding
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
+	// converged is set once the controllers have done something that the check waited for.
+	converged bool
 	// goroutineFailed is set when an assertion has ended a goroutine, until that has ended the check too.
 	goroutineFailed bool
 }

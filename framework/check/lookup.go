@@ -160,7 +160,7 @@ func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Loo
 // ExpectRecordsWithin is ExpectRecords with another bound.
 func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound time.Duration, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
-	within := Bounded(n.Patiently(bound))
+	within := Bounded(n.Patiently(n.unlessKnownToFail(bound)))
 	var passed, first time.Duration // on the candidate's clock
 	watch, pause, held := startStopwatch(), n.Patiently(pollInterval), 0
 	defer watch.stop()

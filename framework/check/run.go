@@ -440,16 +440,16 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 	ginkgo.GinkgoHelper()
 	within = Bounded(patiently(within))
 	demand = polled(demand, within)
-	bound, left, polling := within, within, patiently(pollInterval)
+	bound, left, interval, later := within, min(within, eagerFor), patiently(pollInterval), patiently(laterPollInterval)
 	if onVirtualClock() { // nothing happens by itself there: a demand that waits lets time pass
-		bound, left, polling = min(within, virtualBound), min(within, eagerFor), virtualPolling
+		bound, interval, later = min(within, virtualBound), virtualPolling, reluctantPolling
 	}
 	watch := startStopwatch()
 	defer watch.stop()
 	givenUp, meter := readsGivenUp.Load(), meterMemory()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	for !g.Eventually(ctx, demand).WithTimeout(left).WithPolling(polling).Should(gomega.Succeed(), "%s: not met within %s", what, within) {
-		polling = max(polling, reluctantPolling)
+	for !g.Eventually(ctx, demand).WithTimeout(left).WithPolling(interval).Should(gomega.Succeed(), "%s: not met within %s", what, within) {
+		interval = later
 		if left = bound - watch.elapsed(); left <= 0 || ctx.Err() != nil {
 			if n := readsGivenUp.Load() - givenUp; n > 0 {
 				Abort("the API server failed to complete %d read requests during the wait; %s", n, plainMessage(unmet))
@@ -471,14 +471,17 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 	return ""
 }
 
-const pollInterval = 20 * time.Millisecond
+// Polls are pollInterval apart for the first eagerFor. After that, frequent polls would only slow the API server down.
+const (
+	pollInterval      = 20 * time.Millisecond
+	eagerFor          = 100 * time.Millisecond
+	laterPollInterval = 100 * time.Millisecond
+)
 
 // The same for candidates whose clock is virtual, in the time of this machine.
 const (
-	virtualBound   = 2 * time.Second
-	virtualPolling = 200 * time.Microsecond
-	// Nearly all that comes to hold there holds within eagerFor. What does not leaves the processors to others.
-	eagerFor         = 100 * time.Millisecond
+	virtualBound     = 2 * time.Second
+	virtualPolling   = 200 * time.Microsecond
 	reluctantPolling = 5 * time.Millisecond
 )
 

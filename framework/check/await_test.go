@@ -1,0 +1,48 @@
+package check
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+var _ = ginkgo.Describe("polling in real time", func() {
+	second := netip.AddrPortFrom(vip.Addr(), 81)
+	// lagging has the first port served from its fourth request on, and the second one by the given pod from then on. It counts the requests by port.
+	lagging := func(net *Network, secondBy string) (cases []Case, before map[uint16]int) {
+		net.virtual = false
+		script.virtualIPs = []string{vip.Addr().String()}
+		before = map[uint16]int{}
+		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			switch {
+			case p.To.Addr() != vip.Addr():
+				return script.honest(p)
+			case before[vip.Port()] < 3:
+				before[p.To.Port()]++
+				return by("old")
+			case p.To == second:
+				return by(secondBy)
+			}
+			return by("backend")
+		}
+		for _, to := range []netip.AddrPort{vip, second} {
+			cases = append(cases, Case{From: Host("node-0"), To: to, Want: AnsweredBy(podNamed("backend"))})
+		}
+		return cases, before
+	}
+
+	it("sends one case of a node until the node has changed", func(ctx context.Context, net *Network) {
+		cases, before := lagging(net, "backend")
+		net.Expect(ctx, "the endpoint is replaced", cases...)
+		gomega.Expect(before[second.Port()]).To(gomega.BeNumerically("<", before[vip.Port()]-1))
+	}, judged{verdict: Conformant})
+
+	it("fails a case that was not polled", func(ctx context.Context, net *Network) {
+		cases, _ := lagging(net, "old")
+		net.ExpectWithin(ctx, "the endpoint is replaced", 10*pacedBound, cases...)
+	}, judged{verdict: NonConformant, message: []string{second.String(), "by old"}})
+})
