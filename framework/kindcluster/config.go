@@ -101,9 +101,26 @@ scheduler:
   extraArgs: {leader-elect: "false"}
 `
 
+// cheapControlPlane trades memory for the CPU time of garbage collection, and avoids RSA: every extra API server opens
+// dozens of TLS connections to etcd. kind applies it from Kubernetes 1.36 on, where it uses this version of kubeadm's API.
+const cheapControlPlane = `apiVersion: kubeadm.k8s.io/v1beta4
+kind: ClusterConfiguration
+encryptionAlgorithm: ECDSA-P256
+apiServer:
+  extraEnvs: [{name: GOGC, value: "300"}]
+controllerManager:
+  extraEnvs: [{name: GOGC, value: "300"}]
+etcd:
+  local:
+    extraEnvs: [{name: GOGC, value: "300"}]
+`
+
 // kubeadmPatches are our patches for c. They come first, so that those of c prevail.
 func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
 	patches := []string{fewKubeletStats}
+	if o.Base == nil { // what users install in their own clusters may depend on the keys
+		patches = append(patches, cheapControlPlane)
+	}
 	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {
 		patches = append(patches, noLeaderElection)
 	}

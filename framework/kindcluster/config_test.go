@@ -92,3 +92,16 @@ func TestValidateFindsWhatNoClusterCanHave(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyOurOwnClustersGetOtherKeys(t *testing.T) {
+	users, err := FromConfig("kind.yaml", []byte("kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\n"), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, o := range map[string]Options{"ECDSA-P256": {ServiceCIDRs: ranges("10.96.0.0/24")}, "": users} {
+		c := parsed(t, o)
+		if got := clusterPatches(&c).Text("ClusterConfiguration", "encryptionAlgorithm"); got != want {
+			t.Errorf("encryptionAlgorithm is %q, want %q", got, want)
+		}
+	}
+}

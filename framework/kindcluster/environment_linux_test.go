@@ -83,7 +83,7 @@ func TestServersOnAnIPv6Cluster(t *testing.T) {
 	if err := s.read(strings.Replace(manifestOfTests, "--secure-port=6443", `"--etcd-servers=https://[::1]:2379"`, 1)); err != nil || s.etcd != "https://[::1]:2379" {
 		t.Errorf("etcd is at %q: %v", s.etcd, err)
 	}
-	data, _ := s.kubeconfigFor("new")
+	data, _ := withServer(s.credentials, "new")
 	if config, err := clientcmd.Load(data); err != nil || config.Clusters["c"].Server != "new" || config.Clusters["c"].TLSServerName != "kubernetes" {
 		t.Errorf("%v:\n%s", err, data)
 	}

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"k8s.io/client-go/tools/clientcmd"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/apiservers"
 )
@@ -69,7 +67,7 @@ func (s *Servers) connect(name string, port int64) (c connection, err error) {
 		host = c.tunnel.listener.Addr().String()
 	}
 	c.access = candidate.Access{URL: "https://" + host, Kubeconfig: filepath.Join(s.folder, name+".kubeconfig")}
-	kubeconfig, err := s.kubeconfigFor(c.access.URL)
+	kubeconfig, err := withServer(s.credentials, c.access.URL)
 	if err == nil {
 		err = os.WriteFile(c.access.Kubeconfig, kubeconfig, 0o600)
 	}
@@ -77,17 +75,4 @@ func (s *Servers) connect(name string, port int64) (c connection, err error) {
 		c.client, err = apiservers.NewClient(c.access)
 	}
 	return c, err
-}
-
-// kubeconfigFor returns an administrator's kubeconfig for a server. It verifies the certificate by name, because kubeadm includes only the
-// node's address of the primary IP family.
-func (s *Servers) kubeconfigFor(url string) ([]byte, error) {
-	config, err := clientcmd.Load(s.credentials)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range config.Clusters {
-		c.Server, c.TLSServerName = url, "kubernetes"
-	}
-	return clientcmd.Write(*config)
 }

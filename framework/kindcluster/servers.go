@@ -467,7 +467,7 @@ func (v *server) restart(ctx context.Context) error {
 func (v *server) startController(ctx context.Context) (string, error) {
 	name := v.name + "-controller"
 	file := "/var/log/" + strings.TrimSuffix(serverPrefix, "-") + "/" + name + ".kubeconfig"
-	kubeconfig, err := v.of.kubeconfigFor(fmt.Sprintf("https://127.0.0.1:%d", v.port))
+	kubeconfig, err := withServer(v.of.credentials, fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
 	}

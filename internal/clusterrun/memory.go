@@ -6,10 +6,10 @@ import (
 )
 
 // What a node of a kind cluster takes, in bytes. These are bounds above what was seen of one that runs pods of checks
-// (830 MiB and 490 MiB).
+// (1,540 MiB and 620 MiB).
 const (
-	controlPlaneMemory = 1200 << 20
-	workerMemory       = 600 << 20
+	controlPlaneMemory = 1600 << 20
+	workerMemory       = 650 << 20
 )
 
 // fitting is how many clusters there may be at a time, given the number of workers of each. It is

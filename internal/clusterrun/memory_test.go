@@ -14,9 +14,9 @@ func TestMemoryBoundsKindClusters(t *testing.T) {
 		want           int
 	}{
 		{2, 2, 24 * gib, 2},
-		{2, 2, 4 * gib, 1}, // one takes 2.3 GiB
-		{4, 2, 8 * gib, 3},
-		{4, 4, 8 * gib, 2}, // 3.5 GiB
+		{2, 2, 4 * gib, 1}, // one takes 2.8 GiB
+		{4, 2, 9 * gib, 3},
+		{4, 4, 9 * gib, 2}, // 4.1 GiB
 		{2, 2, 1 * gib, 1}, // not even one fits, and the engine may know better
 		{1, 2, 1 * gib, 1},
 		{3, 2, 0, 3}, // not known
@@ -32,8 +32,8 @@ func TestMemoryBoundsKindClusters(t *testing.T) {
 }
 
 func TestOneLargeClusterDoesNotMakeTheSmallOnesWait(t *testing.T) {
-	matrix := []int{0, 0, 0, 0, 5} // the last two need 5.3 GiB together
-	for available, want := range map[int64]int{6 << 30: 2, 5 << 30: 1} {
+	matrix := []int{0, 0, 0, 0, 5} // the last two need 6.3 GiB together
+	for available, want := range map[int64]int{7 << 30: 2, 6 << 30: 1} {
 		if got, _ := fitting(2, matrix, available); got != want {
 			t.Errorf("%d at a time with %d GiB, want %d", got, available>>30, want)
 		}

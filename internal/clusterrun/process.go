@@ -45,7 +45,7 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 	judged := r.judged(i)
 	judged.Kubeconfig, judged.Outside = c.Kubeconfig, outside
 	if r.onKind {
-		judged.OfKind = c.Name
+		judged.OfKind, judged.Kubeconfig = c.Name, c.DirectKubeconfig(ctx)
 	}
 	arguments := r.Arguments(judged)
 	cmd := exec.CommandContext(ctx, self, arguments...)

@@ -183,7 +183,7 @@ func (h *kindHost) inotifyInstances(nodes int) int {
 
 func (h *kindHost) memory(workers int) Finding {
 	// Allowances in GiB. The control plane's includes six per-check API servers.
-	const name, controlPlane, worker = "memory", 3.0, 0.6
+	const name, controlPlane, worker = "memory", 3.4, 0.6
 	have, need := float64(cmp.Or(h.available, h.Memory))/(1<<30), controlPlane+float64(workers)*worker
 	detail := fmt.Sprintf("%.1f GiB available; the largest cluster needs up to %.1f GiB", have, need)
 	switch {

@@ -1,0 +1,84 @@
+package kindcluster
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/apiservers"
+)
+
+// DirectKubeconfig returns the path of a kubeconfig that reaches the API server at the address of its node. That avoids the
+// engine's port forwarder, which copies every request and response. It returns Kubeconfig if the cluster has several
+// control-plane nodes, or if this machine cannot reach the node.
+func (c *Cluster) DirectKubeconfig(ctx context.Context) string {
+	address, ok := c.onlyControlPlane()
+	server := &url.URL{Scheme: "https", Host: netip.AddrPortFrom(address, apiServerPort).String()}
+	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: server}); !ok || !onLink(address) || proxy != nil {
+		return c.Kubeconfig
+	}
+	direct := c.Kubeconfig + ".direct"
+	if err := redirect(ctx, c.Kubeconfig, direct, server.String()); err != nil {
+		return c.Kubeconfig
+	}
+	return direct
+}
+
+// onlyControlPlane returns the address of the control-plane node of a kind cluster that has exactly one.
+func (c *Cluster) onlyControlPlane() (netip.Addr, bool) {
+	k, is := c.provider.(*Kind)
+	if !is {
+		return netip.Addr{}, false
+	}
+	all, err := k.nodes()
+	if err == nil {
+		all, err = nodeutils.ControlPlaneNodes(all)
+	}
+	if err != nil || len(all) != 1 {
+		return netip.Addr{}, false
+	}
+	four, _, _ := all[0].IP() // empty after an error
+	address, err := netip.ParseAddr(four)
+	return address, err == nil
+}
+
+// redirect copies a kubeconfig with another server, and verifies that this one responds.
+func redirect(ctx context.Context, from, to, server string) error {
+	config, err := os.ReadFile(from)
+	if err == nil {
+		config, err = withServer(config, server)
+	}
+	if err == nil {
+		err = os.WriteFile(to, config, 0o600)
+	}
+	if err != nil {
+		return err
+	}
+	client, err := apiservers.NewClient(candidate.Access{Kubeconfig: to})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, directTimeout)
+	defer cancel()
+	return client.Get(ctx, "/livez/ping", nil)
+}
+
+// withServer returns a kubeconfig for another URL. It verifies the certificate by name, because kubeadm includes only the
+// node's address of the primary IP family.
+func withServer(kubeconfig []byte, url string) ([]byte, error) {
+	config, err := clientcmd.Load(kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range config.Clusters {
+		c.Server, c.TLSServerName = url, "kubernetes"
+	}
+	return clientcmd.Write(*config)
+}
