@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
@@ -28,6 +29,7 @@ func TestReleasedUserFilesOpen(t *testing.T) {
 	for pattern, open := range map[string]func(string) error{
 		"implementation/*": func(path string) error { _, err := readImplementation(path); return err },
 		"expectations/*":   func(path string) error { _, err := report.ReadExpectations(path); return err },
+		"outside/*":        func(path string) error { _, err := cluster.ReadOutside(path); return err },
 		"kind/*":           func(path string) error { _, err := kindcluster.ReadFile(path); return err },
 	} {
 		for _, path := range releasedFiles(t, pattern) {

@@ -1,0 +1,3 @@
+tier: kind
+quick: true
+kind-config: kind.yaml

@@ -1,0 +1,2 @@
+# IPv6 only.
+serviceCIDR: fd00:10:96::/112
