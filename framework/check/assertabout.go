@@ -13,7 +13,7 @@ import (
 func AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	switch {
-	case !runnable(Declaration{Requirements: []spec.ID{id}}):
+	case !setup.canTest(id):
 	case failure == "":
 		note(func(l *ledger) { l.decided = append(l.decided, id) })
 	default:

@@ -79,7 +79,7 @@ func (r *running) behindSetUp(subject []spec.ID) spec.ID {
 	}
 	var behind spec.ID
 	for _, id := range subject {
-		if behind = spec.Default().Get(id).SetUp; behind == "" || !runnable(Declaration{Requirements: []spec.ID{behind}}) {
+		if behind = spec.Default().Get(id).SetUp; behind == "" || !setup.canTest(behind) {
 			return ""
 		}
 	}

@@ -56,7 +56,6 @@ type Declaration struct {
 	nodePorts   string
 	timeline    bool
 	disruptive  string
-	assumesCore bool // see CanRelyOn
 }
 
 // Alike is the same text for checks that cost about as much: time on the nodes, a control plane of their own, or little.

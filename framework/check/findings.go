@@ -15,27 +15,29 @@ import (
 // This file supports checks that test many requirements at once, and only know which one is broken after a failure.
 
 // CanTest reports whether the requirements apply to the implementation, and the environment can test them.
-func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return runnable(Declaration{Requirements: ids}) }
+func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return setup.canTest(ids...) }
 
 // CanRelyOn is CanTest, except that the core profile need not be claimed. An implementation that claims only its own
 // part, such as load balancers, runs in a cluster that provides the rest.
 func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
-	return runnable(Declaration{Requirements: ids, assumesCore: true})
+	withCore := setup
+	if setup.Profiles != nil {
+		withCore.Profiles = append(slices.Clip(setup.Profiles), spec.ProfileCore)
+	}
+	return withCore.canTest(ids...)
 }
 
-func runnable(d Declaration) bool {
-	what := setup.Candidate.Describe()
-	for _, id := range d.Requirements {
-		r := spec.Default().Get(id)
-		d.needs, d.versions = append(d.needs, r.Needs...), append(d.versions, r.Versions)
-	}
-	if !d.Runnable(&what) {
-		return false
-	}
+func (s *Setup) canTest(ids ...spec.ID) bool {
+	what := s.Candidate.Describe()
+	proxy := what
 	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // it may be older than the API server
-		what.Version = what.DataPlane.Version
+		proxy.Version = what.DataPlane.Version
 	}
-	return setup.inapplicable(&what, &d) == ""
+	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
+		r := spec.Default().Get(id)
+		d := Declaration{Requirements: []spec.ID{id}, needs: r.Needs, versions: []string{r.Versions}}
+		return !s.CanRun(&d, &what) || s.inapplicable(&proxy, &d) != ""
+	})
 }
 
 // NeedClaimed ends the check as not applicable unless the implementation claims the features of the requirements.

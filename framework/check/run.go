@@ -259,17 +259,24 @@ func (s *Setup) inapplicable(what *candidate.Description, d *Declaration) string
 			return fmt.Sprintf("applies to Kubernetes %s, not to %s", v, what.Version)
 		}
 	}
-	for _, id := range d.Requirements {
-		r := spec.Default().Get(id)
-		switch {
-		case refusedFeature(r.Feature) != "":
-			return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
-		case !s.claims(r.Feature):
-			return fmt.Sprintf("feature %s is not claimed", r.Feature)
-		case d.assumesCore && r.Profile == spec.ProfileCore:
-		case s.Profiles != nil && !slices.Contains(s.Profiles, r.Profile):
-			return fmt.Sprintf("profile %s is not claimed", r.Profile)
-		}
+	// One claimed requirement is reason enough to run the check, unless it is about a feature that must not be used.
+	first := spec.Default().Get(d.Requirements[0])
+	usable := s.claims(first.Feature) && refusedFeature(first.Feature) == ""
+	if usable && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return s.unclaimed(id) == "" }) {
+		return ""
+	}
+	return s.unclaimed(first.ID)
+}
+
+// unclaimed says why a requirement is outside the claim, or returns "".
+func (s *Setup) unclaimed(id spec.ID) string {
+	switch r := spec.Default().Get(id); {
+	case refusedFeature(r.Feature) != "":
+		return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
+	case !s.claims(r.Feature):
+		return fmt.Sprintf("feature %s is not claimed", r.Feature)
+	case s.Profiles != nil && !slices.Contains(s.Profiles, r.Profile):
+		return fmt.Sprintf("profile %s is not claimed", r.Profile)
 	}
 	return ""
 }

@@ -119,11 +119,17 @@ func (a *audit) claims(feature string) bool {
 	return includes(a.claim.Features, feature) && (!spec.IsOptional(feature) || includes(a.profiles, spec.Profile(feature)))
 }
 
+// includes reports whether a requirement is inside the claim.
+func (a *audit) includes(id spec.ID) bool {
+	q := a.index.Requirements.Get(id)
+	return a.claims(q.Feature) && includes(a.profiles, q.Profile)
+}
+
 // unclaimed returns the first requirement of a check that is outside the claim, or nil.
 func (a *audit) unclaimed(c *report.CheckVerdict) *spec.Requirement {
 	for _, id := range c.Requirements {
-		if q := a.index.Requirements.Get(id); !a.claims(q.Feature) || !includes(a.profiles, q.Profile) {
-			return q
+		if !a.includes(id) {
+			return a.index.Requirements.Get(id)
 		}
 	}
 	return nil
@@ -163,7 +169,7 @@ func (s skip) usesUnclaimed() bool {
 			return false
 		}
 	}
-	return s.observe(s.unclaimed(s.result) == nil)
+	return s.observe(slices.ContainsFunc(s.result.Requirements, s.includes))
 }
 
 func (s skip) lacksCapability() bool {

@@ -87,7 +87,7 @@ func (a *audit) result(c *report.CheckVerdict) {
 		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.justified(c, &d) }) {
 			a.find("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
 		}
-	case c.Verdict == check.Conformant && a.unclaimed(c) != nil:
+	case c.Verdict == check.Conformant && !slices.ContainsFunc(c.Requirements, a.includes):
 		a.find("check %q passed, but the claim excludes it", c.DisplayName())
 	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
 		a.find("check %q failed without violating any of its requirements", c.DisplayName())
