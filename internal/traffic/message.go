@@ -22,6 +22,9 @@ const (
 	maxHeaders  = 100
 )
 
+// minDatagram is the size to which UDP requests are padded. An answer with the longest names and an IPv6 source fits into it.
+const minDatagram = 512
+
 // answer is what a Server says.
 type answer struct {
 	// Request is the line or datagram that is answered; of HTTP, the request target.

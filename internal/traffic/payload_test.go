@@ -6,6 +6,8 @@ import (
 	"bufio"
 	"bytes"
 	"net"
+	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -92,4 +94,25 @@ func TestPayloadThatIsAlteredIsToldFromOneThatIsLost(t *testing.T) {
 	if outcomes[0].Stranger {
 		t.Error("silence in the midst of content says that somebody else had accepted the connection")
 	}
+}
+
+func FuzzDatagramIsNeverAmplified(f *testing.F) {
+	s := &Server{identity: candidate.PodName{Namespace: strings.Repeat("n", 63), Name: strings.Repeat("p", 253)}}
+	source := netip.MustParseAddrPort("[2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff]:65535")
+	ordinary := sizedDatagram(token(), minDatagram)
+	if s.answerDatagram(ordinary, 65535, source) == nil {
+		f.Fatal("a pod with the longest name does not answer an ordinary request")
+	}
+	for _, seed := range []string{"x", "SIZED a 65000", "SIZED a 65000\n" + strings.Repeat("x", 600), "SIZED " + strings.Repeat("\x01", 600) + " 1", string(ordinary)} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, request []byte) {
+		answer := s.answerDatagram(request, 65535, source)
+		if len(answer) > len(request) {
+			t.Errorf("%d bytes drew %d", len(request), len(answer))
+		}
+		if s.answerDatagram(answer, 65535, source) != nil {
+			t.Error("two backends would answer each other forever")
+		}
+	})
 }

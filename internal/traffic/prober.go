@@ -387,10 +387,7 @@ func (c *connection) askDatagram(probe *candidate.Probe, o *candidate.Outcome) e
 		return err
 	}
 	request := token()
-	message := []byte(request)
-	if probe.Payload > 0 {
-		message = sizedDatagram(request, probe.Payload)
-	}
+	message := sizedDatagram(request, max(probe.Payload, minDatagram))
 	c.socket.timeout = probe.Timeout / time.Duration(1+max(0, probe.Repeats))
 	for sent, told := 0, 0; ; sent++ {
 		err := c.socket.send(message, probe.Reversed)
@@ -443,11 +440,11 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 			continue
 		}
 		a.fill(o)
-		if size := probe.Payload; size > 0 {
+		if size := max(probe.Payload, minDatagram); probe.Payload > 0 {
 			if a.Payload != size || !bytes.Equal(rest, content(backwards(request), max(0, size-len(line)))) {
 				return errAltered
 			}
-			o.Payload = size
+			o.Payload = probe.Payload
 		}
 		return nil
 	}

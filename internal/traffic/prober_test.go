@@ -461,7 +461,7 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if requests = append(requests, string(b[:n])); i == 0 {
+			if requests = append(requests, strings.Fields(string(b[:n]))[1]); i == 0 {
 				continue
 			}
 			for j, q := range requests {

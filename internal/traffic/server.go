@@ -155,8 +155,8 @@ func (s *Server) answerRequests(c *net.TCPConn, port int) {
 		}
 		a := s.answer(q.text, port, source)
 		if q.size > 0 {
-			got := make([]byte, q.size)
-			if _, err := io.ReadFull(r, got); err != nil {
+			got, err := io.ReadAll(io.LimitReader(r, int64(q.size))) // a claimed size alone must not take memory
+			if err != nil || len(got) < q.size {
 				return
 			}
 			if bytes.Equal(got, content(q.text, q.size)) {
@@ -186,24 +186,30 @@ func (s *Server) answerDatagrams(c *net.UDPConn, port int) {
 		if err != nil || n == 0 { // what keeps a flow busy
 			continue
 		}
-		// What cannot be sent is lost, as datagrams are.
-		_, _, _ = c.WriteMsgUDPAddrPort(s.answerDatagram(datagram[:n], port, source), fromReceiver(control[:controlled]), source)
+		if answer := s.answerDatagram(datagram[:n], port, source); answer != nil {
+			// What cannot be sent is lost, as datagrams are.
+			_, _, _ = c.WriteMsgUDPAddrPort(answer, fromReceiver(control[:controlled]), source)
+		}
 	}
 }
 
-// answerDatagram is the answer to a datagram. It has the size of one that carries content.
+// answerDatagram returns the answer to a datagram, or nil. The source can be forged, so an answer is never larger than its
+// request, and is not itself a valid request.
 func (s *Server) answerDatagram(datagram []byte, port int, source netip.AddrPort) []byte {
 	head, _, _ := bytes.Cut(datagram[:min(len(datagram), maxLine)], []byte("\n"))
 	token, n, ok := parseSized(string(head))
 	if !ok {
-		return s.answer(string(datagram), port, source).line()
+		return nil
 	}
 	a := s.answer(token, port, source)
-	if bytes.Equal(datagram, sizedDatagram(token, n)) {
+	if n == len(datagram) && bytes.Equal(datagram, sizedDatagram(token, n)) {
 		a.Payload = n
 	}
 	b := a.line()
-	return append(b, content(backwards(token), max(0, n-len(b)))...)
+	if len(b) > len(datagram) {
+		return nil
+	}
+	return append(b, content(backwards(token), len(datagram)-len(b))...)
 }
 
 func (s *Server) answer(request string, port int, source netip.AddrPort) *answer {

@@ -5,6 +5,7 @@ package traffic
 import (
 	"errors"
 	"net"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -54,7 +55,7 @@ func TestUnconnectedSocketIgnoresOtherSenders(t *testing.T) {
 		b := make([]byte, 100)
 		n, from, _ := destination.ReadFromUDPAddrPort(b)
 		for _, c := range []*net.UDPConn{otherPort, otherAddress, destination} {
-			a := answer{Request: string(b[:n]), Namespace: "ns", Pod: c.LocalAddr().String(), Port: 1, Source: from}
+			a := answer{Request: strings.Fields(string(b[:n]))[1], Namespace: "ns", Pod: c.LocalAddr().String(), Port: 1, Source: from}
 			_, _ = c.WriteToUDPAddrPort(a.line(), from)
 		}
 	}()
