@@ -24,8 +24,9 @@ func newCleanup() *cobra.Command {
 On this machine, it removes your orphaned temporary directories, lab processes and kind clusters, and runs the teardown
 command for clusters of --cluster-command.
 
-With --kubeconfig or --context, or in a pod, it also deletes the namespaces labeled service-conformance/run and waits
-until they are gone. Do not do that while a run is using the cluster.
+With --kubeconfig or --context, or in a pod, it also deletes the namespaces, IPAddresses and ServiceCIDRs labeled
+service-conformance/run, waits until they are gone, and restores the DNS Service if a run with --disposable removed it.
+Do not do that while a run is using the cluster.
 
 It exits 70 if something could not be removed.`,
 		Args: noArguments,

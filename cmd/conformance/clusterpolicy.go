@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/agent/binary"
 	"github.com/service-conformance/conformance/internal/options"
 	"github.com/service-conformance/conformance/internal/pipeline"
@@ -32,6 +34,8 @@ type policyFlags struct {
 	tolerations, pullSecrets, resources                 []string
 	namespaceLabels, namespaceAnnotations, objectLabels []string
 
+	nodePorts, safeNodePorts, hostPorts portRangeFlag
+
 	// Set by parse.
 	pods     cluster.PodOptions
 	metadata candidate.Metadata
@@ -41,6 +45,9 @@ func (f *policyFlags) options() options.Table {
 	f.baseImage = cluster.DefaultBaseImage
 	return options.Table{
 		{Name: "base-image", Value: &f.baseImage, Help: `BusyBox image that test pods start from when there is no --agent-image, or "none" to start no pods`},
+		{Name: "node-port-range", Value: &f.nodePorts.text, Help: "node port `range` of a cluster whose API server does not report it"},
+		{Name: "safe-node-ports", Value: &f.safeNodePorts.text, Help: "`range` of ports on which the nodes do not listen; a cluster in use gets no other node port (default 30000-32767)"},
+		{Name: "host-ports", Value: &f.hostPorts.text, Help: "`range` of ports for test pods in the host network, which must be open between the nodes (default 20000-29999)"},
 		{Name: "image-pull-secret", Value: &f.pullSecrets, Help: "pull Secret to copy to the test namespaces, as `NAMESPACE/NAME`"},
 		{Name: "node-selector", Value: &f.nodeSelector, Help: "label `selector` for the nodes that test pods may use"},
 		{Name: "toleration", Value: &f.tolerations, Help: "also use nodes with this taint, written as `KEY[=VALUE][:EFFECT]`"},
@@ -57,6 +64,9 @@ func (f *policyFlags) parse() error {
 	f.metadata = candidate.Metadata{NamespaceLabels: map[string]string{}, NamespaceAnnotations: map[string]string{}, ObjectLabels: map[string]string{}}
 	if _, err := name.ParseReference(f.baseImage); err != nil {
 		return fmt.Errorf("--base-image: %w; name an image, or %q", err, noBaseImage)
+	}
+	if err := cmp.Or(f.nodePorts.parse("node-port-range", 1), f.safeNodePorts.parse("safe-node-ports", 1), f.hostPorts.parse("host-ports", fewestHostPorts)); err != nil {
+		return err
 	}
 	if _, err := labels.Parse(f.nodeSelector); err != nil {
 		return fmt.Errorf("--node-selector: %w", err)
@@ -83,6 +93,28 @@ func (f *policyFlags) parse() error {
 		if request := f.pods.Resources.Requests[kind]; request.Cmp(limit) > 0 {
 			return fmt.Errorf("--pod-resources: requests.%s (%s) is above limits.%s (%s); set both", kind, &request, kind, &limit)
 		}
+	}
+	return nil
+}
+
+// fewestHostPorts leaves each worker a few ports.
+const fewestHostPorts = 200
+
+// portRangeFlag is a flag with a range of ports. The range is the zero value if the flag is not set.
+type portRangeFlag struct {
+	text string
+	spec.PortRange
+}
+
+func (f *portRangeFlag) parse(flag string, fewest int) (err error) {
+	if f.text == "" {
+		return nil
+	}
+	if f.PortRange, err = spec.ParsePortRange(f.text); err != nil {
+		return fmt.Errorf("--%s %q: write it as FIRST-LAST, within 1-65535", flag, f.text)
+	}
+	if f.Size() < fewest {
+		return fmt.Errorf("--%s %s: the range needs at least %d ports", flag, f.text, fewest)
 	}
 	return nil
 }

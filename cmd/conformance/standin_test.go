@@ -14,7 +14,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	"k8s.io/client-go/kubernetes/scheme"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -26,6 +29,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
+	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/agent"
 	"github.com/service-conformance/conformance/internal/agent/delivery"
@@ -41,6 +45,7 @@ type standIn struct {
 	standInOptions
 	server  *apiserver.Server
 	kubelet sync.Mutex
+	backup  atomic.Pointer[corev1.ConfigMap] // of the DNS Service; the reference stores no ConfigMaps
 }
 
 // standInNodes are those that the data plane of the reference has, too.
@@ -48,9 +53,11 @@ var standInNodes = []string{"node-1", "node-2", "node-3"}
 
 // standInOptions say what a cluster is like.
 type standInOptions struct {
-	version string // of Kubernetes; empty is the default
-	cidrs   string // its Service ranges, joined by a comma
-	mode    string // of kube-proxy
+	version   string // of Kubernetes; empty is the default
+	cidrs     string // its Service ranges, joined by a comma
+	mode      string // of kube-proxy
+	nodePorts spec.PortRange
+	faults    fault.Set
 	// streamless API servers list and then watch: they do not know how to stream a list.
 	streamless bool
 	// before sees each request and may hold it back, givesUp lets the server answer 504, after sees the code of an answer. All may be nil.
@@ -69,7 +76,7 @@ func startStandIn(t *testing.T, o standInOptions) *standIn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges, Version: o.version, Controllers: true})
+	server, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges, NodePorts: o.nodePorts, Faults: o.faults, Version: o.version, Controllers: true})
 	if err == nil {
 		err = server.Start()
 	}
@@ -150,6 +157,8 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 		w.WriteHeader(http.StatusUnprocessableEntity)
 		refusal := apierrors.NewInvalid(schema.GroupKind{Kind: "ListOptions"}, "", nil)
 		return json.NewEncoder(w).Encode(refusal.Status())
+	case resource == "configmaps" && !strings.Contains(r.URL.Path, "kube-proxy"):
+		return s.serveBackup(w, r)
 	case resource == "configmaps":
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(corev1.ConfigMap{
@@ -303,3 +312,30 @@ func (w *codeWriter) WriteHeader(code int) {
 
 // Unwrap lets a watch flush.
 func (w *codeWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (s *standIn) serveBackup(w http.ResponseWriter, r *http.Request) error {
+	stored := s.backup.Load()
+	switch r.Method {
+	case http.MethodPost:
+		stored = &corev1.ConfigMap{}
+		body, _ := io.ReadAll(r.Body)
+		if _, _, err := scheme.Codecs.UniversalDeserializer().Decode(body, nil, stored); err != nil {
+			return err
+		}
+		stored.CreationTimestamp = metav1.Now()
+		s.backup.Store(stored)
+	case http.MethodDelete:
+		s.backup.Store(nil)
+	}
+	if stored == nil {
+		http.NotFound(w, r)
+	} else {
+		respond(w, http.StatusOK, stored)
+	}
+	return nil
+}
+
+// arguments returns those of a command on the API of this cluster.
+func (s *standIn) arguments(command string) []string {
+	return append(strings.Fields(command), "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--base-image", "none")
+}

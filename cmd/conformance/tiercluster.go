@@ -82,6 +82,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
 		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
 	}
+	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
 	t.policy.apply(&o, p)
 	if t.outside != "" {
 		o.Outside, err = cluster.ReadOutside(t.outside)
@@ -96,7 +97,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		t.openKind(ctx, p, &o)
 	}
 	switch c, err = cluster.Open(ctx, o); {
-	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR):
+	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR), errors.Is(err, cluster.ErrNodePortRange):
 		return nil, usage("%w", err)
 	case err != nil:
 		return nil, &pipeline.EnvironmentError{Err: err}

@@ -3,6 +3,7 @@
 package candidate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,11 @@ type Description struct {
 	Careful bool `json:"careful,omitempty"`
 	// Disposable says that a Careful candidate exists only for tests, so checks may store objects that could disrupt it.
 	Disposable bool `json:"disposable,omitempty"`
+	// SafeNodePorts is set on a cluster in use whose nodes may listen on some node ports. Checks may request the ports of this
+	// range, which can be empty, and must not have any allocated dynamically.
+	SafeNodePorts *spec.PortRange `json:"safeNodePorts,omitempty"`
+	// HostPorts are the ports on which test pods in the host network listen. The zero value means DefaultHostPorts.
+	HostPorts spec.PortRange `json:"hostPorts,omitzero"`
 	// SetupErrors are the capabilities that the run should have had, with the reason why setting each up failed. Checks
 	// that need one are unknown.
 	SetupErrors map[spec.Capability]string `json:"setupErrors,omitempty"`
@@ -83,6 +89,16 @@ type Description struct {
 	Components map[string]string `json:"components,omitempty"`
 	// Faults are the deliberate bugs that are switched on.
 	Faults []string `json:"faults,omitempty"`
+}
+
+// DefaultHostPorts lie below the default node ports and the ephemeral ports of Linux.
+var DefaultHostPorts = spec.PortRange{First: 20000, Last: 29999}
+
+// SplitHostPorts divides HostPorts between the control servers of agents and the backends of checks.
+func (d *Description) SplitHostPorts() (control, backends spec.PortRange) {
+	all := cmp.Or(d.HostPorts, DefaultHostPorts)
+	boundary := all.Last - min(1000, all.Size()/2)
+	return spec.PortRange{First: all.First, Last: boundary}, spec.PortRange{First: boundary + 1, Last: all.Last}
 }
 
 // SharedRanges are the ranges of a cluster whose API server is the only one.
@@ -134,6 +150,8 @@ type Request struct {
 	// Exclusive asks that nobody else uses the control plane until it is released, and that its ranges hold
 	// nothing but the "kubernetes" Service.
 	Exclusive bool `json:"exclusive,omitempty"`
+	// KeepDNS lets the DNS Service of a cluster keep its address during an exclusive lease.
+	KeepDNS bool `json:"keepDNS,omitempty"`
 	// OwnServer asks for an API server that the check may end and start, or start others beside (ServerOwner).
 	OwnServer bool `json:"ownServer,omitempty"`
 	// ServiceCIDRController asks for what holds a ServiceCIDR that is being deleted (capability service-cidr-controller).
@@ -181,6 +199,9 @@ type Access struct {
 // RunLabel marks every object that a run creates in a shared place. Its value tells runs apart; what a tier starts for itself has another one than the
 // namespaces of the checks.
 const RunLabel = "service-conformance/run"
+
+// HoldFinalizer is the finalizer with which a check delays the deletion of an object that it did not create.
+const HoldFinalizer = "service-conformance/hold"
 
 // CheckAnnotation is set on each namespace that a check creates. Its value is the name of the check.
 const CheckAnnotation = "service-conformance/check"

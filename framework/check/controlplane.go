@@ -53,6 +53,8 @@ type ControlPlane struct {
 	mu        sync.Mutex
 	spaces    []string
 	lent      string // that of them which others have had before; empty if none
+
+	safeNodePorts *spec.PortRange // see candidate.Description
 }
 
 func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, what *candidate.Description) (*ControlPlane, error) {
@@ -66,7 +68,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
-		further: what.FurtherServiceCIDRs, random: seeded(d.Name + cidr),
+		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
 		journal: &journal{}, serial: &atomic.Int64{},
 	}
 	if !d.Traffic {

@@ -50,6 +50,7 @@ type Declaration struct {
 	aside       []spec.ID // of the requirements, those that Aside has bound
 	versions    []string
 	exclusive   bool
+	withoutDNS  bool
 	dualStack   bool
 	ownNodes    int // as said; see nodesOfItsOwn
 	fixedRange  bool
@@ -109,6 +110,11 @@ func Exclusive() Option {
 		d.exclusive = true
 		d.needs = append(d.needs, spec.ExhaustibleRange)
 	}
+}
+
+// WithoutDNSService is Exclusive for a check that needs the address of the cluster's DNS Service, which is removed meanwhile.
+func WithoutDNSService() Option {
+	return func(d *Declaration) { d.withoutDNS = true; Exclusive()(d) }
 }
 
 // NodePorts asks for a control plane with this node-port range ("30000-30063"), exclusively.

@@ -26,9 +26,10 @@ import (
 // unknown. All methods are safe for concurrent use.
 type Network struct {
 	*ControlPlane
-	plane   candidate.DataPlane
-	what    candidate.Description
-	virtual bool
+	hostPorts sync.Map // those that HostPort has returned, as keys
+	plane     candidate.DataPlane
+	what      candidate.Description
+	virtual   bool
 	// patience multiplies every bound on time.
 	patience int
 

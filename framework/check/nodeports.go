@@ -9,8 +9,9 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/spec"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // FreeNodePorts returns n different node ports that are free and that the check may name. They are taken from the lower
@@ -20,6 +21,9 @@ import (
 func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
 	own := cp.ownNodePorts()
+	if safe := cp.safeNodePorts; safe != nil && len(cp.shareOf(*safe)) >= n { // no check has ports allocated dynamically there
+		own = cp.shareOf(*safe)
+	}
 	var free, tried []int32
 	var refusal Response
 	var options []RequestOption
@@ -67,18 +71,38 @@ func (cp *ControlPlane) ownNodePorts() (own []int32) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	band := cmp.Or(NodePortBand(first, last), last-first+1)
-	suite, _ := ginkgo.GinkgoConfiguration()
-	from, share := setup.Beside.Share(band)
-	mine := shareOfProcess(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
-	for _, i := range cp.Rand().Perm(band) {
-		if mine(i) {
-			own = append(own, int32(first+i))
-		}
-	}
-	if len(own) == 0 {
+	if own = cp.shareOf(spec.PortRange{First: first, Last: first + band - 1}); len(own) == 0 {
 		Abort("no node port in %d-%d is left%s", first, first+band-1, crowded())
 	}
 	return own
+}
+
+// shareOf returns the ports of a range that no other process or shard of the run uses, in random order.
+func (cp *ControlPlane) shareOf(ports spec.PortRange) (own []int32) {
+	suite, _ := ginkgo.GinkgoConfiguration()
+	from, share := setup.Beside.Share(ports.Size())
+	mine := shareOfProcess(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	for _, i := range cp.Rand().Perm(ports.Size()) {
+		if mine(i) {
+			own = append(own, int32(ports.First+i))
+		}
+	}
+	return own
+}
+
+// HostPort returns a port for a backend in the host network of a node.
+func (n *Network) HostPort() int {
+	ginkgo.GinkgoHelper()
+	_, backends := n.what.SplitHostPorts()
+	for _, port := range n.shareOf(backends) {
+		if _, taken := n.hostPorts.LoadOrStore(port, true); !taken {
+			return int(port)
+		}
+	}
+	Abort("no host port in %s is left for this worker; widen --host-ports or lower --parallel", backends)
+	return 0
 }
 
 // NodePortBand is the size of the lower band of a node-port range, min(max(16, size/32), 128). It is 0 for a range of at most 16 ports, which has no bands (KEP-3668).

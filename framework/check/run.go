@@ -141,7 +141,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	request := candidate.Request{
 		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
 		OwnServer: slices.Contains(d.needs, spec.RestartControlPlane) || slices.Contains(d.needs, spec.SeveralAPIServers), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
-		LendNamespace: d.sharesNamespace(),
+		LendNamespace: d.sharesNamespace(), KeepDNS: d.exclusive && !d.fixedRange && !d.withoutDNS,
 	}
 	if cidr != "" {
 		ranges, err := spec.ParseServiceCIDRs(cidr)
@@ -149,6 +149,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 			Abort("service CIDR: %v", err)
 		}
 		request.ServiceCIDRs = ranges
+		// Checks of a fixed CIDR smaller than a /24 count on every address.
+		request.KeepDNS = request.KeepDNS || d.exclusive && !d.withoutDNS && ranges[0].Addr().BitLen()-ranges[0].Bits() >= 8
 	}
 	lease, plane, err := acquire(ctx, d, request)
 	ctx, cancel := context.WithTimeoutCause(ctx, d.Timeout, errTimedOut)

@@ -1,8 +1,12 @@
 package check
 
 import (
+	"context"
 	"net/http"
 	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -29,8 +33,13 @@ func withheldBecause(reason string) string { return reason + ", which could affe
 // guard blocks the unsafe requests of the running check. The first one ends the check as not tested.
 func (cp *ControlPlane) guard(next http.RoundTripper) http.RoundTripper {
 	r := current
+	var nodePorts *hazard.NodePorts
+	if cp.safeNodePorts != nil {
+		first, last := cp.NodePorts()
+		nodePorts = &hazard.NodePorts{Range: spec.PortRange{First: first, Last: last}, Safe: *cp.safeNodePorts}
+	}
 	return &hazard.Guard{
-		Next: next, Primary: cp.PrimaryFamily(), DryRun: claimed(spec.FeatureDryRun),
+		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: claimed(spec.FeatureDryRun),
 		Owns: func(namespace string) bool {
 			cp.mu.Lock()
 			defer cp.mu.Unlock()
@@ -43,3 +52,22 @@ func (cp *ControlPlane) guard(next http.RoundTripper) http.RoundTripper {
 		},
 	}
 }
+
+// withSafeNodePorts returns the Service with requested node ports where a dynamically allocated one could shadow a port of the nodes.
+func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Service) *corev1.Service {
+	ginkgo.GinkgoHelper()
+	if cp.safeNodePorts == nil || len(hazard.DynamicNodePorts(svc)) == 0 {
+		return svc
+	}
+	svc, used := svc.DeepCopy(), cp.NodePortsInUse(ctx)
+	free := slices.DeleteFunc(cp.shareOf(*cp.safeNodePorts), func(port int32) bool { return used[port] })
+	for i, field := range hazard.DynamicNodePorts(svc) {
+		if i < len(free) { // otherwise the guard withholds the request
+			*field = free[i]
+		}
+	}
+	return svc
+}
+
+// RunLabels returns the labels by which `conformance cleanup` finds an object that is in no namespace.
+func RunLabels() map[string]string { return map[string]string{candidate.RunLabel: setup.RunID} }

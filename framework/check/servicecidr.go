@@ -17,7 +17,7 @@ const ServiceCIDRs = "/apis/networking.k8s.io/v1/servicecidrs"
 func ServiceCIDR(name string, cidrs ...string) []byte {
 	body, err := json.Marshal(&networkingv1.ServiceCIDR{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "networking.k8s.io/v1", Kind: "ServiceCIDR"},
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: RunLabels()},
 		Spec:       networkingv1.ServiceCIDRSpec{CIDRs: cidrs},
 	})
 	Must(err)

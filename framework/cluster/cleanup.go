@@ -37,7 +37,7 @@ func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
 }
 
 // Cleanup removes what killed runs have left in the cluster. It removes every older namespace with their label, and all
-// that is in it. It waits until the namespaces are gone, or the context ends, and returns the names of those that are;
+// that is in it, deletes their IPAddresses and ServiceCIDRs, and restores the DNS Service. It waits until the namespaces are gone, or the context ends, and returns the names of those that are;
 // the error names the others. A run that goes on at the same time loses what it works with, unless it is younger.
 func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duration) (removed []string, err error) {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
@@ -47,7 +47,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	errs := make([]error, len(left.Items))
 	var gone sync.WaitGroup
 	for i := range left.Items {
-		if time.Since(left.Items[i].CreationTimestamp.Time) >= older {
+		if oldEnough(&left.Items[i], older) {
 			gone.Go(func() { errs[i] = removeNamespace(ctx, client, &left.Items[i]) })
 		}
 	}
@@ -56,14 +56,14 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 		switch {
 		case errs[i] != nil:
 			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], hindrances(&ns))
-		case time.Since(ns.CreationTimestamp.Time) >= older:
+		case oldEnough(&ns, older):
 			removed = append(removed, ns.Name)
 		}
 	}
-	return removed, errors.Join(errs...)
+	return removed, errors.Join(append(errs, leftovers{client: client, older: older}.remove(ctx))...)
 }
 
-// RemoveRun deletes the namespaces of a run that could not clean up after itself, and does not wait until they are gone. The error names those that it could not delete.
+// RemoveRun deletes the objects of a run that could not clean up after itself, and does not wait until they are gone. The error names those that it could not delete.
 func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + id})
 	if err != nil {
@@ -83,7 +83,7 @@ func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error
 		})
 	}
 	done.Wait()
-	return errors.Join(errs...)
+	return errors.Join(append(errs, leftovers{client: client, run: id}.remove(ctx))...)
 }
 
 // removeNamespace deletes the namespace, waits until it is gone, and keeps ns as it was last seen. Its pods go at once, however long their grace period is, and

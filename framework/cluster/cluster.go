@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	mathrand "math/rand/v2"
 	"net/netip"
 	"slices"
@@ -37,6 +38,12 @@ type Options struct {
 	SetupErrors map[spec.Capability]string
 	// ServiceCIDRs are the cluster's ranges, for clusters that do not tell.
 	ServiceCIDRs []netip.Prefix
+	// NodePorts is the node port range, for clusters that do not report it.
+	NodePorts spec.PortRange
+	// SafeNodePorts are ports on which the nodes do not listen; the default is spec.DefaultNodePorts. A cluster in use gets no other node port.
+	SafeNodePorts spec.PortRange
+	// HostPorts are for test pods in the host network; the default is candidate.DefaultHostPorts.
+	HostPorts spec.PortRange
 	// AgentImage is the image of the pods that checks of traffic start (conformance image). Without it or Pods.BaseImage, the cluster has no data plane.
 	AgentImage string
 	// Pods say where and how test pods run.
@@ -91,6 +98,7 @@ type Cluster struct {
 	otherProxy  string           // why kube-proxy, which is configured, is not taken for the service proxy
 	description candidate.Description
 
+	nodePortsAssumed bool
 	freePods         *int  // on the fullest node; nil if it is not known
 	fullNodes        int   // that are left out of the run
 	hostNetworkError error // why no pod can use the host network, see TryAgent
@@ -125,7 +133,7 @@ const patience = 2
 // reachTimeout bounds the first contact with the server.
 const reachTimeout = 10 * time.Second
 
-// Open reads the kubeconfig and asks the server for its version, Service ranges and node ports. Nothing is created.
+// Open reads the kubeconfig and asks the server for its version, Service ranges and node ports. It leaves no object behind.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
 	config, access, err := load(o.Kubeconfig, o.Context)
 	if err != nil {
@@ -144,16 +152,13 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		options: o, access: access, cidrs: o.ServiceCIDRs,
 		runID: strings.ToLower(rand.Text()[:6]), token: rand.Text(),
 	}
-	c.hostPort.Store(int64(mathrand.IntN(hostPorts))) // another run may be at work on the same nodes
+	c.hostPort.Store(int64(mathrand.IntN(math.MaxUint16))) // another run may be at work on the same nodes
 	c.external.Among(o.Shard)
 	c.description = candidate.Description{
 		Implementation: "kubernetes", Version: server.GitVersion, Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
-		Admission: &candidate.Admission{}, Patience: patience, Components: map[string]string{"go": server.GoVersion},
+		Admission: &candidate.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
 	}
 	if err := c.discoverRanges(ctx, client); err != nil {
-		return nil, err
-	}
-	if c.nodePorts, err = refusedNodePorts(ctx, client); err != nil {
 		return nil, err
 	}
 	stack := spec.SingleStack
@@ -161,13 +166,16 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		stack = spec.DualStack
 	}
 	c.description.Capabilities = append(c.description.Capabilities, stack)
-	c.describeOwn()
 	unhurried := rest.CopyConfig(config)
 	unhurried.Timeout, unhurried.QPS, unhurried.UserAgent = 0, -1, "conformance"
 	unhurried.WarningHandler = rest.NoWarnings{} // such as that Endpoints are deprecated
 	if c.client, err = newClient(unhurried); err != nil {
 		return nil, fmt.Errorf("%s: %w", source(o.Kubeconfig), err)
 	}
+	if err := c.discoverNodePorts(ctx, client); err != nil {
+		return nil, err
+	}
+	c.describeOwn()
 	if o.Disposable {
 		if err := c.putBack(ctx); err != nil {
 			return nil, err
@@ -311,7 +319,7 @@ func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (
 	case ranges && ports && !request.OwnServer && !request.Exclusive:
 		return c.share(ctx, request.LendNamespace)
 	case ranges && ports && !request.OwnServer && c.options.Disposable:
-		return c.whole(ctx)
+		return c.whole(ctx, request.KeepDNS)
 	case c.options.Servers != nil:
 		return c.options.Servers.ControlPlane(ctx, request)
 	case c.options.SetupErrors[spec.ChosenServiceCIDR] != "":

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -216,7 +217,8 @@ func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	for port := c.nodePorts.First + c.options.Shard.Index; port <= c.nodePorts.Last; port += max(1, c.options.Shard.Of) {
+	ports := cmp.Or(c.safeNodePorts(), c.nodePorts)
+	for port := ports.First + c.options.Shard.Index; port <= ports.Last; port += max(1, c.options.Shard.Of) {
 		if !slices.ContainsFunc(services.Items, func(s corev1.Service) bool {
 			return int(s.Spec.HealthCheckNodePort) == port || slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return int(p.NodePort) == port })
 		}) {

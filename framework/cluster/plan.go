@@ -21,6 +21,7 @@ func (c *Cluster) Plan(traffic bool) string {
 		further = "; addresses come from " + strings.Join(c.description.FurtherServiceCIDRs, ", ") + " as well, so checks that assume a single Service CIDR are skipped"
 	}
 	line("Service CIDRs", "%s%s", families(c.cidrs), further)
+	line("node ports", "%s", c.nodePortsText())
 	switch err := c.withoutDataPlane(); {
 	case !traffic:
 		line("traffic", "none: no selected check sends any")

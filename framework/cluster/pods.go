@@ -30,9 +30,6 @@ import (
 // controlPort is where an agent is told what to do, in a pod that has a network of its own.
 const controlPort = 9599
 
-// firstHostPort is where the ports begin that agents in host networks are told on: below the ephemeral ports, beside the node ports.
-const firstHostPort, hostPorts = 20000, 9000
-
 // gracePeriod of a pod that terminates, in seconds: longer than any check.
 const gracePeriod = 3600
 
@@ -121,8 +118,9 @@ const answerTimeout = 10 * time.Second
 
 // nextHostPort is a port for an agent in the host network of a node, out of those that the shard has.
 func (c *Cluster) nextHostPort() int {
-	first, size := c.options.Shard.Share(hostPorts)
-	return firstHostPort + first + int(c.hostPort.Add(1))%size
+	control, _ := c.description.SplitHostPorts()
+	first, size := c.options.Shard.Share(control.Size())
+	return control.First + first + int(c.hostPort.Add(1))%max(1, size)
 }
 
 // create creates the pod and waits until its agent answers and the API says of its readiness what was asked for.

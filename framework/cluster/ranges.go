@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -62,7 +63,7 @@ func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []neti
 	}
 	for _, object := range list.Items {
 		if object.Name != "kubernetes" {
-			if meta.IsStatusConditionTrue(object.Status.Conditions, networkingv1.ServiceCIDRConditionReady) {
+			if object.Labels[candidate.RunLabel] == "" && meta.IsStatusConditionTrue(object.Status.Conditions, networkingv1.ServiceCIDRConditionReady) {
 				further = append(further, object.Spec.CIDRs...)
 			}
 			continue
@@ -130,32 +131,4 @@ func refusedRanges(ctx context.Context, client apiclient.Interface) (cidrs []net
 		}
 	}
 	return cidrs, primaryFirst(ctx, client, cidrs)
-}
-
-// validPorts is how an API server ends its refusal of a node port out of its range (pkg/registry/core/service/portallocator, ErrNotInRange).
-var validPorts = regexp.MustCompile(`The range of valid ports is ([0-9]+-[0-9]+)`)
-
-// refusedNodePorts lets the API server refuse a node port that is in no range. Even without that refusal it would not
-// store the Service, whose port is 0. It is no dry run: that does not ask for the range. The API does not tell it
-// otherwise; a server that refuses in other words is taken for one with the default range. The error is that of a
-// server that does not answer.
-func refusedNodePorts(ctx context.Context, client apiclient.Interface) (spec.PortRange, error) {
-	svc := &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: "conformance-"},
-		Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeNodePort, Ports: []corev1.ServicePort{{NodePort: 65536}}},
-	}
-	services := client.CoreV1().Services(corev1.NamespaceDefault)
-	stored, err := services.Create(ctx, svc, metav1.CreateOptions{})
-	if err == nil {
-		return spec.DefaultNodePorts, services.Delete(ctx, stored.Name, metav1.DeleteOptions{})
-	}
-	if !refused(err) {
-		return spec.DefaultNodePorts, fmt.Errorf("discover the node port range: %w", err)
-	}
-	if found := validPorts.FindStringSubmatch(err.Error()); found != nil {
-		if ports, err := spec.ParsePortRange(found[1]); err == nil {
-			return ports, nil
-		}
-	}
-	return spec.DefaultNodePorts, nil
 }

@@ -149,12 +149,14 @@ func TestNodePortsOfACluster(t *testing.T) {
 			client := fake.NewClientset()
 			client.PrependReactor("create", "services", func(action clienttesting.Action) (bool, runtime.Object, error) {
 				svc := action.(clienttesting.CreateAction).GetObject().(*corev1.Service)
-				if svc.Spec.Ports[0].Port != 0 {
+				if svc.Spec.Ports[0].Port != 0 && len(action.(clienttesting.CreateActionImpl).CreateOptions.DryRun) == 0 {
 					t.Errorf("a Service that could be stored: %+v", svc.Spec)
 				}
 				return c.refusal != nil, nil, c.refusal
 			})
-			if got, err := refusedNodePorts(t.Context(), fromclientset.Of(client)); (err != nil) != (c.want == "") || err == nil && got.String() != c.want {
+			var found Cluster
+			err := found.discoverNodePorts(t.Context(), fromclientset.Of(client))
+			if got := found.nodePorts; (err != nil) != (c.want == "") || err == nil && got.String() != c.want {
 				t.Errorf("got %v, error %v, want %q", got, err, c.want)
 			}
 			if left, err := client.CoreV1().Services("").List(t.Context(), metav1.ListOptions{}); err != nil || len(left.Items) > 0 {

@@ -33,7 +33,8 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 		return err
 	}
 	if hostNetwork {
-		c.hostNetworkError = c.tryPod(ctx, fmt.Sprintf("nodes on TCP ports %d-%d", firstHostPort, firstHostPort+hostPorts-1), func(ctx context.Context) (*agent.Client, error) {
+		control, _ := c.description.SplitHostPorts()
+		c.hostNetworkError = c.tryPod(ctx, fmt.Sprintf("nodes on TCP ports %s, or choose others with --host-ports", control), func(ctx context.Context) (*agent.Client, error) {
 			return c.host(ctx, c.nodes[0].Name)
 		})
 		return c.hostNetworkError

@@ -67,6 +67,13 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 		}
 	}
 	r.Looked = append(r.Looked, "ServiceCIDRs")
+	addresses, err := client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + run})
+	if err != nil {
+		return r, ignoreAbsent(err)
+	}
+	if r.Looked = append(r.Looked, "IPAddresses"); len(addresses.Items) > 0 {
+		r.Left = append(r.Left, fmt.Sprintf("%d IPAddresses, such as %s", len(addresses.Items), addresses.Items[0].Name))
+	}
 	return r, nil
 }
 

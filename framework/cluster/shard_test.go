@@ -8,6 +8,7 @@ import (
 
 // TestAgentsOfShardsListenOnOtherPorts looks at ports in the host network of nodes, which the agents of all runs share.
 func TestAgentsOfShardsListenOnOtherPorts(t *testing.T) {
+	const firstHostPort, hostPorts = 20000, 9000
 	by := map[int]int{}
 	for i := 1; i <= 3; i++ {
 		c := &Cluster{options: Options{Shard: candidate.Shard{Index: i, Of: 3}}}

@@ -12,8 +12,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -76,18 +78,17 @@ const putBackWithin = 2 * time.Minute
 // emptyWithin bounds how long the Services of earlier checks may take to go.
 const emptyWithin = time.Minute
 
-// whole leases the cluster to one check alone. The DNS Service is set aside meanwhile, because checks request its address.
-// Other Services stay, and checks work around their addresses.
-func (c *Cluster) whole(ctx context.Context) (candidate.ControlPlane, error) {
+// whole leases the cluster to one check alone. Unless keepDNS is set, the DNS Service is set aside meanwhile, because the check
+// needs its address. Other Services stay, and checks work around their addresses.
+func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
 	back, err := c.turn.own(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.setAside(ctx); err != nil {
-		back()
-		return nil, err
+	if err = c.awaitEarlierChecks(ctx); err == nil && !keepDNS {
+		err = c.setAside(ctx)
 	}
-	if err := c.awaitEarlierChecks(ctx); err != nil {
+	if err != nil {
 		err = errors.Join(err, c.putBack(context.WithoutCancel(ctx)))
 		back()
 		return nil, err
@@ -108,7 +109,7 @@ func (c *Cluster) setAside(ctx context.Context) error {
 	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // elsewhere an operator would recreate it
 		return err
 	}
-	svc.ObjectMeta = metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace, Labels: svc.Labels, Annotations: svc.Annotations}
+	svc.ObjectMeta = metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace, Labels: svc.Labels, Annotations: svc.Annotations, OwnerReferences: svc.OwnerReferences}
 	svc.Status = corev1.ServiceStatus{}
 	text, err := json.Marshal(svc)
 	if err != nil {
@@ -121,16 +122,22 @@ func (c *Cluster) setAside(ctx context.Context) error {
 	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("temporarily delete Service %s: %w", dnsService, err)
 	}
-	return nil
+	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, emptyWithin, true, func(ctx context.Context) (bool, error) {
+		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // by a finalizer
+		return err != nil || held.DeletionTimestamp == nil, ignoreNotFound(err)
+	})
 }
 
 // putBack creates the Service of the DNS again with the address that it had, if it was set aside.
-func (c *Cluster) putBack(ctx context.Context) error {
+func (c *Cluster) putBack(ctx context.Context) error { return restoreDNS(ctx, c.client, 0) }
+
+// restoreDNS is putBack for a backup of at least the given age.
+func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, putBackWithin)
 	defer cancel()
-	services, kept := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
+	services, kept := client.CoreV1().Services(metav1.NamespaceSystem), client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	object, err := kept.Get(ctx, aside, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || err == nil && !oldEnough(object, older) {
 		return nil
 	}
 	if err != nil {
@@ -141,8 +148,12 @@ func (c *Cluster) putBack(ctx context.Context) error {
 		return fmt.Errorf("ConfigMap %s/%s: %w", metav1.NamespaceSystem, aside, err)
 	}
 	for {
-		_, err := services.Create(ctx, &svc, metav1.CreateOptions{})
-		if err == nil || apierrors.IsAlreadyExists(err) {
+		// An add-on manager may have recreated it. A create would then fail on the address, not with AlreadyExists.
+		existing, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
+		if err != nil || existing.DeletionTimestamp != nil {
+			_, err = services.Create(ctx, &svc, metav1.CreateOptions{})
+		}
+		if err == nil {
 			break
 		}
 		select {

@@ -30,3 +30,22 @@ func ParsePortRange(text string) (PortRange, error) {
 }
 
 func (r PortRange) String() string { return fmt.Sprintf("%d-%d", r.First, r.Last) }
+
+// Contains reports whether a port is in the range.
+func (r PortRange) Contains(port int) bool { return port > 0 && port >= r.First && port <= r.Last }
+
+// Size is the number of ports. The zero value has none.
+func (r PortRange) Size() int {
+	if r.First == 0 {
+		return 0
+	}
+	return r.Last - r.First + 1
+}
+
+// Intersect returns the ports that are in both ranges.
+func (r PortRange) Intersect(o PortRange) PortRange {
+	if both := (PortRange{max(r.First, o.First), min(r.Last, o.Last)}); both.First <= both.Last {
+		return both
+	}
+	return PortRange{}
+}

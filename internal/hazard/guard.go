@@ -2,6 +2,7 @@ package hazard
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -35,6 +36,8 @@ type Guard struct {
 	Primary corev1.IPFamily
 	// DryRun says that the server supports dry runs. Without them, a suspicious write is blocked even if it is invalid.
 	DryRun bool
+	// NodePorts is nil if every port of the node port range is safe.
+	NodePorts *NodePorts
 	// Blocked is called with the reason before a request is blocked.
 	Blocked func(reason string)
 
@@ -103,7 +106,16 @@ func (g *Guard) inspect(request *http.Request, target []string, body []byte) (st
 		return "it writes " + resource + " directly", nil
 	}
 	// A merge patch decodes as a partial object. The outcome of anything else is known only from a dry run.
-	reason := g.inspectObject(request.Header.Get("Content-Type"), body, object.DeepCopyObject())
+	sent := object.DeepCopyObject()
+	reason := g.inspectObject(request.Header.Get("Content-Type"), body, sent)
+	if svc, ok := sent.(*corev1.Service); ok && g.NodePorts != nil {
+		if unsafe := g.NodePorts.request(svc, request.Method == http.MethodPost); unsafe != "" {
+			return unsafe, nil
+		}
+		if request.Method != http.MethodPost { // only the server knows whether it would allocate a port
+			reason = cmp.Or(reason, shadows)
+		}
+	}
 	if reason == "" {
 		return "", nil
 	}
@@ -149,12 +161,18 @@ func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Objec
 		return "", err
 	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, candidate.TimeoutInside(code, string(stored)):
 		return "", fmt.Errorf("dry run before the request: status %d", code)
+	case code == http.StatusInternalServerError && g.NodePorts != nil: // a dry run can find no free port where the request would
+		return suspicion, nil
 	case code >= http.StatusBadRequest:
 		return "", nil
 	case result == nil:
 		return suspicion, nil
 	}
-	return g.inspectObject(runtime.ContentTypeJSON, stored, result), nil
+	reason := g.inspectObject(runtime.ContentTypeJSON, stored, result)
+	if svc, ok := result.(*corev1.Service); ok && g.NodePorts != nil {
+		reason = cmp.Or(reason, g.NodePorts.result(svc))
+	}
+	return reason, nil
 }
 
 func withBody(request *http.Request, body []byte) *http.Request {

@@ -1,6 +1,7 @@
 package allocation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -114,7 +115,8 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunNodePortOutOfRangeRefused, "rejects a dry-run create with a nodePort outside the node port range",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			first, _ := cp.NodePorts()
-			Expect(cp.Create(ctx, check.Service("tried", onNodePort(first-1)), check.DryRun())).To(check.BeRefusedNodePort())
+			first, last := cp.NodePorts()
+			outside := cmp.Or(first-1, last+1) // 0 means unset
+			Expect(cp.Create(ctx, check.Service("tried", onNodePort(outside)), check.DryRun())).To(check.BeRefusedNodePort())
 		})
 })

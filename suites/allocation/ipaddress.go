@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"time"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -197,6 +199,7 @@ func ipAddress(name string, shapes ...func(*networkingv1.IPAddress)) []byte {
 	for _, shape := range shapes {
 		shape(ip)
 	}
+	ip.Labels = labels.Merge(ip.Labels, check.RunLabels())
 	body, err := json.Marshal(ip)
 	check.Must(err)
 	return body

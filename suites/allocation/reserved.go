@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/big"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -36,7 +37,7 @@ func (f *fill) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	for f.before[addr] {
 		addr = addr.Next()
 	}
-	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: map[string]string{candidate.RunLabel: cp.Namespace()}}}
+	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: check.RunLabels()}}
 	foreign()(ip)
 	if _, err := candidate.Create(ctx, cp.Client().NetworkingV1().IPAddresses(), ip); err != nil {
 		return false
@@ -45,7 +46,9 @@ func (f *fill) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	if ignored {
 		cp.Delete(ctx, "trial")
 	}
-	cp.Do(ctx, "DELETE", ipAddresses+"/"+ip.Name, "", nil)
+	if a := cp.Do(ctx, "DELETE", ipAddresses+"/"+ip.Name, "", nil); !a.Accepted() && a.Code != http.StatusNotFound {
+		check.Abort("cannot delete the IPAddress that reserves an address: %s", a)
+	}
 	return !ignored
 }
 
@@ -67,7 +70,7 @@ func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 			inside = append(inside, addr)
 		}
 	}
-	label := map[string]string{candidate.RunLabel: cp.Namespace()}
+	label := check.RunLabels()
 	if !cp.Discardable() { // deleting them takes longer than starting a new server
 		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
 			removeReserved(ctx, cp, metav1.FormatLabelSelector(metav1.SetAsLabelSelector(label)))

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -71,12 +72,11 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 	check.It(spec.AllocNoRangeNoAddress, "rejects Services that need a cluster IP while the only ServiceCIDR is terminating", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(deleted),
 		check.Also(spec.AllocRefusedCreateLeaksNothing),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			const hold = "service-conformance/hold"
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			// A finalizer keeps the object, so that no other takes its place.
 			held, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
-			held.Finalizers = append(held.Finalizers, hold)
+			held.Finalizers = append(held.Finalizers, candidate.HoldFinalizer)
 			_, err = cidrs.Update(ctx, held, metav1.UpdateOptions{})
 			check.Must(err)
 			Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())

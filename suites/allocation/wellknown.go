@@ -58,7 +58,7 @@ func assignTenthAddress(ctx context.Context, cp *check.ControlPlane) {
 }
 
 var _ = ginkgo.Describe("well-known addresses", func() {
-	check.It(spec.AllocDNSManifest, "creates the cluster DNS Service with clusterIP 10.96.0.10 as its manifest specifies", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSManifest, "creates the cluster DNS Service with clusterIP 10.96.0.10 as its manifest specifies", check.WithoutDNSService(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needTenthAddress(ctx, cp)
 			sent := dnsService(cp)
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			Expect(got.Labels).To(Equal(sent.Labels))
 		})
 
-	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address on request to an ordinary Service after dynamic allocation has filled the upper band", check.Exclusive(),
+	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address on request to an ordinary Service after dynamic allocation has filled the upper band", check.WithoutDNSService(),
 		check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needTenthAddress(ctx, cp)
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			assignTenthAddress(ctx, cp)
 		})
 
-	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.Exclusive(), check.OnEachServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.WithoutDNSService(), check.OnEachServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			// A disposable cluster frees the address only of a DNS Service in kube-system. An owner elsewhere shows that it is not reserved.
 			if owner := tenthOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			cp.NotStored(ctx, dns.Name)
 		})
 
-	check.It(spec.AllocDNSAddressConflict, "rejects the DNS Service when another Service already uses its clusterIP", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
+	check.It(spec.AllocDNSAddressConflict, "rejects the DNS Service when another Service already uses its clusterIP", check.WithoutDNSService(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needTenthAddress(ctx, cp)
 			cp.Arrange(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			cp.NotStored(ctx, "kube-dns")
 		})
 
-	check.It(spec.AllocDNSAddressDynamic, "allocates the tenth address dynamically only after the upper band is exhausted", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
+	check.It(spec.AllocDNSAddressDynamic, "allocates the tenth address dynamically only after the upper band is exhausted", check.WithoutDNSService(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			f := fillRange(ctx, cp)
 			at := slices.Index(f.all(), netip.MustParseAddr(tenthAddress(cp)))

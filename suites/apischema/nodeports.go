@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -62,7 +63,7 @@ func nodePortsAssigned(cp *check.ControlPlane, svc *corev1.Service) {
 // nodePortsOutside are numbers that are no node ports of the range.
 func nodePortsOutside(cp *check.ControlPlane) []int32 {
 	first, last := cp.NodePorts()
-	return []int32{-1, int32(first - 1), int32(last + 1)}
+	return slices.DeleteFunc([]int32{-1, int32(first - 1), int32(last + 1)}, func(port int32) bool { return port == 0 }) // 0 means unset
 }
 
 var _ = ginkgo.Describe("a node port that nobody names", func() {

@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 	check.It(spec.ProxyExternalNameNotProxied, "does not expose the pods of an ExternalName Service that has ports, a selector and an EndpointSlice",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			port := firstHostPort + net.Rand().IntN(hostPorts)
+			port := net.HostPort()
 			alias := net.Expose(ctx, check.Service("app", check.ExternalName(externalHost), selecting("app"),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, int32(port), check.BackendPort))))
 			net.CreateSlice(ctx, net.Slice(alias, pods...))

@@ -13,13 +13,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The ports of backends in the host network of nodes, where others may listen too: above those of the agents of tier cluster, and below those of Services.
-const firstHostPort, hostPorts = 29000, 1000
-
 // hostBackend starts a backend in the host network of a node, on a number that it returns.
 func hostBackend(ctx context.Context, net *check.Network, app, node string) (candidate.Pod, int) {
 	ginkgo.GinkgoHelper()
-	number := firstHostPort + net.Rand().IntN(hostPorts)
+	number := net.HostPort()
 	return net.Start(ctx, candidate.Pod{
 		PodName: candidate.PodName{Name: net.Name(app)}, Node: node, Labels: map[string]string{"app": app}, HostNetwork: true,
 		Ports: []candidate.PodPort{{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: number}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: number}},
@@ -29,7 +26,7 @@ func hostBackend(ctx context.Context, net *check.Network, app, node string) (can
 // hostBackends starts a program in the host network of each node, all on one number that it returns.
 func hostBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
 	ginkgo.GinkgoHelper()
-	number := firstHostPort + net.Rand().IntN(hostPorts)
+	number := net.HostPort()
 	nodes := []string{net.Node(0), net.Node(1), net.Node(2)}
 	return listeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}, HostNetwork: true}, []int{number}, nodes[:nodeCount(net)]...), number
 }

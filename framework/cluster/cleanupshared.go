@@ -1,0 +1,104 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+// leftovers removes what runs have created or changed outside their namespaces. A run that was not allowed to list a kind of
+// object has created none, so a refusal to list is no error.
+type leftovers struct {
+	client apiclient.Interface
+	// run selects one run, or all if it is empty. older spares younger objects.
+	run   string
+	older time.Duration
+}
+
+func (l leftovers) selects(object metav1.Object) bool {
+	run := object.GetLabels()[candidate.RunLabel]
+	return run != "" && cmp.Or(l.run, run) == run && oldEnough(object, l.older)
+}
+
+// oldEnough is true of every object for an age of 0, even if the server's clock is ahead.
+func oldEnough(object metav1.Object, age time.Duration) bool {
+	return age == 0 || time.Since(object.GetCreationTimestamp().Time) >= age
+}
+
+func ignoreAbsent(err error) error {
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+		return nil
+	}
+	return err
+}
+
+func ignoreNotFound(err error) error {
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// remove must follow the deletion of the Services, which may hold the address of the DNS Service or keep a ServiceCIDR.
+func (l leftovers) remove(ctx context.Context) error {
+	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.removeServiceCIDRs(ctx))
+}
+
+func (l leftovers) removeIPAddresses(ctx context.Context) error {
+	addresses := l.client.NetworkingV1().IPAddresses()
+	list, err := addresses.List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	if err != nil {
+		return ignoreAbsent(err)
+	}
+	var deleting errgroup.Group
+	deleting.SetLimit(8)
+	for i := range list.Items {
+		if address := &list.Items[i]; l.selects(address) {
+			deleting.Go(func() error { return ignoreNotFound(addresses.Delete(ctx, address.Name, metav1.DeleteOptions{})) })
+		}
+	}
+	if err := deleting.Wait(); err != nil {
+		return fmt.Errorf("delete the IPAddresses labeled %s: %w", candidate.RunLabel, err)
+	}
+	return nil
+}
+
+// removeServiceCIDRs deletes those that checks added, and releases the default one if a check holds it with a finalizer.
+func (l leftovers) removeServiceCIDRs(ctx context.Context) error {
+	cidrs := l.client.NetworkingV1().ServiceCIDRs()
+	err := wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
+		list, err := cidrs.List(ctx, metav1.ListOptions{})
+		if err != nil {
+			return true, ignoreAbsent(err)
+		}
+		gone := true
+		for i := range list.Items {
+			switch cidr := &list.Items[i]; {
+			case l.selects(cidr):
+				gone, err = false, cidrs.Delete(ctx, cidr.Name, metav1.DeleteOptions{})
+			case l.older == 0 && slices.Contains(cidr.Finalizers, candidate.HoldFinalizer):
+				cidr.Finalizers = slices.DeleteFunc(cidr.Finalizers, func(f string) bool { return f == candidate.HoldFinalizer })
+				_, err = cidrs.Update(ctx, cidr, metav1.UpdateOptions{})
+			}
+			if ignoreNotFound(err) != nil {
+				return false, err
+			}
+		}
+		return gone || l.run != "", nil // a stopped run has no time to wait
+	})
+	if err != nil {
+		return fmt.Errorf("delete the ServiceCIDRs labeled %s, which stay while a Service has one of their addresses: %w", candidate.RunLabel, err)
+	}
+	return nil
+}
