@@ -176,6 +176,7 @@ func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testin
 
 // failing makes the i-th check of a report fail, and everything that follows from it.
 func failing(r *report.Report, i int) {
+	r.Checks[i].Outcomes = nil
 	var results []check.Result
 	for _, c := range r.Checks {
 		results = append(results, c.Result)

@@ -138,7 +138,7 @@ func TestCleanupUndoesAKilledRun(t *testing.T) {
 		{"alloc-example-20-*", "POST /apis/networking.k8s.io/v1/ipaddresses", 500},
 		{"alloc-dns-address-not-reserved", "DELETE /api/v1/namespaces/kube-system/services", 1},
 		{"alloc-service-cidr-*", "POST " + check.ServiceCIDRs, 1},
-		{"alloc-ip-address-*", "POST", 8},
+		{"alloc-ip-address-*", "POST /apis/networking.k8s.io", 2},
 		{"alloc-*", "", 1000}, {"alloc-*", "", 1000}, {"api-*", "", 1000},
 	} {
 		after, run := killAfter(t, 1+random.IntN(c.among), c.request)

@@ -70,12 +70,12 @@ The self-test fails if:
 	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try (default all, or none with --fault, --without or --quick)")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
-	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the flawless results in the selftest.json of --report-dir, and repeat only the rest")
+	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the flawless results that this binary wrote to the selftest.json of --report-dir, and repeat only the rest")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
-	cmd.AddCommand(&cobra.Command{
+	cmd.AddCommand(newEscapes(), &cobra.Command{
 		Use:    "worker",
 		Short:  "run self-test jobs from standard input (internal)",
 		Hidden: true,
@@ -127,6 +127,14 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return harness("%w", err)
 	}
 	o.Worker = []string{program, "selftest", "worker"}
+	digest, err := digestOfProgram()
+	if err != nil {
+		return harness("%w", err)
+	}
+	if o.Earlier != nil && o.Earlier.Program != digest {
+		fmt.Fprintf(out, "another binary wrote %s, so every fault runs again\n", path)
+		o.Earlier = nil
+	}
 	card, err := selftest.Run(ctx, *o)
 	if err != nil {
 		if e := interrupted(ctx, err); e != nil {
@@ -137,6 +145,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		}
 		return harness("%w", err)
 	}
+	card.Program = digest
 	data, err := card.JSON()
 	if err != nil {
 		return harness("%w", err)

@@ -45,7 +45,7 @@ type Description struct {
 	Tier string `json:"tier"`
 	// Capabilities are what checks may ask for.
 	Capabilities []spec.Capability `json:"capabilities"`
-	// Lacks are those of spec.DataPlaneCapabilities that its data plane does not have.
+	// Lacks are those of spec.DataPlaneCapabilities that its data plane does not have, and any of Capabilities that checks must not use.
 	Lacks []spec.Capability `json:"lacks,omitempty"`
 	// ExternalClientIPs are the addresses that the nodes see an external client at if it cannot reach pods, one per IP family.
 	ExternalClientIPs []netip.Addr `json:"externalClientIPs,omitempty"`
@@ -130,12 +130,18 @@ func (i Implementation) String() string {
 
 // Has reports whether the candidate offers the capability. One that lets checks choose the Service CIDR also has a small one.
 func (d *Description) Has(c spec.Capability) bool {
+	if slices.Contains(d.Lacks, c) {
+		return false
+	}
 	if slices.Contains(spec.DataPlaneCapabilities, c) {
-		return slices.Contains(d.Capabilities, spec.DataPlane) && !slices.Contains(d.Lacks, c)
+		return slices.Contains(d.Capabilities, spec.DataPlane)
 	}
 	return slices.Contains(d.Capabilities, c) || c == spec.SmallServiceCIDR && d.Has(spec.ChosenServiceCIDR) ||
 		c == spec.ProxyStops && d.Has(spec.OwnNodes)
 }
+
+// Simulated reports whether time passes only on demand, even if Lacks keeps checks from making use of that.
+func (d *Description) Simulated() bool { return slices.Contains(d.Capabilities, spec.VirtualClock) }
 
 // Request says which control plane a check needs.
 type Request struct {

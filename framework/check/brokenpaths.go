@@ -22,6 +22,8 @@ type path struct {
 	client   string // "pod", "host" or "external"
 	feature  string // of the destination; empty for a cluster IP
 	protocol corev1.Protocol
+	// laterPort says that the destination is not the first port of its Service.
+	laterPort bool
 }
 
 func (n *Network) pathOf(c *Case) path {
@@ -33,8 +35,22 @@ func (n *Network) pathOf(c *Case) path {
 	}
 	if features := n.featuresOf(&Case{To: c.To, Path: c.Path}); len(features) > 0 {
 		p.feature = features[0]
+		_, p.laterPort = n.laterPorts.Load(servicePort{int32(c.To.Port()), p.protocol})
 	}
 	return p
+}
+
+// servicePort is a port or node port of a Service.
+type servicePort struct {
+	number   int32
+	protocol corev1.Protocol
+}
+
+func (n *Network) notePorts(svc *corev1.Service) {
+	for _, p := range svc.Spec.Ports[min(1, len(svc.Spec.Ports)):] {
+		n.laterPorts.Store(servicePort{p.Port, p.Protocol}, true)
+		n.laterPorts.Store(servicePort{p.NodePort, p.Protocol}, true)
+	}
 }
 
 // requirement is the one that says that the path works.
@@ -42,6 +58,8 @@ func (p path) requirement() spec.ID {
 	switch {
 	case p.feature == spec.FeatureNodePort:
 		return spec.ProxyNodePortReachable
+	case p.feature == spec.FeatureExternalIPs && p.client == "host":
+		return spec.ProxyExternalIPFromNode
 	case p.feature == spec.FeatureExternalIPs:
 		return spec.ProxyExternalIPReachable
 	case p.feature == spec.FeatureLoadBalancer && p.client == "external":
@@ -146,7 +164,7 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 		if udpBroken && p.protocol == corev1.ProtocolUDP {
 			id = spec.ProxyUDPForwarded
 		}
-		if slices.ContainsFunc(seen[k], answeredByPod) || slices.Contains(current.declared.Requirements, id) || !n.CanTest(id) {
+		if slices.ContainsFunc(seen[k], answeredByPod) || slices.Contains(current.subject(), id) || !n.CanTest(id) {
 			continue
 		}
 		n.learn(&cases[i], false)
@@ -156,7 +174,7 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isBroken(&cases[i]) })
 }
 
-// plainService has one port, one backend, and nothing but the address that a feature adds.
+// plainService has one or two ports, one backend, and nothing but the address that a feature adds.
 type plainService struct {
 	*corev1.Service
 	external netip.Addr
@@ -165,7 +183,9 @@ type plainService struct {
 func (n *Network) exposePlain(ctx context.Context, p path, pod candidate.Pod) (s plainService) {
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
-	svc.Spec.Selector = nil
+	if svc.Spec.Selector = nil; p.laterPort {
+		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, BackendPort))
+	}
 	switch p.feature {
 	case spec.FeatureNodePort:
 		svc.Spec.Type = corev1.ServiceTypeNodePort
@@ -176,7 +196,7 @@ func (n *Network) exposePlain(ctx context.Context, p path, pod candidate.Pod) (s
 		s.external = n.ExternalAddress()
 		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
 	}
-	s.Service = n.Expose(ctx, svc)
+	s.Service = n.create(ctx, svc)
 	n.CreateSlice(ctx, n.Slice(s.Service, pod))
 	if p.feature == spec.FeatureLoadBalancer {
 		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.external))
@@ -193,7 +213,7 @@ func (s plainService) like(c *Case, p path) netip.AddrPort {
 	case "":
 		return ServiceAddress(s.Service, plainPort)
 	case spec.FeatureNodePort:
-		return netip.AddrPortFrom(c.To.Addr(), uint16(s.Spec.Ports[0].NodePort))
+		return netip.AddrPortFrom(c.To.Addr(), uint16(s.Spec.Ports[len(s.Spec.Ports)-1].NodePort))
 	}
 	return netip.AddrPortFrom(s.external, plainPort)
 }

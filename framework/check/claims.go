@@ -26,6 +26,16 @@ func Claiming(features ...string) Option {
 // claimed reports whether the candidate claims a feature.
 func claimed(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
 
+// storedByDistributions are features that are values of core fields. A distribution need not implement them, but its API server
+// stores them.
+var storedByDistributions = []string{spec.FeatureLoadBalancer, spec.FeatureHealthCheckNodePort, spec.FeatureSCTP}
+
+// usable reports whether the running check may use a feature.
+func usable(feature string) bool {
+	return claimed(feature) || ClaimsByName(spec.ProfileDistribution) && current != nil && !current.declared.Traffic &&
+		slices.Contains(storedByDistributions, feature) && refusedFeature(feature) == ""
+}
+
 func (s *Setup) claims(feature string) bool {
 	if s.Features != nil && !slices.Contains(s.Features, feature) {
 		return false
@@ -35,12 +45,21 @@ func (s *Setup) claims(feature string) bool {
 
 // Claims reports whether the check may use a feature that its requirements are not about. Where it may, the report says that it did.
 func (cp *ControlPlane) Claims(feature string) bool {
-	if !claimed(feature) {
+	if !usable(feature) {
 		return false
 	}
 	uses(feature)
 	return true
 }
+
+// MayUse reports whether a Service with these options uses only claimed features. A check with a list of cases leaves the others
+// out, because a request that uses an unclaimed feature would end it as not applicable.
+func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
+	return !slices.ContainsFunc(featuresOf("", encode(Service("trial", options...)), nil), func(f string) bool { return !usable(f) })
+}
+
+// ClaimsByName reports whether the claim names a profile.
+func ClaimsByName(p spec.Profile) bool { return slices.Contains(setup.Profiles, p) }
 
 var usesLock sync.Mutex
 
@@ -66,7 +85,7 @@ func about(d *Declaration, feature string) bool {
 func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
-		if !claimed(f) {
+		if !usable(f) {
 			ginkgo.Skip(notClaimed(f))
 		}
 		uses(f)

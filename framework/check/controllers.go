@@ -30,7 +30,12 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 		return
 	}
 	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*Bounded(patiently(bound))) }
-	if unmet := converge(ctx, what, n.unlessKnownToFail(bound), more, demand); unmet != "" {
+	short := n.unlessKnownToFail(bound)
+	unmet := converge(ctx, what, short, more, demand)
+	if unmet != "" && short < bound && !KnownSymptom(plainMessage(unmet)) {
+		unmet = converge(ctx, what, bound, more, demand)
+	}
+	if unmet != "" {
 		ginkgo.Fail(unmet)
 	}
 	note(func(l *ledger) { l.converged = true })

@@ -143,6 +143,9 @@ func (cp *ControlPlane) Has(c spec.Capability) bool {
 	return what.Has(c)
 }
 
+// Simulated reports whether waiting takes no real time.
+func (cp *ControlPlane) Simulated() bool { return onVirtualClock() }
+
 // OfVersion reports whether the candidate is of a version that the constraint admits (spec.ParseVersions), for what is different there.
 func (cp *ControlPlane) OfVersion(constraint string) bool {
 	what := setup.Candidate.Describe()
@@ -302,6 +305,11 @@ func Transient(err error) bool {
 // One request deletes up to deletePage Services, and at least leastDeletePage of them. kube-apiserver cuts off a
 // request that takes longer than 34 seconds (requestTimeoutUpperBound in its handlers).
 const deletePage, leastDeletePage = 500, 500 / 4 / 4 / 4
+
+// DeleteServices deletes all Services in the namespace of the check.
+func (cp *ControlPlane) DeleteServices(ctx context.Context) error {
+	return cp.deleteServices(ctx, cp.Namespace())
+}
 
 // deleteServices deletes all Services of a namespace. It removes finalizers that a failed check has left on them. The
 // responses to the deletions name them, which saves a list: a consistent one takes 100 ms. A server that is too slow

@@ -83,9 +83,14 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if n.account(&s); len(s.cases) == 0 && len(cases) > 0 {
 		return all
 	}
+	full := Bounded(n.Patiently(within))
 	within = Bounded(n.Patiently(n.unlessKnownToFail(within)))
 	outcomes, failed, held := n.await(ctx, what, within, s.cases)
-	n.noteProbes(what, within, cases, failed, outcomes)
+	if failed != nil && within < full && !KnownSymptom(tableOf(what, within, held, failed, outcomes)) {
+		within = full
+		outcomes, failed, held = n.await(ctx, what, within, s.cases)
+	}
+	n.noteProbes(what, within, s.cases, failed, outcomes)
 	var elsewhere []int
 	if failed != nil {
 		elsewhere = n.fail(ctx, what, within, held, failed, outcomes)

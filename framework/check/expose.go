@@ -47,6 +47,7 @@ func (n *Network) noted(svc *corev1.Service) *corev1.Service {
 	defer n.mu.Unlock()
 	n.exposed[svc.Spec.ClusterIP] = true
 	n.notePolicy(svc)
+	n.notePorts(svc)
 	return svc
 }
 

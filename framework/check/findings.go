@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -58,8 +59,23 @@ func KnownToBreak(id spec.ID) bool {
 	})
 }
 
-// unlessKnownToFail shortens the default bound in a check that is known to fail, once its set-up works. Such a check has
-// one requirement, so a wait that is too short accuses no other.
+// KnownSymptom reports whether a failure message shows only the symptom of a known deviation of the running check. Any other
+// failure gets its full time to go away.
+func KnownSymptom(message string) bool {
+	for glob, symptoms := range setup.KnownSymptoms {
+		if current == nil || !slices.Contains(current.declared.Requirements, spec.ID(glob)) && !spec.MatchesCheck(spec.Glob(glob), current.declared.Name) {
+			continue
+		}
+		for _, symptom := range symptoms {
+			if !slices.ContainsFunc(failedCases(message), func(c string) bool { ok, _ := regexp.MatchString(symptom, c); return !ok }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// unlessKnownToFail shortens the default bound in a check that is known to fail, once its set-up works. See also KnownSymptom.
 func (n *Network) unlessKnownToFail(bound time.Duration) time.Duration {
 	note(func(l *ledger) {
 		d := current.declared
@@ -152,15 +168,23 @@ func FailWith(othersMet bool, findings ...Finding) {
 		ginkgo.Fail(findingsText(findings))
 	}
 	current.findings, current.diagnosed = append(current.findings, findings...), true
-	if !othersMet {
-		current.blocked = current.declared.Requirements
-	}
+	current.stopped = !othersMet
 	current.finish()
+}
+
+// firstOfEach returns one finding for each requirement.
+func firstOfEach(findings []Finding) (first []Finding) {
+	for _, f := range findings {
+		if !slices.ContainsFunc(first, func(g Finding) bool { return g.Requirement == f.Requirement }) {
+			first = append(first, f)
+		}
+	}
+	return first
 }
 
 func findingsText(findings []Finding) string {
 	var messages []string
-	for _, f := range findings {
+	for _, f := range firstOfEach(findings) {
 		messages = append(messages, string(f.Requirement)+" is broken, "+f.Message)
 	}
 	return strings.Join(messages, "\n\n")
@@ -170,7 +194,7 @@ func findingsText(findings []Finding) string {
 func (r *running) describeFindings(failure *Failure) {
 	var commands []string
 	failure.Uses = nil
-	for _, f := range r.findings {
+	for _, f := range firstOfEach(r.findings) {
 		failure.Cases, commands = append(failure.Cases, f.cases...), append(commands, f.Commands...)
 		if r.diagnosed || f.cases != nil {
 			failure.Uses = append(failure.Uses, f.Uses)

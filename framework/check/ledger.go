@@ -22,11 +22,13 @@ type ledger struct {
 	// usedDeciding is set once a block has begun, and decided has the requirements of those that passed.
 	usedDeciding bool
 	decided      []spec.ID
-	// gaps are requirements whose essential cases could not run, and blocked those whose essential cases need something
-	// that is broken.
+	// gaps are requirements whose essential cases could not run.
 	gaps    []Gap
-	blocked []spec.ID
 	omitted []Omission
+	// bounded says of some requirements why their assertions prove them only in part.
+	bounded map[spec.ID]string
+	// stopped is set if findings have kept the check from its own requirements.
+	stopped bool
 	// findings are failures after which the check went on.
 	findings []Finding
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
@@ -74,9 +76,15 @@ func endSetUp() { note(func(l *ledger) { l.pastSetUp = true }) }
 // Deciding counts against all requirements but those of Aside.
 //
 // In a check that uses Deciding, a requirement passes only by a block that asserted something, or, if the check has an
-// Aside, by an assertion outside. The others are reported as not tested. Not for use in Concurrently.
+// Aside, by an assertion outside. The others are reported as not tested. A block is skipped if the check declares its
+// requirements and none of them is claimed, unless one is in core, on which every check may rely. Not for use in Concurrently.
 func Deciding(demands func(), ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
+	if current != nil && len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool {
+		return setup.unclaimed(id) == "" || spec.Default().Get(id).Profile == spec.ProfileCore || !slices.Contains(current.declared.Requirements, id)
+	}) {
+		return
+	}
 	var outer []spec.ID
 	var before int
 	note(func(l *ledger) {
@@ -98,6 +106,19 @@ func Deciding(demands func(), ids ...spec.ID) {
 
 // Shown credits requirements that the assertions of another block have shown as well.
 func Shown(ids ...spec.ID) { Deciding(Asserted, ids...) }
+
+// InPart records that the assertions of the check prove requirements only in part, such as within the bounds of a sample. They
+// then pass in part, unless another check proves them.
+func InPart(why string, ids ...spec.ID) {
+	note(func(l *ledger) {
+		if l.bounded == nil {
+			l.bounded = map[spec.ID]string{}
+		}
+		for _, id := range ids {
+			l.bounded[id] = why
+		}
+	})
+}
 
 // builtIn reports whether the check is in one of this module's suites. Others may fail in ways that cannot be counted.
 func (d *Declaration) builtIn() bool { return strings.HasPrefix(d.Location, "suites/") }
@@ -121,20 +142,17 @@ func (l *ledger) hasGap(id spec.ID) bool {
 	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
 }
 
-// lose records that the essential cases of the current assertions could not run, for the reason of an omission or, if
-// that is nil, because of a finding. It ends the check if no requirement is left to test.
+// lose records that the essential cases of the current assertions could not run. It ends the check if no requirement is left to test.
 func lose(why *Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true
 	note(func(l *ledger) {
 		for _, id := range r.subject() {
-			if why == nil {
-				l.blocked = append(l.blocked, id)
-			} else if !l.hasGap(id) {
+			if !l.hasGap(id) {
 				l.gaps = append(l.gaps, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy})
 			}
 		}
-		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.hasGap(id) && !slices.Contains(l.blocked, id) })
+		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.hasGap(id) })
 	})
 	switch {
 	case left:
@@ -161,7 +179,7 @@ func failLater(f Finding) {
 		ginkgo.Fail(f.Message)
 	}
 	note(func(l *ledger) {
-		if !slices.ContainsFunc(l.findings, func(g Finding) bool { return g.Requirement == f.Requirement }) {
+		if !slices.ContainsFunc(l.findings, func(g Finding) bool { return g.Requirement == f.Requirement && g.Message == f.Message }) {
 			l.findings = append(l.findings, f)
 		}
 	})

@@ -186,6 +186,10 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 			}
 		}
 		if !met && passed >= within && held <= flaps {
+			if full := Bounded(n.Patiently(bound)); within < full && !KnownSymptom(answersOf(what, within, held, lookups, said)) {
+				within = full
+				continue
+			}
 			if more := Bounded(within+n.Patiently(kept.expire())) - within; more > 0 {
 				Record("cache", "the response came from a cache and may stay cached for another %.0f s", more.Seconds())
 				within += more

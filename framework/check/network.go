@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -26,10 +27,11 @@ import (
 // unknown. All methods are safe for concurrent use.
 type Network struct {
 	*ControlPlane
-	hostPorts sync.Map // those that HostPort has returned, as keys
-	plane     candidate.DataPlane
-	what      candidate.Description
-	virtual   bool
+	laterPorts sync.Map // the ports of its Services but for the first of each, as keys
+	hostPorts  sync.Map // those that HostPort has returned, as keys
+	plane      candidate.DataPlane
+	what       candidate.Description
+	virtual    bool
 	// patience multiplies every bound on time.
 	patience int
 
@@ -60,7 +62,7 @@ var defaultPorts = []candidate.PodPort{
 
 func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Description) *Network {
 	return &Network{
-		ControlPlane: cp, plane: plane, what: what, virtual: what.Has(spec.VirtualClock), patience: max(1, what.Patience),
+		ControlPlane: cp, plane: plane, what: what, virtual: what.Simulated(), patience: max(1, what.Patience),
 		addresses: slices.Clone(plane.ExternalAddresses()), lent: map[candidate.PodName]bool{}, exposed: map[string]bool{}, saidOf: map[route]string{}, steady: map[string]candidate.Pod{},
 		senders: map[candidate.PodName]bool{}, ending: map[candidate.PodName]bool{},
 	}
@@ -102,7 +104,7 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 // Declared is what the implementation declares of itself; empty if it does not.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
-	return n.what.Declarations[d]
+	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.what.Declarations[d])
 }
 
 // AddressOf returns the first address of the family; it is invalid if there is none.

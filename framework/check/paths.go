@@ -197,7 +197,7 @@ func (n *Network) account(s *selection) {
 		case count == len(lost):
 			ginkgo.Skip(notClaimed(unclaimed...))
 		case slices.ContainsFunc(lost, func(l leftOut) bool { return l.missing == nil && l.unclaimed == "" }):
-			lose(nil)
+			lose(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:
 			lose(lost[missing].missing)
 		}

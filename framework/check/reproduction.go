@@ -31,6 +31,11 @@ const (
 
 // describeFailure sets the commands, the offending request and the transcript of a failure that has its message.
 func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR string) {
+	defer func() { // the failure must be reported even if it cannot be described
+		if cause := recover(); cause != nil {
+			f.Transcript = &transcript.Transcript{Obstacle: fmt.Sprintf("an internal error occurred while recording the requests: %v", cause)}
+		}
+	}()
 	j := cp.journal
 	f.Reproduce = j.commands(maxCommands)
 	j.mu.Lock()

@@ -192,13 +192,14 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 // Ask is Do whose error says that there is no response, for checks during which a server ends: nobody knows then what became of the request.
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
 	askHelper.mark()
-	if cp.careful && makesLoadBalancer(body, options) {
-		withholdLoadBalancer()
-	}
 	if method != http.MethodGet {
 		if features := featuresOf(contentType, body, options); len(features) > 0 {
 			needClaimed(features)
 		}
+	}
+	if cp.careful && makesLoadBalancer(body, options) {
+		NeedClaimed(spec.ProxyLoadBalancerCreated)
+		withholdLoadBalancer()
 	}
 	for {
 		a, err := cp.roundTrip(ctx, method, path, contentType, body, options)

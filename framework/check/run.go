@@ -18,6 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 // Run judges the candidate with every check of the suites that the calling program imports. It reports whether all of
@@ -236,6 +237,7 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 	}
 	if err := l.Alive(context.WithoutCancel(ctx)); err != nil && current != nil {
 		current.unknown = strings.TrimSuffix(err.Error()+"; before that: "+current.unknown, "; before that: ")
+		current.findings = nil
 		ginkgo.Fail("unknown: " + current.unknown)
 	}
 }
@@ -338,43 +340,7 @@ func judge(report ginkgo.SpecReport) {
 	}
 	r := &current.result
 	r.Seconds = report.RunTime.Seconds()
-	switch {
-	case current.withheld.Load() != nil:
-		r.Verdict, r.Reason, r.JudgedBy = NotJudged, withheldBecause(*current.withheld.Load()), byDisposable
-	case report.State == types.SpecStatePassed:
-		current.credit()
-	case report.State == types.SpecStateSkipped && len(current.findings) > 0: // what it had found stands
-		current.finished, current.blocked, current.gaps = true, nil, nil
-		for _, id := range r.Requirements {
-			current.gaps = append(current.gaps, Gap{Requirement: id, Reason: report.Failure.Message, TestedBy: r.JudgedBy})
-		}
-		r.JudgedBy = ""
-		current.fail(findingsText(current.findings), r.Location)
-	case report.State == types.SpecStateSkipped:
-		r.Verdict, r.Reason = NotApplicable, report.Failure.Message
-		if current.unjudged {
-			r.Verdict = NotJudged
-		}
-	case interrupted(report.State):
-		r.Verdict, r.Reason = Unknown, Interrupted
-	case current.unknown != "":
-		r.Verdict, r.Reason = Unknown, current.unknown
-	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(current.ctx), errTimedOut): // what it says after that, it saw too late
-		r.Verdict, r.Reason = Unknown, fmt.Sprintf("timed out after %s", current.declared.Timeout)
-		current.transient = true
-	case report.State == types.SpecStatePanicked:
-		r.Verdict, r.Reason = Unknown, fmt.Sprintf("the check itself panicked: %s (%s)", report.Failure.ForwardedPanic, location(report.Failure.Location))
-	case report.Failure.FailureNodeType != types.NodeTypeIt:
-		r.Verdict, r.Reason = Unknown, "cleaning up failed: "+plainMessage(report.Failure.Message)
-	case current.shortOfMemory != "":
-		r.Verdict, r.Reason = Unknown, current.shortOfMemory
-		current.transient = true
-		r.Evidence = append(r.Evidence, Evidence{Name: "not met", Value: plainMessage(report.Failure.Message)})
-	default:
-		// A goroutine that is not Guarded can fail a check that goes on to its end.
-		current.finished = current.finished && len(current.findings) > 0
-		current.fail(plainMessage(report.Failure.Message), location(report.Failure.Location))
-	}
+	current.record(&report)
 	if r.Verdict != NotApplicable {
 		r.Omitted = current.omitted
 	}
@@ -388,18 +354,8 @@ func judge(report ginkgo.SpecReport) {
 	current = nil
 }
 
-// fail makes the check non-conformant.
-func (r *running) fail(message, location string) {
-	f := &Failure{Message: message, Location: location, Uses: r.unmetUses, Cases: r.seen}
-	r.result.Verdict, r.result.Failure = NonConformant, f
-	if r.cp != nil {
-		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
-	}
-	r.blame(f)
-}
-
 // Interrupted is the reason of a verdict that an interruption left unknown.
-const Interrupted = "interrupted"
+const Interrupted = verdict.Interrupted
 
 // interrupted reports whether the check ended because the run was interrupted: whatever it says then, it saw that and no more.
 func interrupted(state types.SpecState) bool {
@@ -515,5 +471,5 @@ func onVirtualClock() bool {
 		return false
 	}
 	what := setup.Candidate.Describe()
-	return what.Has(spec.VirtualClock)
+	return what.Simulated()
 }

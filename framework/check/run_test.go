@@ -7,6 +7,8 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // judgedAfter is the result of a check that failed, and whose context had ended before by the cause.
@@ -22,7 +24,7 @@ func judgedAfter(t *testing.T, cause error) Result {
 	}
 	ctx, end := context.WithCancelCause(t.Context())
 	end(cause)
-	current = &running{declared: &Declaration{Timeout: time.Minute}, ctx: ctx}
+	current = &running{declared: &Declaration{Requirements: []spec.ID{spec.AllocUnique}, Timeout: time.Minute}, ctx: ctx}
 	judge(ginkgo.SpecReport{State: types.SpecStateFailed, Failure: types.Failure{Message: "expected 1, observed 2", FailureNodeType: types.NodeTypeIt}})
 	return result
 }

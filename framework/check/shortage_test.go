@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/onsi/ginkgo/v2/types"
+
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 func TestShortageOfMemory(t *testing.T) {
@@ -39,7 +41,7 @@ func TestAFailureUnderShortageIsUnknown(t *testing.T) {
 	for short, want := range map[string]Verdict{"": NonConformant, "this machine was short of memory": Unknown} {
 		var got *Result
 		setup.Sink = func(e Event) { got = e.Result }
-		current = &running{ctx: t.Context(), declared: &Declaration{}, shortOfMemory: short}
+		current = &running{ctx: t.Context(), declared: &Declaration{Requirements: []spec.ID{spec.AllocUnique}}, shortOfMemory: short}
 		judge(types.SpecReport{State: types.SpecStateFailed, Failure: types.Failure{FailureNodeType: types.NodeTypeIt, Message: "not met within 1m0s"}})
 		if got == nil || got.Verdict != want || got.Reason != short {
 			t.Errorf("short of memory %q: %+v, want %s", short, got, want)

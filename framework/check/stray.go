@@ -19,7 +19,7 @@ import (
 func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	addresses := cp.client.NetworkingV1().IPAddresses()
 	list, err := addresses.List(ctx, metav1.ListOptions{})
-	if apierrors.IsNotFound(err) { // an API server that shows none
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) { // an API server that shows none
 		return nil
 	}
 	if err != nil {

@@ -42,6 +42,9 @@ type Result struct {
 	ServiceCIDR  string    `json:"serviceCIDR,omitempty"` // the range that the check was run on, when the check names one
 	Requirements []spec.ID `json:"requirements"`
 	Verdict      Verdict   `json:"verdict"`
+	// Outcomes are what the check has shown about each requirement; Verdict, Untested and Failure summarize them. They are
+	// omitted where those fields say the same, so read them with Recorded.
+	Outcomes []Outcome `json:"outcomes,omitempty"`
 	// Uses are optional features that the check used and none of its requirements is about.
 	Uses []string `json:"uses,omitempty"`
 	// Untested are those of the requirements that the check did not test, although it tested others.
@@ -124,6 +127,9 @@ type CaseSeen struct {
 
 // VerdictOn is what the result says of one of its requirements.
 func (r *Result) VerdictOn(id spec.ID) Verdict {
+	if i := slices.IndexFunc(r.Outcomes, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
+		return Verdict(r.Outcomes[i].State.Verdict())
+	}
 	switch f := r.Failure; {
 	case r.Gap(id) != nil && (f != nil || r.Verdict == Conformant):
 		return NotJudged
@@ -219,6 +225,8 @@ type Setup struct {
 	// KnownDeviations has, for each requirement that the implementation is known to break, globs on the names of the
 	// checks that may show it.
 	KnownDeviations map[spec.ID][]string
+	// KnownSymptoms has the symptoms of those deviations, by their glob, or by their requirement if they have none.
+	KnownSymptoms map[string][]string
 	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
 	Context context.Context
 	// MaxWait bounds the time that the candidate has to follow a change, where a demand gives it more; 0 does not.

@@ -48,6 +48,8 @@ var wayFaults = []wrong{
 	})},
 	{rulebook.Fault("far-external-ip", "An external IP routes only to endpoints on the receiving node.",
 		spec.ProxyExternalIPReachable), closed(func(w *way) bool { return w.kind == proxy.ExternalIP && !w.local && w.to.host != w.entry })},
+	{rulebook.Fault("host-external-ips", "A node cannot reach external IPs.",
+		spec.ProxyExternalIPFromNode), closed(func(w *way) bool { return w.byHost() && w.kind == proxy.ExternalIP })},
 	{rulebook.Fault("host-own-node-ports", "A node cannot reach node ports on its own IP address.",
 		spec.ProxyNodePortReachable), closed(func(w *way) bool { return w.byHost() && w.kind == proxy.NodePort && w.entry == w.from.entry })},
 	{rulebook.Fault("host-hairpin", "A node cannot reach its own host-network endpoint through a Service.",

@@ -15,6 +15,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		r.Expectations, r.BuiltInExpectations, r.FailOnUnexpectedPass = list.Deviations, list.BuiltIn, list.FailOnUnexpectedPass
 		return
 	}
+	r.noteOtherSymptoms(run)
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
@@ -34,6 +35,21 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		case len(verdicts) == 0:
 			if cause := r.whyUnmatched(x); cause != "" {
 				r.noteExpectation("expectation %d (%s) matches nothing: %s", i+1, x.Requirement, cause)
+			}
+		}
+	}
+}
+
+// noteOtherSymptoms explains each failure that a known deviation names but does not cover.
+func (r *Report) noteOtherSymptoms(run *Run) {
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		for _, d := range c.record(run.deviationsOf(c.found())).Deviations {
+			for _, o := range c.Outcomes {
+				other := slices.IndexFunc(o.Cases, func(text string) bool { return d.Symptom != nil && !d.Symptom.MatchString(text) })
+				if o.Requirement == d.Requirement && other >= 0 && c.For(o.Requirement).KnownDeviation == nil {
+					r.noteExpectation("the known deviation of %s has another symptom than this: %s", o.Requirement, cut(o.Cases[other], blockWidth))
+				}
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,8 @@ type Expectation struct {
 	Requirement spec.ID `json:"requirement"`
 	// Check is a glob on the name of the check ("*" any text, "?" any character); empty means every check of the requirement.
 	Check string `json:"check,omitempty"`
+	// Symptom is a regular expression that every failed case must match (the cases of an outcome in report.json); empty matches any failure.
+	Symptom string `json:"symptom,omitempty"`
 	// Versions is the constraint on the candidate's version (spec.ParseVersions); empty means all.
 	Versions string `json:"versions,omitempty"`
 	// ProxyMode is the mode of kube-proxy that deviates (candidate.Description); empty means all.
@@ -138,7 +141,13 @@ func (e *Expectations) MarkOwn(c *candidate.Description) error {
 	}
 	for i := range e.Deviations {
 		x := &e.Deviations[i]
-		x.Own = !slices.ContainsFunc(published.Deviations, func(p Expectation) bool { return p.Excuses(x) && p.Source == x.Source })
+		x.Own = true
+		for _, p := range published.Deviations {
+			copied := *x // a copy from before symptoms existed gets the published one
+			if copied.Own, copied.Symptom = false, cmp.Or(x.Symptom, p.Symptom); p.Excuses(&copied) && p.Source == x.Source {
+				*x = copied
+			}
+		}
 	}
 	return nil
 }
@@ -173,6 +182,9 @@ func CheckPublished() error {
 		for _, x := range list.Deviations {
 			if r := spec.Default().Get(x.Requirement); r != nil && parts[implementation] != "" && r.Part() != parts[implementation] {
 				problems = append(problems, fmt.Errorf("%s: %s belongs in the list for the %s", name, x.Requirement, r.Part()))
+			}
+			if x.Symptom == "" {
+				problems = append(problems, fmt.Errorf("%s: %s needs a symptom, or it would cover any failure", name, x.Requirement))
 			}
 			bug := x.Class != spec.DeviationIntended && x.Class != spec.DeviationUndocumented
 			if open := bug && !strings.Contains(x.Versions, "<"); open != (x.WaitsFor != "") {
@@ -210,6 +222,9 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		}
 		if x.Universal {
 			bad("universal is set by the run and is not allowed in an expectations file")
+		}
+		if _, err := regexp.Compile(x.Symptom); err != nil {
+			bad("symptom: %w; use Go's regular expression syntax", err)
 		}
 		if x.Reason == "" {
 			bad("a reason is required")
@@ -290,6 +305,18 @@ func (e *Expectations) Known(c *candidate.Description, at time.Time) map[spec.ID
 		}
 	}
 	return known
+}
+
+// Symptoms returns those of the deviations that apply to the candidate, in the form of check.Setup.KnownSymptoms.
+func (e *Expectations) Symptoms(c *candidate.Description) map[string][]string {
+	all := map[string][]string{}
+	for i := range e.Deviations {
+		if x := &e.Deviations[i]; x.excludes(c) == "" {
+			key := cmp.Or(x.Check, string(x.Requirement))
+			all[key] = append(all[key], x.Symptom)
+		}
+	}
+	return all
 }
 
 func (x *Expectation) expired(now time.Time) bool {

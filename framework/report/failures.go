@@ -86,7 +86,7 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	var failed []*CheckVerdict
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Failure != nil && c.Violates(id) {
-			failed = append(failed, c)
+			failed = append(failed, c.For(id))
 		}
 	}
 	if len(failed) == 0 {
@@ -154,6 +154,6 @@ func (r *Report) focus(id spec.ID) []string {
 func (c *CheckVerdict) BreaksMust() bool {
 	return c.KnownDeviation == nil && slices.ContainsFunc(c.Requirements, func(id spec.ID) bool {
 		r := spec.Default().Get(id)
-		return r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.NonConformant
+		return r != nil && r.Level == spec.Must && c.For(id).KnownDeviation == nil && c.VerdictOn(id) == check.NonConformant
 	})
 }

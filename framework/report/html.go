@@ -178,7 +178,7 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	x := checkView{CheckVerdict: c, Title: title, Under: c.home()}
 	x.Whole, x.Gap = x.Under == id, c.Gap(id)
 	on := c.VerdictOn(id)
-	x.Class, x.Words = classOf(on, on == check.NonConformant && c.KnownDeviation != nil)
+	x.Class, x.Words = classOf(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
 	if !x.Whole {
 		return x
 	}

@@ -161,7 +161,7 @@ func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 	worst := check.NotApplicable
 	for _, id := range c.Requirements {
 		on := c.VerdictOn(id)
-		if isMust(id) && (c.KnownDeviation == nil || on != check.NonConformant) {
+		if isMust(id) && (c.For(id).KnownDeviation == nil || on != check.NonConformant) {
 			worst = check.Worse(worst, on)
 		}
 	}

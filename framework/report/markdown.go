@@ -126,19 +126,22 @@ func (r *Report) listMarkdown(b *strings.Builder, title string, of func(Requirem
 
 // Why is what the first check says that gives the requirement its verdict.
 func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
+	unexcused := slices.ContainsFunc(r.Roots, func(root Root) bool { return root.Requirement == id })
 	for i := range r.Checks {
-		c := &r.Checks[i]
+		c := r.Checks[i].For(id)
 		if !slices.Contains(c.Requirements, id) {
 			continue
 		}
 		// In reports of before, what a check did not come to is unknown whatever it ended at.
 		gives := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
-		if !gives {
+		if !gives || unexcused && c.KnownDeviation != nil {
 			continue
 		}
 		switch {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + inBrackets(c.Gap(id).TestedBy)
+		case c.KnownDeviation != nil && r.Revision >= decidedOnce && c.Failure != nil:
+			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.Line()
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
 		case verdict == check.Blocked:

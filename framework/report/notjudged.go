@@ -2,16 +2,19 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
 )
 
 // Partial reports whether something that binds the candidate was left out or could not be judged, so that "conformant" would say too much. A report of before
 // this was told is partial, for nobody knows.
 func (r *Report) Partial() bool {
-	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.mustsNotJudged() > 0 || len(r.UntestedClaims()) > 0
+	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.mustsNotJudged() > 0 || len(r.UntestedClaims()) > 0 ||
+		r.Verdict == InPart
 }
 
 // Standing is the verdict as pages that compare reports show it. A report of before it was told what was not judged is at most conformant in part.
@@ -40,22 +43,47 @@ func (r *Report) mustsNotJudged() (n int) {
 	return n
 }
 
-// unasked are the requirements that the selection left out, and that are about the version of the candidate.
-func (r *Report) unasked(catalogue *spec.Catalogue) (ids []spec.ID) {
+// noteMissing compares the results with the checks of the claimed suites.
+func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[string][]catalogues.Check) {
+	s := r.Selection
+	if s == nil || !s.Partial() && !r.Interrupted && r.NotRun == 0 {
+		return
+	}
+	left, claim := maps.Clone(definitions()), r.claim(catalogue)
+	for i := range r.Checks {
+		delete(left, r.Checks[i].Check)
+	}
+	for _, d := range left {
+		if len(s.ClaimedSuites) == 0 || slices.Contains(s.ClaimedSuites, d[0].Suite) {
+			r.Missing = append(r.Missing, d[0].Requirements...)
+		}
+	}
+	slices.Sort(r.Missing)
+	r.Missing = slices.DeleteFunc(slices.Compact(r.Missing), func(id spec.ID) bool {
+		q := catalogue.Get(id)
+		return q == nil || !claim.Includes(q) || slices.Contains(s.Unasked, id)
+	})
+}
+
+// missing returns the requirements of the candidate's version that have a check without a result.
+func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 	if r.Selection == nil {
 		return nil
 	}
-	for _, id := range r.Selection.Unasked {
+	return slices.DeleteFunc(slices.Concat(r.Selection.Unasked, r.Missing), func(id spec.ID) bool {
 		q := catalogue.Get(id)
-		if q == nil || slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id }) {
-			continue
+		if q == nil {
+			return true
 		}
 		admits, err := spec.ParseVersions(q.Versions)
-		if err == nil && admits(r.Candidate.Version) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+		return err != nil || !admits(r.Candidate.Version)
+	})
+}
+
+// unasked returns those of missing that have no result at all.
+func (r *Report) unasked(catalogue *spec.Catalogue) []spec.ID {
+	listed := r.ByID()
+	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool { return listed[id].ID != "" })
 }
 
 // Unjudged is a requirement that binds the candidate and was not judged, with what would decide it.

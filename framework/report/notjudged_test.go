@@ -33,10 +33,11 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"one check of a MUST": {
-			[]check.Result{result(met, "a", check.Conformant), unjudged(met, "b")}, &Selection{}, check.Conformant, check.Conformant, Counts{Conformant: 1}, "conformant", ExitConformant,
+			[]check.Result{result(met, "a", check.Conformant), unjudged(met, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1},
+			"conformant in part, 1 of 1 requirements tested", ExitConformant,
 		},
 		"a MUST that was not asked for": {
-			[]check.Result{result(met, "a", check.Conformant)}, &Selection{Focus: []string{"a"}, Unasked: []spec.ID{other}}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
+			[]check.Result{result(met, "a", check.Conformant)}, &Selection{ClaimedSuites: []string{"invented"}, Focus: []string{"a"}, Unasked: []spec.ID{other}}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
 			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"all": {

@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -36,7 +37,8 @@ var exemptWithout = map[spec.Capability]Exemption{
 }
 
 // Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition
-// of the check, the candidate and the claim, and never from the reason that the result gives.
+// of the check, the candidate and the claim. The result's own word counts only where it asks for another Service CIDR, and the
+// check has passed on one or depends on added ServiceCIDRs, which no cluster has to allocate from.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch {
 	case r.Revision < scoped || !c.leftUntested():
@@ -49,6 +51,16 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	for _, need := range d.Needs {
 		if r.doesWithout(need) {
 			return exemptWithout[need]
+		}
+	}
+	if r.Revision >= decidedOnce {
+		// The API servers that checks start beside a cluster have no nodes.
+		if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
+			return ComponentControl
+		}
+		passedElsewhere := func(other CheckVerdict) bool { return other.Check == c.Check && other.Verdict == check.Conformant }
+		if strings.HasPrefix(c.JudgedBy, check.ByAnotherRange) && (slices.Contains(d.Needs, spec.ManageServiceCIDRs) || slices.ContainsFunc(r.Checks, passedElsewhere)) {
+			return OtherServiceCIDR
 		}
 	}
 	if !r.doesWithout(spec.ChosenServiceCIDR) {
@@ -101,38 +113,16 @@ func (c *CheckVerdict) leftUntested() bool {
 
 // exemptChecks marks the results that are out of scope. The marks are stored, like known deviations, so that reading a
 // report needs no index of its catalogue. Package bundle verifies them.
-func (r *Report) exemptChecks() {
-	var definitions map[string][]catalogues.Check
+func (r *Report) exemptChecks(definitions func() map[string][]catalogues.Check) {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if !c.leftUntested() {
 			continue
 		}
-		if definitions == nil {
-			definitions = catalogues.CurrentChecks(check.Declarations())
-		}
-		for _, d := range definitions[c.Check] {
+		for _, d := range definitions()[c.Check] {
 			if c.OutOfScope == "" {
 				c.OutOfScope = r.Exemption(c, &d)
 			}
 		}
-	}
-}
-
-// exemptRequirements marks the untested requirements that no check in scope could have tested.
-func (r *Report) exemptRequirements() {
-	if r.Revision < scoped {
-		return
-	}
-	owed := map[spec.ID]bool{}
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, id := range c.Requirements {
-			owed[id] = owed[id] || c.OutOfScope == "" && c.VerdictOn(id) == check.NotJudged
-		}
-	}
-	for i := range r.Requirements {
-		v := &r.Requirements[i]
-		v.OutOfScope = v.Verdict == check.NotJudged && !owed[v.ID]
 	}
 }

@@ -82,6 +82,11 @@ func profileVerdict(r *Report, name spec.Profile) check.Verdict {
 
 func TestOneClusterCompletesDistribution(t *testing.T) {
 	var passed []check.Result
+	for _, b := range spec.Behaviors() {
+		for _, id := range b.DefinedBy {
+			passed = append(passed, result(id, "defining", check.Conformant))
+		}
+	}
 	for _, p := range spec.ProfileDistribution.Parts() {
 		passed = append(passed, result(mustOf(p), "a", check.Conformant))
 	}
@@ -96,6 +101,7 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 		"another check could have shown it": {append(slices.Clone(passed), exempt, unjudged(exempt.Requirements[0], "b")), InPart},
 		"the exempt check ran and failed":   {append(slices.Clone(passed), failed), check.NonConformant},
 		"a part is missing":                 {passed[:len(passed)-1], InPart},
+		"a behavior is undecided":           {passed[1:], InPart},
 	} {
 		r := Build(Run{Candidate: plainCluster(), Selection: &Selection{Profiles: []spec.Profile{spec.ProfileDistribution}}}, c.results)
 		for i := range r.Checks {

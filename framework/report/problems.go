@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -39,6 +40,9 @@ func (r *Report) Problems() (problems []error) {
 	}
 	if r.oversized() {
 		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, the limit", maxPerCheck)
+	}
+	if r.Revision > decidedOnce && catalogues.Version(r.Catalogue) > 0 {
+		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, decidedOnce, r.SuiteVersion)
 	}
 	catalogue, version := r.catalogue(), catalogues.Version(r.Catalogue)
 	seen := map[[3]string]bool{}
@@ -89,6 +93,8 @@ func (c *CheckVerdict) malformed(catalogue *spec.Catalogue, suiteVersion string)
 		return fmt.Errorf("is conformant, but has a reason for not passing: %s", oneLine(c.Reason))
 	case c.KnownDeviation != nil && c.Verdict == check.Conformant:
 		return errors.New("is both conformant and a known deviation")
+	case len(c.Outcomes) > 0 && !c.found().FollowsFromOutcomes():
+		return errors.New("has a verdict or failure that does not follow from its outcomes")
 	case c.Seconds < 0:
 		return fmt.Errorf("has a negative duration, %v s", c.Seconds)
 	}
@@ -129,7 +135,11 @@ func (r *Report) recomputed(unreachedUnknown bool) *Report {
 		c.Result, c.BlockedBy, c.unreachedUnknown = *c.found(), nil, unreachedUnknown
 		results[i] = c.Result
 	}
-	fresh.conclude(r.catalogue(), results)
+	if fresh.TimeToConsistency = timeToConsistency(results); r.Revision < decidedOnce {
+		fresh.concludeLegacy(r.catalogue())
+	} else {
+		fresh.conclude(r.catalogue())
+	}
 	return &fresh
 }
 
@@ -153,8 +163,8 @@ func (r *Report) differences(want *Report) (problems []error) {
 // blocks lists the blocked checks and what blocks them.
 func blocks(r *Report) (all []any) {
 	for _, c := range r.Checks {
-		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 {
-			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.BlockedBy})
+		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 {
+			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})
 		}
 	}
 	return all

@@ -6,11 +6,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 // SchemaVersion is the version of the report's JSON form. It grows when a field changes its meaning or goes.
@@ -26,6 +29,9 @@ const countsNotApplicable = 1
 // scoped is the first Revision that tells which untested requirements are out of scope, gives a verdict on the profile
 // distribution, and excuses the same failures in every certificate.
 const scoped = 2
+
+// decidedOnce is the first Revision whose verdicts come from package verdict.
+const decidedOnce = 3
 
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
@@ -57,6 +63,8 @@ type Report struct {
 	// Interrupted is set when the run ended before every check had run; NotRun counts the missing ones.
 	Interrupted bool `json:"interrupted,omitempty"`
 	NotRun      int  `json:"notRun,omitempty"`
+	// Missing are the claimed requirements with a check that has no result, other than those of Selection.Unasked.
+	Missing []spec.ID `json:"missing,omitempty"`
 	// Ended are programs of what was judged that ended by themselves. What was seen after that says nothing, so the verdict is unknown at best.
 	Ended []EndedProgram `json:"endedPrograms,omitempty"`
 	// Programs are what the run started beside itself, those that took most processor time first; empty where the tier does not count.
@@ -162,6 +170,8 @@ type RequirementVerdict struct {
 	NotJudged int `json:"notJudged,omitempty"`
 	// OutOfScope means that it was not tested, and that every check that could test it is out of scope.
 	OutOfScope bool `json:"outOfScope,omitempty"`
+	// InPart means that nothing unexpected failed, but that evidence is missing which is in scope.
+	InPart bool `json:"inPart,omitempty"`
 	// BlockedBy are the requirements that its failures go back to; set when the verdict is blocked.
 	BlockedBy []spec.ID `json:"blockedBy,omitempty"`
 }
@@ -171,6 +181,8 @@ type CheckVerdict struct {
 	check.Result
 	// KnownDeviation is set when the check is non-conformant and a published expectation says so.
 	KnownDeviation *Expectation `json:"knownDeviation,omitempty"`
+	// Excused has the known deviation of each failed requirement that has one, if the check failed several.
+	Excused map[spec.ID]Expectation `json:"excused,omitempty"`
 	// OutOfScope says why the implementation does not owe what the check left untested; empty if it does.
 	OutOfScope Exemption `json:"outOfScope,omitempty"`
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
@@ -201,110 +213,28 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
-		SchemaVersion: SchemaVersion, Revision: scoped, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
+		SchemaVersion: SchemaVersion, Revision: decidedOnce, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	covered := make([][]check.Verdict, len(run.Expectations.Deviations))
 	for _, result := range results {
-		c, by := run.excuse(result)
-		for _, i := range by {
-			covered[i] = append(covered[i], result.Verdict)
+		for i := range covered {
+			if run.Expectations.Deviations[i].covers(&result, &run.Candidate) {
+				covered[i] = append(covered[i], result.Verdict)
+			}
 		}
-		r.Checks = append(r.Checks, c)
+		r.Checks = append(r.Checks, *NewLive(run).Judge(result)) // the scope depends on its known deviations
 	}
-	r.reviewExpectations(&run, covered)
 	slices.SortStableFunc(r.Checks, func(a, b CheckVerdict) int {
 		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))
 	})
-	r.exemptChecks()
-	r.conclude(catalogue, results)
-	return r
-}
-
-// conclude fills in everything that follows from the checks.
-func (r *Report) conclude(catalogue *spec.Catalogue, results []check.Result) {
-	r.block(catalogue)
-	r.judge(catalogue)
-	r.exemptRequirements()
-	r.profiled(catalogue)
-	r.qualify()
-	r.rooted()
+	r.reviewExpectations(&run, covered)
+	definitions := sync.OnceValue(func() map[string][]catalogues.Check { return catalogues.CurrentChecks(check.Declarations()) })
+	r.exemptChecks(definitions)
+	r.noteMissing(catalogue, definitions)
+	r.conclude(catalogue)
 	r.TimeToConsistency = timeToConsistency(results)
-}
-
-// excuse is the verdict of one check with the expectation that covers it, and which expectations speak of it.
-func (run *Run) excuse(result check.Result) (c CheckVerdict, by []int) {
-	c.Result = result
-	excused := map[spec.ID]bool{}
-	for i := range run.Expectations.Deviations {
-		x := &run.Expectations.Deviations[i]
-		if !x.covers(&result, &run.Candidate) {
-			continue
-		}
-		by = append(by, i)
-		if result.Verdict == check.NonConformant && run.Expectations.inForce(x, run.Started) {
-			c.KnownDeviation, excused[x.Requirement] = x, true
-		}
-	}
-	// One known deviation must not hide another failure of the same check.
-	if f := result.Failure; f != nil && f.Diagnosed && !(f.SetUp && len(f.Violated) == 1) && slices.ContainsFunc(f.Violated, func(id spec.ID) bool { return !excused[id] }) {
-		c.KnownDeviation = nil
-	}
-	return c, by
-}
-
-func (r *Report) judge(catalogue *spec.Catalogue) {
-	byID, passed := map[spec.ID]*RequirementVerdict{}, map[spec.ID]bool{}
-	for i := range r.Checks {
-		for _, id := range r.Checks[i].Requirements {
-			passed[id] = passed[id] || r.Checks[i].VerdictOn(id) == check.Conformant
-		}
-	}
-	unexcused := check.NotApplicable // the worst verdict of a MUST requirement, known deviations left aside
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		r.Summary.Checks.add(c.Verdict, c.KnownDeviation != nil)
-		for _, id := range c.Requirements {
-			v := byID[id]
-			if v == nil {
-				v = &RequirementVerdict{ID: id, KnownDeviation: true}
-				if known := catalogue.Get(id); known != nil {
-					v.Level, v.Basis, v.Profile = known.Level, known.Basis, known.Profile
-				}
-				byID[id] = v
-			}
-			v.Checks++
-			on := c.VerdictOn(id)
-			if r.Revision >= scoped && passed[id] && c.OnlyPathsLost(catalogue, id) {
-				on = check.NotJudged
-			}
-			if on == check.NotJudged {
-				v.NotJudged++
-			}
-			v.Verdict = check.Worse(v.Verdict, on)
-			if on == check.NonConformant && c.KnownDeviation == nil {
-				v.KnownDeviation = false
-			}
-			if v.Level == spec.Must && (c.KnownDeviation == nil || on != check.NonConformant) {
-				unexcused = check.Worse(unexcused, on)
-			}
-		}
-	}
-	for _, v := range byID {
-		v.KnownDeviation = v.KnownDeviation && v.Verdict == check.NonConformant
-		r.Summary.Requirements.add(v.Verdict, v.KnownDeviation)
-		r.Requirements = append(r.Requirements, *v)
-	}
-	slices.SortFunc(r.Requirements, func(a, b RequirementVerdict) int { return cmp.Compare(a.ID, b.ID) })
-	r.Summary.Requirements.NotJudged += len(r.unasked(catalogue))
-	r.Verdict = unexcused
-	if r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0 {
-		r.Verdict = check.Worse(r.Verdict, check.Unknown)
-	}
-	// Where all that was decided is excused, or about what SHOULD be, no MUST is violated.
-	if decided := r.Summary.Checks.Decided(); (r.Verdict == check.NotApplicable || r.Verdict == check.NotJudged) && decided > 0 {
-		r.Verdict = check.Conformant
-	}
+	return r
 }
 
 // notMetBesides are the requirements that are not met and do not decide the verdict, SHOULD before MAY. Known deviations are not among them.
@@ -335,13 +265,8 @@ const (
 // deviation. It is 1 when one is not, or an expected failure passed. It is 2 when none is non-conformant but something
 // is unknown, or nothing was decided.
 func (r *Report) ExitCode() int {
-	switch r.Verdict {
-	case check.NonConformant, Unlisted:
-		return ExitNonConformant
-	case check.Conformant, InPart, AsExpected:
-		if !r.Interrupted {
-			return ExitConformant
-		}
+	if code := verdict.Verdict(r.Verdict).ExitCode(); code != ExitConformant || !r.Interrupted {
+		return code
 	}
 	return ExitUnknown
 }

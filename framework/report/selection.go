@@ -79,19 +79,6 @@ const (
 	Unlisted check.Verdict = "unexpected-pass"
 )
 
-// qualify turns the verdict "conformant" into one that does not say more than was judged.
-func (r *Report) qualify() {
-	switch {
-	case len(r.UnexpectedPasses) > 0 && r.Verdict != check.NonConformant:
-		r.Verdict = Unlisted
-	case r.Verdict != check.Conformant:
-	case r.ownExcuses() > 0:
-		r.Verdict = AsExpected
-	case r.Selection != nil && r.Selection.Partial(), r.SchemaVersion >= tellsNotJudged && r.mustsNotJudged() > 0, len(r.UntestedClaims()) > 0:
-		r.Verdict = InPart
-	}
-}
-
 // ownExcuses counts the requirements that are not met and that only a list of the candidate's own excuses.
 func (r *Report) ownExcuses() int {
 	ids := map[spec.ID]bool{}

@@ -18,7 +18,7 @@ import (
 func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 	must := requirement(t, spec.Must)
 	passes, fails := result(must, "a", check.Conformant), result(must, "a", check.NonConformant)
-	whole, part := &Selection{Claimed: 7}, &Selection{Claimed: 7, Focus: []string{"x"}, Unasked: []spec.ID{spec.AllocUnique, spec.AllocExhaustedRefused}}
+	whole, part := &Selection{Claimed: 7}, &Selection{Claimed: 7, ClaimedSuites: []string{"invented"}, Focus: []string{"x"}, Unasked: []spec.ID{spec.AllocUnique, spec.AllocExhaustedRefused}}
 	excused := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does"}}}
 	own := Expectations{Deviations: []Expectation{{Requirement: must, Reason: "it does", Own: true}}}
 	for name, c := range map[string]struct {

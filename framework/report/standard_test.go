@@ -29,8 +29,11 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		for i := range expectations.Deviations {
+			expectations.Deviations[i].Symptom = "" // this is about which entries apply
+		}
 		return func(r check.Result) bool {
-			c, _ := (&Run{Candidate: what, Expectations: expectations}).excuse(r)
+			c := NewLive(Run{Candidate: what, Expectations: expectations}).Judge(r)
 			return c.KnownDeviation != nil
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 // summaryRow is one answer of the summary that ends a run and opens its reports. Label is the key of a word.
@@ -51,6 +52,7 @@ func (r *Report) summary() []summaryRow {
 	}
 	return slices.DeleteFunc([]summaryRow{
 		{"passed", "good", []summaryItem{{Text: passed}}},
+		{"only-in-part", "unjudged", r.inPartItems()},
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"excused", "known", r.excusedItems()},
@@ -58,6 +60,34 @@ func (r *Report) summary() []summaryRow {
 		{"left-out", "unjudged", r.omittedItems()},
 		{"out-of-scope", "na", r.outOfScopeItems()},
 	}, func(row summaryRow) bool { return len(row.Items) == 0 })
+}
+
+// inPartItems groups the MUSTs that passed on incomplete evidence by what they lack, bounds first. It leaves out checks that were not selected.
+func (r *Report) inPartItems() (items []summaryItem) {
+	left, index := r.ByID(), map[string]int{}
+	for _, state := range []verdict.State{verdict.Bounded, verdict.LeftOut} {
+		for i := range r.Checks {
+			for _, o := range r.Checks[i].Recorded() {
+				if v := left[o.Requirement]; o.State != state || !v.InPart || v.Level != spec.Must || r.Checks[i].OutOfScope != "" {
+					continue
+				}
+				delete(left, o.Requirement)
+				key := cmp.Or(o.TestedBy, o.Evidence)
+				if _, ok := index[key]; !ok {
+					index[key], items = len(items), append(items, summaryItem{})
+				}
+				item := &items[index[key]]
+				item.IDs = append(item.IDs, o.Requirement)
+				item.Text = untestedPhrase(words.Count("n-musts", len(item.IDs)), o.Evidence, o.TestedBy)
+			}
+		}
+	}
+	for i := range items {
+		if len(items[i].IDs) > namedUntested {
+			items[i].IDs = nil
+		}
+	}
+	return items[:min(len(items), summaryItems)]
 }
 
 // failedItems names the requirements that failed, those that block most first.
@@ -115,7 +145,7 @@ func (r *Report) excusedItems() (items []summaryItem) {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		for _, id := range c.Requirements {
-			x := c.KnownDeviation
+			x := c.For(id).KnownDeviation
 			if x == nil || !byID[id].KnownDeviation || c.VerdictOn(id) != check.NonConformant {
 				continue
 			}
@@ -152,7 +182,11 @@ const namedUntested = 2
 // untestedItems groups the untested requirements that are in scope by what would test them, or else by the reason.
 func (r *Report) untestedItems() (items []summaryItem) {
 	if n := len(r.unasked(r.catalogue())); n > 0 {
-		items = append(items, summaryItem{Text: words.Say("because", words.Count("n-requirements", n), words.Say("not-selected"))})
+		why := words.Say("not-selected")
+		if r.Interrupted || r.NotRun > 0 {
+			why = words.Say("not-started")
+		}
+		items = append(items, summaryItem{Text: words.Say("because", words.Count("n-requirements", n), why)})
 	}
 	type cause struct{ by, why string }
 	var causes []cause

@@ -41,7 +41,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
                 hosts, in 1 check (they are forbidden)
   out of scope  1 needing control of components
   behaviors     not tested: band offsets
-                passed: upper band first, conflicts (1 excused)
+                passed in part: upper band first, conflicts (1 excused)
                 not applicable: field rules, traffic policies
                 excused: affinity timeouts
 verdict: conformant in part, 5 of 7 requirements tested   0.0 s, seed 0
@@ -78,9 +78,14 @@ func TestEveryExemptionHasItsWords(t *testing.T) {
 }
 
 func TestEveryBehaviorNamesRequirements(t *testing.T) {
-	for _, b := range behaviors() {
+	for _, b := range spec.Behaviors() {
 		if !words.Has(b.Name) {
 			t.Errorf("%s has no word", b.Name)
+		}
+		for _, id := range b.DefinedBy {
+			if q := spec.Default().Get(id); q == nil || q.Level != spec.Must || !slices.Contains(spec.ProfileDistribution.Parts(), q.Profile) {
+				t.Errorf("%s is defined by %s, which is no MUST of distribution", b.Name, id)
+			}
 		}
 		for _, pattern := range b.Requirements {
 			matches := spec.Glob(pattern)

@@ -169,7 +169,7 @@ func (r *Report) YAML() ([]byte, error) {
 		entry := &out.Profiles[i]
 		entry.Core.conclude()
 		incomplete := func(p ProfileVerdict) bool {
-			return string(p.Profile) == entry.Name && (p.Verdict == InPart || p.Verdict == check.NotJudged)
+			return string(p.Profile) == entry.Name && p.Verdict != check.Conformant
 		}
 		if entry.Core.Result == "success" && slices.ContainsFunc(standings, incomplete) {
 			entry.Core.Result = "partial"
@@ -187,6 +187,9 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 	}
 	features.conclude()
+	if features.Result == "success" && slices.ContainsFunc(standings, func(p ProfileVerdict) bool { return spec.IsOptional(string(p.Profile)) && p.Verdict == InPart }) {
+		features.Result = "partial"
+	}
 	if len(out.Profiles) == 0 || out.Profiles[0].Name != string(spec.ProfileCore) {
 		core := profileEntry{Name: string(spec.ProfileCore)}
 		core.Core.conclude()

@@ -171,7 +171,7 @@ func (r *round) blame() check.Event {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}
 	}
-	result.Verdict, result.Reason, result.JudgedBy = check.NonConformant, "", ""
+	result.Verdict, result.Reason, result.JudgedBy, result.Outcomes, result.Untested = check.NonConformant, "", "", nil, nil
 	result.Failure = &check.Failure{
 		Message: "a component crashed during this check, and again when the check ran alone: " + r.crash.Error(), Location: result.Location,
 	}

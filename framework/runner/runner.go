@@ -57,8 +57,9 @@ type Selection struct {
 	Beside bool `json:"beside,omitempty"`
 	// ExpectedToFail are names of checks that begin first (check.Setup).
 	ExpectedToFail []string `json:"expectedToFail,omitempty"`
-	// KnownDeviations are those of check.Setup.
+	// KnownDeviations and KnownSymptoms are those of check.Setup.
 	KnownDeviations map[spec.ID][]string `json:"knownDeviations,omitempty"`
+	KnownSymptoms   map[string][]string  `json:"knownSymptoms,omitempty"`
 }
 
 // Options are what a run needs.
@@ -207,7 +208,7 @@ func matchAny(patterns []string, d check.Declaration) bool {
 func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version string) check.Setup {
 	setup := check.Setup{
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
-		RunID: runID, Version: version,
+		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms,
 	}
 	if len(s.Sharing) > 0 || len(s.Elsewhere) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {

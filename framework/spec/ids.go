@@ -471,24 +471,25 @@ const (
 
 	// api-traffic.yaml
 
-	APIExternalTrafficPolicyValues       ID = "api-external-traffic-policy-values"
-	APIExternalTrafficPolicyDefault      ID = "api-external-traffic-policy-default"
-	APIExternalTrafficPolicyExternal     ID = "api-external-traffic-policy-external"
-	APIExternalTrafficPolicyCleared      ID = "api-external-traffic-policy-cleared"
-	APIInternalTrafficPolicyValues       ID = "api-internal-traffic-policy-values"
-	APIInternalTrafficPolicyDefault      ID = "api-internal-traffic-policy-default"
-	APIInternalTrafficPolicyExternalName ID = "api-internal-traffic-policy-externalname"
-	APITrafficPoliciesIndependent        ID = "api-traffic-policies-independent"
-	APIExternalIPsUnmanaged              ID = "api-external-ips-unmanaged"
-	APIExternalIPsValues                 ID = "api-external-ips-values"
-	APIExternalIPsStrict                 ID = "api-external-ips-strict"
-	APIPublishNotReadyAddresses          ID = "api-publish-not-ready-addresses"
-	APITrafficDistributionOptional       ID = "api-traffic-distribution-optional"
-	APITrafficDistributionPreferClose    ID = "api-traffic-distribution-prefer-close"
-	APITrafficDistributionPreferSame     ID = "api-traffic-distribution-prefer-same"
-	APITrafficDistributionUnknown        ID = "api-traffic-distribution-unknown"
-	APITopologyAnnotation                ID = "api-topology-annotation"
-	APITopologyAnnotationMismatch        ID = "api-topology-annotation-mismatch"
+	APIExternalTrafficPolicyValues          ID = "api-external-traffic-policy-values"
+	APIExternalTrafficPolicyDefault         ID = "api-external-traffic-policy-default"
+	APIExternalTrafficPolicyExternal        ID = "api-external-traffic-policy-external"
+	APIExternalTrafficPolicyCleared         ID = "api-external-traffic-policy-cleared"
+	APIInternalTrafficPolicyValues          ID = "api-internal-traffic-policy-values"
+	APIInternalTrafficPolicyDefault         ID = "api-internal-traffic-policy-default"
+	APIInternalTrafficPolicyExternalName    ID = "api-internal-traffic-policy-externalname"
+	APITrafficPoliciesIndependent           ID = "api-traffic-policies-independent"
+	APIExternalIPsUnmanaged                 ID = "api-external-ips-unmanaged"
+	APIExternalIPsValues                    ID = "api-external-ips-values"
+	APIExternalIPsStrict                    ID = "api-external-ips-strict"
+	APIPublishNotReadyAddresses             ID = "api-publish-not-ready-addresses"
+	APITrafficDistributionOptional          ID = "api-traffic-distribution-optional"
+	APITrafficDistributionPreferClose       ID = "api-traffic-distribution-prefer-close"
+	APITrafficDistributionPreferSame        ID = "api-traffic-distribution-prefer-same"
+	APITrafficDistributionUnknown           ID = "api-traffic-distribution-unknown"
+	APITopologyAnnotation                   ID = "api-topology-annotation"
+	APITopologyAnnotationMismatch           ID = "api-topology-annotation-mismatch"
+	APIExternalTrafficPolicyDefaultNodePort ID = "api-external-traffic-policy-default-node-port"
 
 	// proxy-affinity.yaml
 
@@ -640,6 +641,8 @@ const (
 	ProxyLoadBalancerCleanupType             ID = "proxy-loadbalancer-cleanup-type"
 	ProxyLoadBalancerNodeExclusion           ID = "proxy-loadbalancer-node-exclusion"
 	ProxyLoadBalancerNodeDeleted             ID = "proxy-loadbalancer-node-deleted"
+	ProxyLoadBalancerSourceRangesInCluster   ID = "proxy-loadbalancer-source-ranges-in-cluster"
+	ProxyLoadBalancerSourceRangesExternalIPs ID = "proxy-loadbalancer-source-ranges-external-ips"
 
 	// proxy-modes.yaml
 
@@ -729,6 +732,7 @@ const (
 	ProxyExternalIPOtherFamily        ID = "proxy-external-ip-other-family"
 	ProxyExternalIPOfNode             ID = "proxy-external-ip-of-node"
 	ProxyExternalIPUserRouted         ID = "proxy-external-ip-user-routed"
+	ProxyExternalIPFromNode           ID = "proxy-external-ip-from-node"
 
 	// proxy-reachability.yaml
 

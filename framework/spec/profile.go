@@ -37,6 +37,14 @@ func (p Profile) Parts() []Profile {
 	}
 }
 
+// RequiredBy returns the value that the claimed profiles require in place of a declaration, or "" if they leave the choice.
+func RequiredBy(claimed []Profile, d Declarable) string {
+	if d == AffinityTimeout && slices.Contains(claimed, ProfileDistribution) {
+		return "settable"
+	}
+	return ""
+}
+
 // ExpandProfiles returns the claimed profiles together with their parts. An empty claim, which means all, stays empty.
 func ExpandProfiles(claimed []Profile) []Profile {
 	all := slices.Clone(claimed)

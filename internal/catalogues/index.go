@@ -59,6 +59,7 @@ type Deviation struct {
 	Check          string  `json:"check,omitempty"`
 	Versions       string  `json:"versions,omitempty"`
 	ProxyMode      string  `json:"proxyMode,omitempty"`
+	Symptom        string  `json:"symptom,omitempty"`
 }
 
 // The names of the lists of known deviations of Kubernetes itself.

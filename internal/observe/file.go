@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -51,8 +52,13 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 		comment("", "  %s%s: %s", p, part, f.Missing[p])
 	}
 
+	// What contradicts the documentation is more likely a bug than a choice, so only the user can declare it.
+	contradicts := func(d spec.Declarable) bool {
+		required := spec.RequiredBy([]spec.Profile{spec.ProfileDistribution}, d)
+		return required != "" && cmp.Or(f.Declarations[d], required) != required
+	}
 	declares := func(d spec.Declarable) bool {
-		return f.Declarations[d] != "" && (featureOf[d] == "" || slices.Contains(claimed, spec.Profile(featureOf[d])))
+		return f.Declarations[d] != "" && !contradicts(d) && (featureOf[d] == "" || slices.Contains(claimed, spec.Profile(featureOf[d])))
 	}
 	all := slices.Sorted(maps.Keys(spec.Declarables))
 	b.WriteString("\n# Behavior where the specification leaves a choice.\n")
@@ -63,6 +69,8 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 		switch {
 		case declares(d):
 			fmt.Fprintf(&b, "  %s: %s\n", d, f.Declarations[d])
+		case contradicts(d):
+			comment("  ", "%s: %s  # observed, but it fails a MUST; if that is intended, declare it and do not claim distribution", d, f.Declarations[d])
 		case f.Declarations[d] != "":
 			comment("  ", "%s: %s  # requires the profile %s", d, f.Declarations[d], featureOf[d])
 		case f.detected[d] != "":

@@ -62,12 +62,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		Sink: e.record, Supervisor: t.Supervisor, Unexplained: func(err error) { e.componentFailed("a shared component", err) },
 	}
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
-	o.KnownDeviations = run.Expectations.Known(&run.Candidate, run.Started)
+	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	stopMonitors := e.monitor(running, t.Monitors)
 	err := runner.Run(running, o)
-	if err == nil && running.Err() == nil && !p.InProcess {
-		err = e.retestBlocked(running, run, o)
-	}
 	stopMonitors()
 	e.progress.Stop()
 

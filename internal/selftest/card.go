@@ -19,6 +19,8 @@ const minPrecision = 0.95
 // Card is the score card of a self-test.
 type Card struct {
 	Faults []Score `json:"faults"`
+	// Program is the digest of the binary. Scores carry over to no other.
+	Program string `json:"program,omitempty"`
 	// NeverFailed are checks that no fault makes fail; filled only when all faults were tried.
 	NeverFailed []string `json:"neverFailed"`
 	// SeenToFail are the checks that a fault made fail.

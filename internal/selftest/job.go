@@ -20,6 +20,8 @@ type job struct {
 	// Behaviors are the choices that it makes in place of its own. Declared is what it says of them, with "" for nothing.
 	Behaviors map[spec.Declarable]string `json:"behaviors,omitempty"`
 	Declared  map[spec.Declarable]string `json:"declared,omitempty"`
+	// Setup, if set, is the cluster that the reference imitates.
+	Setup *Setup `json:"setup,omitempty"`
 	// Slow includes slow checks.
 	Slow bool `json:"slow,omitempty"`
 	// Only are the names of the checks that judge it; nil are all.

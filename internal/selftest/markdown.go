@@ -37,9 +37,7 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 | failed requirements per fault, median | %d |
 | failed requirements per fault, worst | %d |
 `, c.Total, percent(float64(c.Caught)/float64(max(1, c.Total))), percent(c.Precision), c.MedianRed, c.WorstRed)
-	if c.CarriedOver > 0 {
-		fmt.Fprintf(&b, "| faults whose result --resume carried over from an earlier build | %d |\n", c.CarriedOver)
-	}
+	writeSetups(&b)
 
 	worst := slices.Clone(c.Faults)
 	slices.SortStableFunc(worst, func(x, y Score) int {

@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/retest"
 )
 
 // Options say what is tried.
@@ -77,7 +76,6 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	}
 	slices.SortStableFunc(jobs, func(a, b *weighed) int { return int(1000 * (b.weight - a.weight)) })
 	s.judge(ctx, jobs)
-	s.judge(ctx, s.retests)
 	s.tryDeclarations(ctx, card)
 	if ctx.Err() != nil {
 		card.interrupted(&o)
@@ -99,7 +97,6 @@ type session struct {
 	results []check.Result     // without a fault
 	seconds map[string]float64 // that each check took then
 	reached *reached           // nil if it was not recorded
-	retests []*weighed         // of the faults that block other features
 	runs    int                // of checks, with faults
 }
 
@@ -202,34 +199,12 @@ func (s *session) faultJob(card *Card, x *fault.Fault) *weighed {
 		if s.Complete && f.problem == "" {
 			score.Unseen = s.unseen(x, f)
 		}
-		enter := func(r *report.Report) {
-			if score.Problem == "" {
-				score.judge(r)
-			}
-			card.Faults = append(card.Faults, score)
-			fmt.Fprintln(s.Out, score.line())
+		if score.Problem == "" {
+			score.judge(f.reportOver(s.results))
 		}
-		first := f.reportOver(s.results)
-		if plan := retest.For(first); plan != nil && !s.Quick && f.problem == "" {
-			s.retests = append(s.retests, s.retestJob(j.job, plan, func(second *finding) {
-				score.Problem, f.results = second.problem, plan.Merge(f.results, second.results)
-				enter(f.reportOver(s.results))
-			}))
-			return
-		}
-		enter(first)
+		card.Faults = append(card.Faults, score)
+		fmt.Fprintln(s.Out, score.line())
 	}
-	return j
-}
-
-// retestJob repeats blocked checks of a job, as a run does.
-func (s *session) retestJob(first job, plan *retest.Plan, ended func(*finding)) *weighed {
-	j := &weighed{job: first, ended: ended}
-	j.Features, j.Only = plan.Features(nil), nil
-	for _, c := range plan.Checks {
-		j.Only = append(j.Only, check.DisplayName(c.Check, c.ServiceCIDR))
-	}
-	s.weigh(j)
 	return j
 }
 

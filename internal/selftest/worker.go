@@ -7,6 +7,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/reference/absent"
@@ -53,7 +54,7 @@ type worker struct {
 }
 
 type working struct {
-	candidate *reference.Reference
+	candidate candidate.Candidate
 	reach     *fault.Reach
 }
 
@@ -72,12 +73,21 @@ func (w *worker) prepare(i int, j *job) (*runner.Turn, error) {
 		work.reach = fault.NewReach()
 		faults = faults.RecordedBy(work.reach)
 	}
-	if work.candidate, err = reference.New(reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}); err != nil {
+	o := reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}
+	selection := runner.Selection{Features: j.Features, Slow: j.Slow}
+	if j.Setup != nil {
+		selection = j.Setup.selection()
+		selection.Focus = nil // Only has it
+		work.candidate, err = j.Setup.imitate(o)
+	} else {
+		work.candidate, err = reference.New(o)
+	}
+	if err != nil {
 		return nil, err
 	}
 	w.jobs = append(w.jobs, work)
 	turn := &runner.Turn{Options: runner.Options{
-		Selection: runner.Selection{Features: j.Features, Slow: j.Slow}, Candidate: declaring{work.candidate, j.Declared}, RunID: runner.NewRunID(), Seed: seed, Version: check.BuildVersion(),
+		Selection: selection, Candidate: declaring{work.candidate, j.Declared}, RunID: runner.NewRunID(), Seed: seed, Version: check.BuildVersion(),
 		Sink: func(e check.Event) { w.heed(i, e) },
 	}}
 	if j.Only != nil {

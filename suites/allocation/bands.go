@@ -86,6 +86,7 @@ func beRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, sprea
 		check.LeaveUnjudged(check.ByAnotherRange+" of at least a /24", "Service CIDR %s is too small to sample", cp.CIDR())
 	}
 	addrs := sample(ctx, cp, n)
+	check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cp.CIDR()), spec.AllocUpperBandFirst)
 	check.Deciding(func() {
 		for _, addr := range addrs {
 			Expect(cp.CIDR().Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cp.CIDR())

@@ -25,6 +25,9 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			Expect(read).To(check.BeAccepted())
 			Expect(read.Service.Spec.ClusterIP).To(Equal(ip), "spec.clusterIP as stored")
 
+			if !cp.MayUse(check.Headless(), check.ExternalName("example.org")) {
+				return
+			}
 			headless := cp.Create(ctx, check.Service("headless", check.Headless()))
 			Expect(headless).To(check.BeAccepted())
 			Expect(headless.Service.Spec.ClusterIP).To(Equal(corev1.ClusterIPNone))

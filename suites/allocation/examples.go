@@ -2,6 +2,7 @@ package allocation
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/big"
 	"net/netip"
@@ -196,6 +197,7 @@ func beAboveStaticBand(ctx context.Context, cp *check.ControlPlane, staticEnd ne
 		check.LeaveUnjudged(check.ByFreeRange, "only %.0f addresses are free between %s and %s", excess, staticEnd, limit)
 	}
 	addrs := sample(ctx, cp, check.TrialsUntil(excess/(size-256)))
+	check.InPart(fmt.Sprintf("a sample shows only that the static band ends below %s", slices.MinFunc(addrs, netip.Addr.Compare)), spec.AllocBandOffsetMaximum)
 	for _, addr := range addrs {
 		Expect(staticEnd.Less(addr)).To(BeTrue(), "dynamically allocated address %s is above the static band, which ends at %s", addr, staticEnd)
 	}

@@ -1,6 +1,7 @@
 package allocation
 
 import (
+	"fmt"
 	"math"
 	"math/big"
 	"net/netip"
@@ -100,16 +101,17 @@ func (s *bandSample) looksUniform() bool {
 	return !slices.Contains(reached[:], false) && !ascending && !slices.IsSorted(head)
 }
 
-// record adds the bounds to the evidence.
-func (s *bandSample) record() {
+// record adds the bounds to the evidence, and returns them in short.
+func (s *bandSample) record() string {
 	const name = "band offset"
 	if !s.looksUniform() {
 		check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and no lower bound because they are not uniformly random",
 			s.offset, s.what, len(s.allocated), s.atMost())
-		return
+		return fmt.Sprintf("a sample shows that the offset of the %s is at most %.0f; it should be %.0f", s.what, s.atMost(), s.offset)
 	}
 	check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and at least %.0f with 99%% confidence (at least %.0f with an error probability of %g)",
 		s.offset, s.what, len(s.allocated), s.atMost(), s.atLeast(0.01), s.atLeast(check.FalseAlarm), check.FalseAlarm)
+	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.what, s.atLeast(check.FalseAlarm), s.atMost(), s.offset)
 }
 
 // aboutStaticBand returns the requirements that are decided by whether the sample stays out of the static band. A sample

@@ -102,7 +102,9 @@ var _ = ginkgo.Describe("release", func() {
 			Expect(kept.Service.Spec.ClusterIP).To(Equal(svc.Spec.ClusterIP))
 			Expect(kept.Service.Spec.Ports[0].NodePort).To(Equal(port))
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
-			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
+			if cp.Claims(spec.FeatureNodePort) {
+				Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
+			}
 
 			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
@@ -128,7 +130,10 @@ var _ = ginkgo.Describe("release", func() {
 // heldDeleted is a Service with an address and a node port that was deleted and that its finalizer holds.
 func heldDeleted(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	svc := createOnChosen(ctx, cp, primaryRange(cp), check.OfType(corev1.ServiceTypeNodePort), check.With(func(s *corev1.Service) {
+	svc := createOnChosen(ctx, cp, primaryRange(cp), check.With(func(s *corev1.Service) {
+		if cp.Claims(spec.FeatureNodePort) {
+			s.Spec.Type = corev1.ServiceTypeNodePort
+		}
 		s.Finalizers = []string{"conformance.example.org/hold"}
 	}))
 	Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())

@@ -10,7 +10,9 @@ import (
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
+	"golang.org/x/sync/errgroup"
 	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -70,31 +72,39 @@ func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 			inside = append(inside, addr)
 		}
 	}
-	label := check.RunLabels()
 	if !cp.Discardable() { // deleting them takes longer than starting a new server
-		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
-			removeReserved(ctx, cp, metav1.FormatLabelSelector(metav1.SetAsLabelSelector(label)))
-		}, ginkgo.NodeTimeout(slowFillTimeout))
+		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp) }, ginkgo.NodeTimeout(slowFillTimeout))
 	}
-	check.Concurrently(fillClients, func(client int) {
-		for i := client; i < len(inside); i += fillClients {
-			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: inside[i].String(), Labels: label}}
-			foreign()(ip)
-			check.Must(cp.ArrangeIPAddress(ctx, ip))
-		}
-	})
-	f.reserved = map[netip.Addr]bool{}
-	for _, addr := range inside {
-		f.reserved[addr] = true
-	}
+	check.Must(f.reserve(ctx, cp, inside))
 	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeEdge, freeInside)
 }
 
-// removeReserved deletes the IPAddress objects that the selector selects.
-func removeReserved(ctx context.Context, cp *check.ControlPlane, selector string) {
+// reserve creates an IPAddress object for each address.
+func (f *fill) reserve(ctx context.Context, cp *check.ControlPlane, addrs []netip.Addr) error {
+	creating, ctx := errgroup.WithContext(ctx)
+	creating.SetLimit(fillClients)
+	f.reserved = map[netip.Addr]bool{}
+	labels := check.RunLabels()
+	for _, addr := range addrs {
+		f.reserved[addr] = true
+		creating.Go(func() error {
+			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: labels}}
+			foreign()(ip)
+			return cp.ArrangeIPAddress(ctx, ip)
+		})
+	}
+	return creating.Wait()
+}
+
+// removeReserved deletes the IPAddress objects of the run.
+func removeReserved(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
+	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(check.RunLabels()))
 	for {
-		left, err := cp.Client().NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: reservedPage})
+		left, err := cp.Client().NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 1})
+		if apierrors.IsForbidden(err) { // then it has created none either
+			return
+		}
 		check.Must(err)
 		if len(left.Items) == 0 {
 			return

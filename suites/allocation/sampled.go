@@ -73,7 +73,10 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				}
 			}, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
 			bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
-			bounds.record()
+			check.InPart(bounds.record(), spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)
+			if n == largestSample {
+				check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cidr), spec.AllocUpperBandFirst, spec.AllocDynamicFree)
+			}
 			check.Deciding(func() {
 				if slices.ContainsFunc(addrs, b.InStatic) {
 					freeAddresses(ctx, cp, cidr).haveRoom() // others may have filled the upper band meanwhile
@@ -121,7 +124,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			}, nodePorts)
 			after := room()
 			bounds := portSample(free.what, first, last, ports, slices.Collect(maps.Keys(taken)))
-			bounds.record()
+			check.InPart(bounds.record(), spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				if slices.Min(ports) < first+lower {
 					after.haveRoom()

@@ -78,47 +78,66 @@ var _ = ginkgo.Describe("several updates at the same time", func() {
 	check.It(spec.AllocUpdateFreesOwn, "releases "+portOfOtherType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), portOfOtherType.isFreedOnce)
 })
 
-// isFreedOnce has clients update a Service at the same time while another one waits for what the Service gives back. Whoever gets it keeps it. A round is decided if
-// somebody does.
+// loneRounds is how many rounds have a single updater.
+const loneRounds = 16
+
+// round has clients update a Service at the same time, while another one waits for the value that the Service gives back. If it
+// gets the value, a third Service requests it too. round returns the response to that, and what led to it.
+func (r returned) round(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, story string) {
+	which := r.free(ctx, cp)
+	var names []string
+	create := func(prefix string, options []check.ServiceOption) check.Response {
+		a := cp.Create(ctx, check.Service(cp.Name(prefix), options...))
+		if a.Accepted() {
+			names = append(names, a.Service.Name)
+		}
+		return a
+	}
+	if !create("owner", r.owner(cp, which)).Accepted() {
+		return nil, "" // another client has it by now
+	}
+	owner := names[0]
+	var done atomic.Int64
+	check.Concurrently(clients+1, func(i int) {
+		if i < clients {
+			defer done.Add(1)
+			cp.MergePatch(ctx, owner, fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.patch))
+			return
+		}
+		for last := false; !last && len(names) == 1; {
+			last = done.Load() == int64(clients) // then once more
+			create("next", r.next(cp, which))
+		}
+	})
+	if len(names) > 1 {
+		third = new(create("third", r.next(cp, which)))
+		story = fmt.Sprintf("released %s (%s) of %s; it was then allocated to %s, which still uses it, so a request for it by a third Service must be rejected", r.what, which, owner, names[1])
+	}
+	for _, name := range slices.Backward(names) {
+		Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
+	}
+	return third, story
+}
+
+// isFreedOnce asserts that whoever gets the released value keeps it. kube-apiserver releases a value again when it retries an
+// update, which takes another writer. So the rounds with one updater tell a server that always does so from that known race.
 func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
-	decided, tried := 0, 0
-	for began := time.Now(); tried < updateRounds && (decided == 0 || time.Since(began) < roundsTime); tried++ {
-		which := r.free(ctx, cp)
-		create := func(name string, options []check.ServiceOption) (string, check.Response) {
-			name = cp.Name(name)
-			return name, cp.Create(ctx, check.Service(name, options...))
-		}
-		owner, made := create("owner", r.owner(cp, which))
-		if !made.Accepted() {
-			continue // another client has it by now
-		}
-		names := []string{owner}
-		var done atomic.Int64
-		var next check.Response
-		check.Concurrently(updaters+1, func(i int) {
-			if i < updaters {
-				defer done.Add(1)
-				cp.MergePatch(ctx, owner, fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.patch))
-				return
+	duplicates := 0
+	for range loneRounds {
+		if third, story := r.round(ctx, cp, 1); third != nil && third.Accepted() {
+			if duplicates++; duplicates > loneRounds/2 {
+				Expect(*third).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", story)
 			}
-			for last := false; !last && !next.Accepted(); {
-				last = done.Load() == updaters // then once more
-				var name string
-				if name, next = create("next", r.next(cp, which)); next.Accepted() {
-					names = append(names, name)
-				}
-			}
-		})
-		if next.Accepted() {
-			decided++
-			name, third := create("third", r.next(cp, which))
-			Expect(third).To(check.BeRefusedNodePort(), "%d concurrent updates released %s (%s) of %s; it was then allocated to %s, which still uses it, so the request for it by %s must be rejected",
-				updaters, r.what, which, owner, names[1], name)
-		}
-		for _, name := range slices.Backward(names) {
-			Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 		}
 	}
+	decided, tried := 0, 0
+	for began := time.Now(); tried < updateRounds && (decided == 0 || time.Since(began) < roundsTime); tried++ {
+		if third, story := r.round(ctx, cp, updaters); third != nil {
+			decided++
+			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent updates %s", updaters, story)
+		}
+	}
+	Expect(duplicates).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)
 	check.Record("rounds", "in %d of %d, another Service was allocated %s", decided, tried, r.what)
 	if decided == 0 {
 		check.Abort("no competing client was allocated %s in any of %d rounds", r.what, tried)

@@ -130,6 +130,9 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 				func(s *corev1.Service) { s.Spec.ClusterIP, s.Spec.ClusterIPs = "", nil },
 			}
 			for i, update := range updates {
+				if !cp.MayUse(update) {
+					continue
+				}
 				update(svc)
 				a := cp.Update(ctx, svc)
 				Expect(a).To(check.BeAccepted(), "update %d", i)

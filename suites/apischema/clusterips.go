@@ -93,8 +93,11 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			"no clusterIP":                         func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{ip} },
 			"None in clusterIPs without clusterIP": func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{corev1.ClusterIPNone} },
 		} {
-			name := cp.Name("a")
-			svc := check.Service(name, func(s *corev1.Service) { set(&s.Spec) })
+			name, option := cp.Name("a"), func(s *corev1.Service) { set(&s.Spec) }
+			if !cp.MayUse(option) {
+				continue
+			}
+			svc := check.Service(name, option)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...), what)
 			cp.NotStored(ctx, name)
 		}
@@ -103,6 +106,9 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsValues, "rejects clusterIPs with a malformed entry or with None beside another entry", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		for _, ips := range [][]string{{"abc"}, {"10.96.0.10/24"}, {"none"}, {corev1.ClusterIPNone, ip}, {ip, corev1.ClusterIPNone}, {corev1.ClusterIPNone, corev1.ClusterIPNone}} {
+			if !cp.MayUse(check.WithClusterIPs(ips...)) {
+				continue
+			}
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIPs(ips...)))).To(check.BeInvalid(clusterIPsFields...), "clusterIPs %q", ips)
 			cp.NotStored(ctx, name)

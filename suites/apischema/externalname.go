@@ -95,14 +95,14 @@ var _ = ginkgo.Describe("externalName", func() {
 		typeUnchanged(ctx, cp, before)
 	})
 
-	check.It(spec.APIExternalNameType, "rejects or warns about externalName on a new ClusterIP or NodePort Service", check.Claiming(spec.FeatureWarnings), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameType, "rejects or warns about externalName on a new ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, option := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort)} {
 			svc := check.Service(cp.Name("a"), option, func(s *corev1.Service) { s.Spec.ExternalName = externalNameHost })
 			externalNameDemandObjection(cp.Create(ctx, svc), svc.Spec.Type)
 		}
 	})
 
-	check.It(spec.APIExternalNameType, "rejects or warns about adding externalName to a ClusterIP Service", check.Claiming(spec.FeatureWarnings), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIExternalNameType, "rejects or warns about adding externalName to a ClusterIP Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
 		externalNameDemandObjection(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"`+externalNameHost+`"}}`), corev1.ServiceTypeClusterIP)
 	})
@@ -111,6 +111,9 @@ var _ = ginkgo.Describe("externalName", func() {
 // externalNameDemandObjection demands that externalName on a Service of another type is not taken in silence.
 func externalNameDemandObjection(a check.Response, typ corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
+	if a.Accepted() && len(a.Warnings) == 0 && !check.ClaimsByName(spec.ProfileDistribution) {
+		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // a server without warnings cannot give one
+	}
 	Expect(a).To(Or(check.BeInvalid("spec.externalName"), And(check.BeAccepted(), check.Warn("externalName"))), "type %s", typ)
 }
 

@@ -29,10 +29,10 @@ type trafficCase struct {
 // sincePolicyOfExternalIPs are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
 const sincePolicyOfExternalIPs = ">=1.29"
 
-// casesOf are those that there are in the candidate's version.
+// casesOf are those that there are in the candidate's version and, after the first, in its claim.
 func casesOf(cp *check.ControlPlane, all []trafficCase) (cases []trafficCase) {
 	for _, c := range all {
-		if c.versions == "" || cp.OfVersion(c.versions) {
+		if (c.versions == "" || cp.OfVersion(c.versions)) && (len(cases) == 0 || cp.MayUse(c.option)) {
 			cases = append(cases, c)
 		}
 	}
@@ -91,6 +91,17 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 			Expect(a.Service.Spec.ExternalTrafficPolicy).To(Equal(trafficCluster), c.what)
 		}
 	})
+
+	check.It(spec.APIExternalTrafficPolicyDefaultNodePort, "defaults externalTrafficPolicy to Cluster when a Service is created with or changed to type NodePort",
+		func(ctx context.Context, cp *check.ControlPlane) {
+			cp.Arrange(ctx, check.Service("changed"))
+			for _, a := range []check.Response{
+				cp.Create(ctx, check.Service("created", check.OfType(corev1.ServiceTypeNodePort))), cp.MergePatch(ctx, "changed", `{"spec":{"type":"NodePort"}}`),
+			} {
+				Expect(a).To(check.BeAccepted())
+				Expect(a.Service.Spec.ExternalTrafficPolicy).To(Equal(trafficCluster), "spec.externalTrafficPolicy")
+			}
+		})
 
 	check.It(spec.APIExternalTrafficPolicyExternal, "rejects externalTrafficPolicy on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range trafficInsiders {

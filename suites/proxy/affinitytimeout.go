@@ -274,7 +274,9 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			const day = 24 * time.Hour
 			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // even then, a session outlasts a short pause
 			long := newVisitors(ctx, net, "long", stickyTime(int32(day/time.Second)))
-			if !fixed {
+			if fixed {
+				check.InPart("declared away: the implementation ignores timeoutSeconds", spec.ProxyAffinityTimeout)
+			} else {
 				newVisitors(ctx, net, "short", stickyTime(1)).lose(ctx, 2*time.Second, time.Second)
 			}
 			if fixed || !net.Has(spec.VirtualClock) {

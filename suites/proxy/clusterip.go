@@ -119,6 +119,9 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			cases := clusterIPCalls(svc, check.AnsweredByEach(pods...), clients[0], clients[2], check.Host(net.Node(2)))
 			net.Expect(ctx, "the Service is created", cases...)
 			for _, typ := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
+				if typ == corev1.ServiceTypeLoadBalancer && !net.Claims(spec.FeatureLoadBalancer) {
+					continue
+				}
 				svc = net.Change(ctx, svc.Name, `{"spec":{"type":"`+string(typ)+`"}}`)
 				net.Expect(ctx, "its type becomes "+string(typ), slices.Concat(
 					cases, toNodePorts(net, svc, check.AnsweredBy(pods...), check.Outside(net.Node(0))))...)

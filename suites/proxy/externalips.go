@@ -12,7 +12,7 @@ import (
 )
 
 var _ = ginkgo.Describe("an external IP", func() {
-	check.It(spec.ProxyExternalIPReachable, "routes traffic for an external IP to the Service's endpoints from every node",
+	check.It(spec.ProxyExternalIPReachable, "routes traffic for an external IP to the Service's endpoints from every node", check.Aside(spec.ProxyExternalIPFromNode),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			one, two := net.ExternalAddress(), net.ExternalAddress()
@@ -21,6 +21,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				eachWay(exposedAt(one), want, slices.Concat(outsiders(net), clients)...),
 				eachWay(exposedAt(two), want, outsiders(net)...),
+				check.About(spec.ProxyExternalIPFromNode, eachWay(exposedAt(two), check.AnsweredBy(pods...), hosts(net)...)...),
 				toClusterIP(svc, want, clients[0]))...)
 		})
 

@@ -106,7 +106,7 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 	var places []int
 	late := false
 	for i, o := range observations {
-		if o.Failure == "" || !trials[i].knownToBreak(trials[i].broken(o.Outcomes)) {
+		if o.Failure == "" || !trials[i].knownToBreak(trials[i].broken(o.Outcomes)) || !check.KnownSymptom(o.Failure) {
 			rest, places, late = append(rest, trials[i]), append(places, i), late || o.Failure != ""
 		}
 	}

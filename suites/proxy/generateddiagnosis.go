@@ -32,7 +32,7 @@ const triesAlone = 6
 func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
 	ginkgo.GinkgoHelper()
 	each, deadline := check.Bounded(st.net.Patiently(shrinkEach)), time.Now().Add(shrinkAll)
-	if st.net.Has(spec.VirtualClock) {
+	if st.net.Simulated() {
 		each = shrinkAll // nothing waits there, and the result should not depend on the load
 	}
 	if i := slices.IndexFunc(all, func(f finding) bool { return f.control }); i >= 0 {
@@ -51,11 +51,12 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Or(b.weight()-a.weight(), a.detour()-b.detour()) })
 	var tried []spec.ID
 	for _, f := range all {
-		if slices.Contains(tried, f.requirement) {
+		known := knownDeviation(lastProbe(f.scenario), f.requirement) // every such case is reported, to be compared with the known symptom
+		if slices.Contains(tried, f.requirement) && !known {
 			continue
 		}
 		tried = append(tried, f.requirement)
-		if each > 0 && !knownDeviation(lastProbe(f.scenario), f.requirement) {
+		if each > 0 && !known {
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
 		if f.passesAlone && len(diagnosed) > 0 { // which is more likely to be the cause
@@ -70,7 +71,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
 		}
-		if f.requirement = id; !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
+		if f.requirement = id; known || !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
 			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
 			diagnosed = append(diagnosed, check.Finding{
 				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),

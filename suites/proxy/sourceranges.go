@@ -51,12 +51,14 @@ func turnedAway() check.Want {
 
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
+		check.Aside(spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")
 			inside := net.ClientPod(ctx, net.Node(2))
 			clients, own := neighbours(ctx, net, net.Node(0), all[0])
 			pod := alone(ownAddress(ctx, net, inside, all[0]))
-			svc := net.Expose(ctx, exposed("app", balanced(), sourceRanges(alone(own[0]), pod)))
+			external := []netip.Addr{net.ExternalAddress()}
+			svc := net.Expose(ctx, exposed("app", balanced(), onExternalIPs(external...), sourceRanges(alone(own[0]), pod)))
 			a := []netip.Addr{net.ExternalAddress()}
 			announce(ctx, net, svc, a...)
 			each := check.AnsweredByEach(all...)
@@ -67,7 +69,9 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, turnedAway()), untouched)...)
 			net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":[%q]}}`, alone(own[1])))
 			net.Expect(ctx, "loadBalancerSourceRanges changes", slices.Concat(
-				calls(clients[0], a, turnedAway()), calls(inside, a, turnedAway()), calls(clients[1], a, each), untouched)...)
+				calls(clients[0], a, turnedAway()), calls(clients[1], a, each), untouched,
+				check.About(spec.ProxyLoadBalancerSourceRangesInCluster, calls(inside, a, turnedAway())...),
+				check.About(spec.ProxyLoadBalancerSourceRangesExternalIPs, calls(clients[0], external, each)...))...)
 			net.Change(ctx, svc.Name, `{"spec":{"loadBalancerSourceRanges":null}}`)
 			net.Expect(ctx, "loadBalancerSourceRanges is removed", slices.Concat(
 				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, each), untouched)...)

@@ -229,7 +229,7 @@ var (
 	// They restrict the load-balancer addresses and nothing else.
 	sourceRangesOf = rulebook.Rule(registry, "proxy-source-ranges-of-load-balancer", func(c *connection) bool {
 		return c.dest.kind == LoadBalancer
-	}, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerAddressShared)
+	}, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs)
 
 	inSourceRange = rulebook.Rule(registry, "proxy-source-range", netip.Prefix.Contains, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesZero)
 )

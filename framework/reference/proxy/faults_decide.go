@@ -126,6 +126,16 @@ var decideFaults = []wrong{
 			return func(c *connection) bool { return right(c) || c.dest.kind == NodePort }
 		})
 	}},
+	{rulebook.Fault("source-ranges-on-external-ips", "loadBalancerSourceRanges also restricts external IPs.", spec.ProxyLoadBalancerSourceRangesExternalIPs), func(b *book) {
+		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+			return func(c *connection) bool { return right(c) || c.dest.kind == ExternalIP }
+		})
+	}},
+	{rulebook.Fault("source-ranges-exempt-cluster", "loadBalancerSourceRanges does not apply to Pods and nodes.", spec.ProxyLoadBalancerSourceRangesInCluster), func(b *book) {
+		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+			return func(c *connection) bool { return right(c) && !c.Inside }
+		})
+	}},
 	{rulebook.Fault("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		admits.Append(b, func(c *connection) bool {

@@ -17,6 +17,7 @@ import (
 // addresses is the cluster IPs of all ranges. Ranges may overlap: an address is taken in every range that it belongs to, so
 // it is unique whichever of them it came from. The bands are those of each range. It is not safe for concurrent use.
 type addresses struct {
+	turn int // counts dynamic allocations
 	*book
 	newAllocator func(netip.Prefix) (allocator.Allocator, error)
 	ranges       []serviceRange // in the order in which dynamic allocation uses them
@@ -95,9 +96,12 @@ var (
 		return nil
 	}, spec.AllocStaticExact, spec.AllocStaticOutOfRange, spec.AllocServiceCIDROverlapUnique)
 
-	// The address is of the first range of a family that has a free one.
+	// The address is of the first range of a family that has a free one. The ranges take turns at being first.
 	freeAddressOfFirstRange = rulebook.Rule(registry, "free-address-of-first-range", func(a *addresses, family corev1.IPFamily) (netip.Addr, error) {
-		for i, r := range a.ranges {
+		a.turn++
+		for k := range a.ranges {
+			i := (a.turn + k) % len(a.ranges)
+			r := a.ranges[i]
 			if familyOf(r.Prefix().Addr()) != family {
 				continue
 			}

@@ -75,6 +75,15 @@ var trafficFaults = []wrong{
 		spec.APIExternalTrafficPolicyDefault), func(b *book) {
 		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(hasNodePorts))
 	}},
+	{rulebook.Fault("external-policy-default-local", "externalTrafficPolicy defaults to Local on a NodePort Service.",
+		spec.APIExternalTrafficPolicyDefaultNodePort, spec.APIExternalTrafficPolicyDefault), func(b *book) {
+		serviceDefaults.Find(b, externalPolicyDefault).Replace(func(svc *corev1.Service) {
+			if svc.Spec.Type == corev1.ServiceTypeNodePort && svc.Spec.ExternalTrafficPolicy == "" {
+				svc.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
+			}
+			defaultExternalPolicyOf(isExternallyAccessible)(svc)
+		})
+	}},
 	{rulebook.Fault("external-policy-not-cleared", "externalTrafficPolicy is not cleared when a Service stops being externally accessible.",
 		spec.APIExternalTrafficPolicyCleared), func(b *book) { clearedOnUpdate.Find(b, externalPolicyCleared).Off() }},
 	{rulebook.Fault("external-policy-anywhere", "externalTrafficPolicy is accepted on Services that are not externally accessible.",

@@ -22,7 +22,7 @@ var (
 // Rules for externalTrafficPolicy.
 var (
 	// Only Services that external traffic can reach have the policy.
-	externalPolicyDefault = rule.New("external-traffic-policy-default", defaultExternalPolicyOf(isExternallyAccessible), spec.APIExternalTrafficPolicyDefault)
+	externalPolicyDefault = rule.New("external-traffic-policy-default", defaultExternalPolicyOf(isExternallyAccessible), spec.APIExternalTrafficPolicyDefault, spec.APIExternalTrafficPolicyDefaultNodePort)
 
 	// A change that ends external traffic clears the policy, unless the request changes it as well.
 	externalPolicyCleared = rule.New("external-traffic-policy-cleared", func(_ *Rules, svc, old *corev1.Service) {

@@ -142,12 +142,12 @@ func (s skip) otherVersion() bool {
 
 func (s skip) featureUnclaimed() bool {
 	q := s.unclaimed(s.result)
-	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature)
+	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature) && (s.Revision < 3 || q.ID == s.result.Requirements[0])
 }
 
 func (s skip) profileUnclaimed() bool {
 	q := s.unclaimed(s.result)
-	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature)
+	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature) && (s.Revision < 3 || !slices.ContainsFunc(s.result.Requirements, s.includes))
 }
 
 func (s skip) featureRejected() bool {
@@ -199,6 +199,9 @@ func (s skip) declared(d spec.Declarable, value string) bool {
 
 func (s skip) declaredOtherwise() bool {
 	d, needed, value := spec.Declarable(s.values[0]), s.values[1], s.values[2]
+	if s.Revision >= 3 && spec.RequiredBy(s.profiles, d) != "" {
+		return false
+	}
 	return s.observe(s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed) && (value != "" || s.SchemaVersion == 1))
 }
 

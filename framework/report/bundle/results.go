@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/catalogues"
 	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 // lastSchema1 is the last catalogue version whose reports have schema 1.
@@ -18,6 +20,9 @@ const lastSchema1 = 2
 
 // lastRevision1 is the last catalogue version whose reports can have a revision below 2.
 const lastRevision1 = 22
+
+// lastRevision2 is the same for a revision below 3.
+const lastRevision2 = 25
 
 // audit compares the check results of a report with the index of its catalogue.
 type audit struct {
@@ -56,7 +61,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
 		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
 	}
-	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 {
+	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 {
 		a.find("catalogue %d was not published with report revision %d", version, r.Revision)
 	}
 	for i := range r.Checks {
@@ -64,6 +69,9 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	}
 	if r.Selection != nil && !r.Selection.Partial() && !r.Interrupted && r.NotRun == 0 {
 		a.completeness()
+	}
+	if outdated := r.Outdated(); len(outdated) > 0 {
+		notes = append(notes, "today's rules would not grant all of its verdicts: "+strings.Join(limited(outdated), "; "))
 	}
 	if a.observed > 0 {
 		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.observed))
@@ -89,15 +97,24 @@ func (a *audit) result(c *report.CheckVerdict) {
 		}
 	case c.Verdict == check.Conformant && !slices.ContainsFunc(c.Requirements, a.includes):
 		a.find("check %q passed, but the claim excludes it", c.DisplayName())
+	case c.Failure == nil && slices.ContainsFunc(c.Outcomes, a.wronglyInapplicable):
+		a.find("check %q calls a claimed requirement not applicable", c.DisplayName())
 	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
 		a.find("check %q failed without violating any of its requirements", c.DisplayName())
 	}
 	if c.OutOfScope != "" && !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.Exemption(c, &d) == c.OutOfScope }) {
 		a.find("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
 	}
-	if x := c.KnownDeviation; x != nil && (!x.Own || a.claim.Expectations == "published") && !a.published(c) {
-		a.find("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
+	for _, x := range c.Deviations() {
+		if (!x.Own || a.claim.Expectations == "published") && !a.published(c, *x) {
+			a.find("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
+		}
 	}
+}
+
+// wronglyInapplicable is true of an outcome that drops a claimed requirement from a check that ran.
+func (a *audit) wronglyInapplicable(o check.Outcome) bool {
+	return o.State == verdict.Inapplicable && a.includes(o.Requirement) && a.rejection(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
 // sameRequirements reports whether a result has the declared requirements, followed only by those that it diagnosed.
@@ -114,17 +131,21 @@ func includes[T comparable](claim []T, name T) bool {
 }
 
 // published reports whether the known deviation of a result was built in, and covers the failure.
-func (a *audit) published(c *report.CheckVerdict) bool {
-	x := *c.KnownDeviation
+func (a *audit) published(c *report.CheckVerdict, x report.Expectation) bool {
 	x.Expires = "" // built-in entries do not expire
 	q := a.index.Requirements.Get(x.Requirement)
 	if q == nil || c.Failure == nil {
 		return false
 	}
-	if x.Universal {
-		return a.Revision >= 2 && a.universal(c)
+	if x.Universal && a.Revision >= 3 { // decoding the report has matched the symptom
+		return c.CoveredBy(&x, &a.Candidate, a.Started) && slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
+			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom
+		})
 	}
-	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode}
+	if x.Universal {
+		return a.Revision == 2 && c.KnownDeviation != nil && a.universal(c)
+	}
+	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode, Symptom: x.Symptom}
 	if q.Part() == spec.DataPlanePart {
 		entry.Implementation = a.Candidate.DataPlane.Name
 	}

@@ -155,7 +155,7 @@ func ofSelection(r *report.Report) (findings []string) {
 // ofExcuses finds known deviations that a run accepts and a certificate does not.
 func ofExcuses(r *report.Report) (findings []string) {
 	for i := range r.Checks {
-		if c := &r.Checks[i]; r.Revision >= 2 && c.KnownDeviation != nil && !c.KnownDeviation.Universal {
+		if c := &r.Checks[i]; r.Revision >= 2 && slices.ContainsFunc(c.Deviations(), func(x *report.Expectation) bool { return !x.Universal }) {
 			findings = append(findings, fmt.Sprintf("check %q is excused, but Kubernetes does not fail it in its default configuration", c.DisplayName()))
 		}
 	}

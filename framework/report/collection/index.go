@@ -59,8 +59,12 @@ func Index(all []Entry) (map[string][]byte, error) {
 		if i == 0 || r.Catalogue != all[i-1].Report.Catalogue {
 			fmt.Fprintf(b, "\n## Catalogue %s\n\n%s", catalogues.Name(r.Catalogue), tableHead)
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s) | %s | %d | %d | %d | %d | %s | %s, %s | %s | %s |\n",
-			e.Implementation, e.Version, e.Mode, r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile),
+		outdated := ""
+		if lines := r.Outdated(); len(lines) > 0 {
+			outdated = " By today's rules, " + report.MarkdownText(lines[0]) + "."
+		}
+		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s)%s | %s | %d | %d | %d | %d | %s | %s, %s | %s | %s |\n",
+			e.Implementation, e.Version, e.Mode, r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile), outdated,
 			report.MarkdownText(r.Overview().ShortScope), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Undecided(), r.NotJudgedText(),
 			report.MarkdownText(r.Candidate.Tier), r.Started.Format(time.DateOnly), time.Duration(r.Seconds*float64(time.Second)).Round(time.Second),
 			report.MarkdownText(r.Submitter.Organization))

@@ -317,6 +317,8 @@ func (a *address) filtered(v *scenario.Service, p scenario.Probe) spec.ID {
 		return ""
 	case has(scenario.FirstNode) && !p.From.External(), has(scenario.FirstExternal) && p.From == scenario.FromBalancer:
 		return unspecified // the source address is not known
+	case !p.From.External():
+		return spec.ProxyLoadBalancerSourceRangesInCluster
 	}
 	return spec.ProxyLoadBalancerSourceRanges
 }

@@ -282,6 +282,13 @@ func (r *route) finish(local bool) {
 	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
 		r.Premise = spec.ProxyInternalLocalFromCluster
 	}
+	switch {
+	case p.To != scenario.ToExternal:
+	case p.From == scenario.FromHost:
+		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyExternalIPFromNode
+	case len(r.service.Sources) > 0:
+		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyLoadBalancerSourceRangesExternalIPs
+	}
 	several := r.Backends.Len() > 1
 	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP

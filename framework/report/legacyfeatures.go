@@ -7,6 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
+// Frozen: the rules of reports before revision 3. They only verify such reports, and must not change.
+
 // usedKinds are the optional features that the failed cases of a check use and that none of its requirements is about.
 // There is one list for each kind of case.
 func (d *reds) usedKinds(r *check.Result) (kinds [][]string) {

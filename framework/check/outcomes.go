@@ -1,0 +1,164 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/ginkgo/v2/types"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
+)
+
+// notReached is the reason of a requirement about which a check made no assertion.
+const notReached = "the check made no assertion about it in this environment"
+
+// ending is how a check ended. It is the outcome of every requirement about which the ledger says nothing else.
+func (r *running) ending(report *ginkgo.SpecReport) Outcome {
+	message := plainMessage(report.Failure.Message)
+	unknown := func(format string, args ...any) Outcome {
+		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
+	}
+	switch {
+	case r.withheld.Load() != nil:
+		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(*r.withheld.Load()), TestedBy: byDisposable}
+	case report.State == types.SpecStatePassed:
+		return Outcome{State: verdict.Held}
+	case report.State == types.SpecStateSkipped && r.unjudged:
+		return Outcome{State: verdict.LeftOut, Evidence: report.Failure.Message, TestedBy: r.result.JudgedBy}
+	case report.State == types.SpecStateSkipped:
+		return Outcome{State: verdict.Inapplicable, Evidence: report.Failure.Message}
+	case interrupted(report.State):
+		return unknown(Interrupted)
+	case r.unknown != "":
+		return unknown("%s", r.unknown)
+	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // what it says after that, it saw too late
+		r.transient = true
+		return unknown("timed out after %s", r.declared.Timeout)
+	case report.State == types.SpecStatePanicked:
+		return unknown("the check itself panicked: %s (%s)", report.Failure.ForwardedPanic, location(report.Failure.Location))
+	case report.Failure.FailureNodeType != types.NodeTypeIt:
+		return unknown("cleaning up failed: %s", message)
+	case r.shortOfMemory != "":
+		r.transient, r.findings = true, nil
+		Record("not met", "%s", message)
+		return unknown("%s", r.shortOfMemory)
+	case r.finished && len(r.findings) > 0: // only those failed it
+		return Outcome{State: verdict.Held}
+	}
+	return Outcome{State: verdict.Violated, Evidence: message}
+}
+
+// record turns the ledger of a check that has ended into its result.
+func (r *running) record(report *ginkgo.SpecReport) {
+	end := r.ending(report)
+	outcomes := r.failures(end)
+	if len(outcomes) > 0 {
+		r.result.Failure = r.describe(outcomes, end, location(report.Failure.Location))
+	}
+	for _, id := range r.declared.Requirements {
+		if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Requirement == id }) {
+			o := r.outcomeOf(id, end)
+			o.Requirement = id
+			outcomes = append(outcomes, o)
+		}
+	}
+	r.result = r.result.WithOutcomes(outcomes)
+	if r.result.Outcomes = nil; r.result.Failure != nil || !reflect.DeepEqual(r.result.Recorded(), outcomes) {
+		r.result.Outcomes = outcomes // otherwise they would only repeat the verdict
+	}
+}
+
+// failures returns an outcome for each claimed requirement that failed, first those of the assertion that ended the check.
+// Findings stand however the check ended.
+func (r *running) failures(end Outcome) (all []Outcome) {
+	add := func(id spec.ID, message string, incidental, setUp bool) {
+		if i := slices.IndexFunc(all, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
+			all[i].Cases = append(all[i].Cases, failedCases(message)...)
+		} else if setup.unclaimed(id) == "" {
+			incidental = incidental || !slices.Contains(r.declared.Requirements, id)
+			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Cases: failedCases(message), Incidental: incidental, SetUp: setUp})
+		}
+	}
+	if behind := r.behindSetUp(r.subject()); end.State == verdict.Violated && behind != "" {
+		add(behind, "the set-up failed, before the change that the check is about\n"+end.Evidence, false, true)
+	} else if end.State == verdict.Violated {
+		for _, id := range r.subject() {
+			add(id, end.Evidence, false, false)
+		}
+	}
+	for _, f := range r.findings {
+		add(f.Requirement, f.Message, r.diagnosed, false)
+	}
+	return all
+}
+
+// outcomeOf returns the outcome of a declared requirement that has not failed.
+func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
+	gap := slices.IndexFunc(r.gaps, func(g Gap) bool { return g.Requirement == id })
+	switch {
+	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
+		return Outcome{State: verdict.Inapplicable, Evidence: setup.unclaimed(id)}
+	case end.State != verdict.Held && end.State != verdict.Violated:
+		return end
+	case gap >= 0:
+		return Outcome{State: verdict.LeftOut, Evidence: r.gaps[gap].Reason, TestedBy: r.gaps[gap].TestedBy}
+	case r.stopped, end.State == verdict.Violated && !slices.Contains(r.decided, id):
+		if r.result.Failure == nil {
+			return Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
+		}
+		return Outcome{State: verdict.NotReached}
+	case !r.reached(id):
+		return Outcome{State: verdict.NoCase, Evidence: notReached}
+	case r.bounded[id] != "":
+		return Outcome{State: verdict.Bounded, Evidence: r.bounded[id]}
+	}
+	return Outcome{State: verdict.Held}
+}
+
+// describe returns what a person needs to understand and repeat the failures of a check.
+func (r *running) describe(failures []Outcome, end Outcome, location string) *Failure {
+	f := &Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses, Cases: r.seen}
+	if end.State == verdict.Violated {
+		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
+	}
+	if r.cp != nil {
+		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
+	}
+	if end.State != verdict.Violated {
+		r.describeFindings(f)
+	}
+	return f
+}
+
+// behindSetUp returns the requirement that a failure counts against if it happened while the check was still setting
+// up the change that the given requirements are about, and otherwise "".
+func (r *running) behindSetUp(subject []spec.ID) spec.ID {
+	if !r.failedInSetUp {
+		return ""
+	}
+	var behind spec.ID
+	for _, id := range subject {
+		if behind = spec.Default().Get(id).SetUp; behind == "" || !setup.canTest(behind) {
+			return ""
+		}
+	}
+	return behind
+}
+
+// changeWatcher ends the set-up of an API check at its first update or deletion.
+type changeWatcher struct{ next http.RoundTripper }
+
+func (w changeWatcher) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Method != http.MethodGet && request.Method != http.MethodPost {
+		endSetUp()
+	}
+	return w.next.RoundTrip(request)
+}

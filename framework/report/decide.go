@@ -1,0 +1,182 @@
+package report
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
+)
+
+// This file connects a report to package verdict, which makes every decision.
+
+// decide applies today's rules to the results, with the known deviations that they name.
+func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
+	records := make([]verdict.Record, len(r.Checks))
+	for i := range r.Checks {
+		records[i] = r.Checks[i].record(r.Checks[i].Deviations())
+		if r.Revision < decidedOnce {
+			r.Checks[i].amendLegacy(&records[i])
+		}
+	}
+	return verdict.Decide(records, r.claim(catalogue), catalogue)
+}
+
+func (c *CheckVerdict) record(deviations []*Expectation) verdict.Record {
+	record := verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), OutOfScope: c.OutOfScope != ""}
+	for _, x := range deviations {
+		d := verdict.Deviation{Requirement: x.Requirement, Own: x.Own}
+		if x.Symptom != "" {
+			var err error
+			if d.Symptom, err = regexp.Compile(x.Symptom); err != nil {
+				d.Symptom = matchesNothing
+			}
+		}
+		record.Deviations = append(record.Deviations, d)
+	}
+	return record
+}
+
+var matchesNothing = regexp.MustCompile(`[^\s\S]`)
+
+func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
+	claim := verdict.Claim{
+		Missing: r.missing(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
+		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0,
+	}
+	if s := r.Selection; s != nil {
+		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial()
+	}
+	for profile, capability := range essential {
+		if !r.Candidate.Has(capability) {
+			claim.Untestable = append(claim.Untestable, profile)
+		}
+	}
+	return claim
+}
+
+// Deviations returns the known deviations that cover failures of the check.
+func (c *CheckVerdict) Deviations() []*Expectation {
+	if len(c.Excused) == 0 && c.KnownDeviation != nil {
+		return []*Expectation{c.KnownDeviation}
+	}
+	var all []*Expectation
+	for _, id := range slices.Sorted(maps.Keys(c.Excused)) {
+		all = append(all, new(c.Excused[id]))
+	}
+	return all
+}
+
+// store keeps the decisions on the outcomes of a check.
+func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expectation) {
+	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy = *c.found(), nil, nil, nil
+	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
+	for k, o := range c.Recorded() {
+		if o.State == verdict.Violated {
+			failures++
+		}
+		switch d := decisions[k]; d.Verdict {
+		case verdict.Excused:
+			c.KnownDeviation, excused[o.Requirement] = deviations[d.Deviation], *deviations[d.Deviation]
+		case verdict.Blocked:
+			blocked[o.Requirement] = d.Causes
+		case verdict.Failed, verdict.Unknown:
+			open = true
+		}
+	}
+	if len(excused) < failures {
+		c.KnownDeviation = nil
+	}
+	if len(excused) > 0 && failures > 1 {
+		c.Excused = excused
+	}
+	if len(blocked) > 0 {
+		if c.BlockedBy = blocked; !open && c.Reason != check.Interrupted {
+			c.Verdict = check.Blocked
+		}
+	}
+}
+
+// conclude fills in everything that follows from the results.
+func (r *Report) conclude(catalogue *spec.Catalogue) {
+	v := r.decide(catalogue)
+	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		c.store(v.Outcomes[i], c.Deviations())
+		r.Summary.Checks.add(c.Verdict, c.KnownDeviation != nil)
+	}
+	for _, q := range v.Requirements {
+		if q.Checks > 0 {
+			r.Requirements = append(r.Requirements, requirementVerdict(q))
+		}
+	}
+	for _, g := range v.Profiles {
+		p := ProfileVerdict{Profile: spec.Profile(g.Name), Verdict: check.Verdict(g.Verdict), Requirements: countsOf(g.Members)}
+		for _, q := range g.Members {
+			if q.Level != spec.Must || q.Verdict != verdict.NotTested {
+				continue
+			}
+			if p.MustsNotJudged++; !q.Incomplete {
+				p.MustsOutOfScope++
+			}
+		}
+		r.Profiles = append(r.Profiles, p)
+	}
+	slices.SortFunc(r.Profiles, func(a, b ProfileVerdict) int { return spec.CompareProfiles(a.Profile, b.Profile) })
+	r.rooted()
+}
+
+func requirementVerdict(q *verdict.Requirement) RequirementVerdict {
+	v := RequirementVerdict{
+		ID: q.ID, Level: q.Level, Basis: q.Basis, Profile: q.Profile, Verdict: check.Verdict(q.Verdict), Checks: q.Checks, NotJudged: q.LeftOut,
+		OutOfScope: q.Verdict == verdict.NotTested && !q.Incomplete, InPart: q.Incomplete && (q.Verdict == verdict.Passed || q.Verdict == verdict.Excused),
+	}
+	if q.Verdict == verdict.Excused {
+		v.Verdict, v.KnownDeviation = check.NonConformant, true
+	}
+	return v
+}
+
+func countsOf(requirements []*verdict.Requirement) (n Counts) {
+	for _, q := range requirements {
+		v := requirementVerdict(q)
+		n.add(v.Verdict, v.KnownDeviation)
+	}
+	return n
+}
+
+// Live decides results one by one while a run goes on. It cannot know yet what is blocked by a requirement whose check ends later.
+type Live struct {
+	run    *Run
+	failed *[]verdict.Record // a pointer keeps Live comparable
+}
+
+// NewLive begins to decide a run.
+func NewLive(run Run) *Live { return &Live{&run, new([]verdict.Record)} }
+
+// Judge returns the verdict of a check as far as it is known now.
+func (l *Live) Judge(result check.Result) *CheckVerdict {
+	c, deviations := &CheckVerdict{Result: result}, l.run.deviationsOf(&result)
+	if result.Verdict != check.NonConformant && result.Verdict != check.Unknown {
+		return c
+	}
+	records := append(slices.Clip(*l.failed), c.record(deviations))
+	if c.store(verdict.Decide(records, verdict.Claim{}, spec.Default()).Outcomes[len(records)-1], deviations); c.Verdict == check.NonConformant {
+		*l.failed = records
+	}
+	return c
+}
+
+// deviationsOf returns the known deviations in force that name a failed check.
+func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
+	for i := range run.Expectations.Deviations {
+		x := &run.Expectations.Deviations[i]
+		if result.Verdict == check.NonConformant && x.names(result.Requirements, result.Check, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
+			all = append(all, x)
+		}
+	}
+	return all
+}

@@ -1,0 +1,39 @@
+package spec
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/fixtures"
+)
+
+// Behavior is a group of requirements that every summary reports on.
+type Behavior struct {
+	Name string `json:"name"`
+	// DefinedBy are the requirements that must all be decided for the behavior to pass.
+	DefinedBy []ID `json:"definedBy"`
+	// Requirements are globs for the other requirements that count toward it.
+	Requirements []string `json:"requirements"`
+}
+
+// Includes reports whether a requirement counts toward the behavior.
+func (b *Behavior) Includes(id ID) bool {
+	return slices.Contains(b.DefinedBy, id) || slices.ContainsFunc(b.Requirements, func(glob string) bool {
+		prefix, _, _ := strings.Cut(glob, "*")
+		return strings.HasPrefix(string(id), prefix) && Glob(glob)(string(id))
+	})
+}
+
+// Behaviors returns the behaviors of fixtures/behaviors.yaml. Callers must not modify them.
+func Behaviors() []Behavior { return behaviors() }
+
+var behaviors = sync.OnceValue(func() (all []Behavior) {
+	if err := yaml.UnmarshalStrict(fixtures.Behaviors, &all); err != nil {
+		panic(fmt.Sprintf("embedded behaviors.yaml: %v", err))
+	}
+	return all
+})

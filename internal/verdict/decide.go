@@ -1,0 +1,199 @@
+package verdict
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Decide returns every verdict of a run. The order of the records does not matter.
+func Decide(records []Record, claim Claim, catalogue *spec.Catalogue) *Verdicts {
+	v := &Verdicts{}
+	for i := range records {
+		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, catalogue))
+	}
+	listUnderCauses(records, v.Outcomes, catalogue)
+	v.decideRequirements(records, &claim, catalogue)
+	defined := v.decideBehaviors(&claim)
+	v.decideProfiles(&claim, catalogue, defined)
+	v.decideRun(&claim)
+	return v
+}
+
+var verdictOf = map[State]Verdict{
+	Held: Passed, Bounded: Passed, Violated: Failed, NotReached: Unknown, Inconclusive: Unknown, LeftOut: NotTested, NoCase: NotTested, Inapplicable: NotApplicable,
+}
+
+// Verdict is what a state means before claims, known deviations and other checks are considered. It is empty for an invalid state.
+func (s State) Verdict() Verdict { return verdictOf[s] }
+
+// decideRecord applies the claim and the known deviations to the outcomes of one check.
+func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision {
+	decisions := make([]Decision, len(r.Outcomes))
+	seen := map[Verdict]bool{}
+	for i, o := range r.Outcomes {
+		d := Decision{Verdict: o.State.Verdict()}
+		for k, deviation := range r.Deviations {
+			if deviation.covers(&o) {
+				d = Decision{Verdict: Excused, Deviation: k}
+			}
+		}
+		seen[d.Verdict] = true
+		if q := catalogue.Get(o.Requirement); q != nil && !claim.Includes(q) {
+			d.Verdict = NotApplicable
+		}
+		decisions[i] = d
+	}
+	for i, o := range r.Outcomes {
+		if o.State == NotReached && decisions[i].Verdict == Unknown && seen[Excused] && !seen[Failed] {
+			decisions[i].Verdict = NotTested // the check stopped where it is known to stop
+		}
+	}
+	return decisions
+}
+
+// covers is true of a failure of the entry's requirement, or of the set-up of its check, if every failed case shows the symptom.
+func (d Deviation) covers(o *Outcome) bool {
+	if o.State != Violated || o.Requirement != d.Requirement && !o.SetUp {
+		return false
+	}
+	return d.Symptom == nil || len(o.Cases) > 0 && !slices.ContainsFunc(o.Cases, func(c string) bool { return !d.Symptom.MatchString(c) })
+}
+
+// decideRequirements gives each requirement the worst verdict of its outcomes, and notes what evidence it lacks.
+func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue *spec.Catalogue) {
+	byID := map[spec.ID]*Requirement{}
+	add := func(id spec.ID, verdict Verdict) *Requirement {
+		if byID[id] == nil {
+			byID[id] = &Requirement{Requirement: cmp.Or(catalogue.Get(id), &spec.Requirement{ID: id})}
+		}
+		byID[id].Verdict = worse(byID[id].Verdict, verdict)
+		return byID[id]
+	}
+	for i, record := range records {
+		for k, o := range record.Outcomes {
+			d := v.Outcomes[i][k]
+			r := add(o.Requirement, d.Verdict)
+			if r.Checks++; d.Verdict == NotTested {
+				r.LeftOut++
+			}
+			switch {
+			case d.Verdict == NotApplicable, d.Verdict == NotTested && record.OutOfScope:
+			case d.Verdict == Excused:
+				r.exact, r.own = true, r.own || record.Deviations[d.Deviation].Own
+			case o.State == Violated:
+				r.Broken = true
+			case o.State == Held:
+				r.exact = true
+			case o.State == Bounded, o.State == NoCase:
+				r.weak = true
+			default:
+				r.Incomplete = true
+			}
+		}
+	}
+	for _, id := range claim.Missing {
+		if q := catalogue.Get(id); q != nil && claim.Includes(q) {
+			add(id, NotTested).Incomplete = true
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		r := byID[id]
+		r.Incomplete = r.Incomplete || r.weak && !r.exact
+		v.Requirements = append(v.Requirements, r)
+	}
+}
+
+// group decides a set of requirements. Only its MUSTs can keep it from passing. complete is false if evidence is missing
+// that the requirements themselves do not show.
+func (v *Verdicts) group(name string, complete bool, member func(*Requirement) bool) Group {
+	g := Group{Name: name, Verdict: NotApplicable}
+	for _, r := range v.Requirements {
+		if !member(r) {
+			continue
+		}
+		g.Members = append(g.Members, r)
+		must, counts := r.Level == spec.Must, NotTested
+		switch {
+		case must && r.Broken:
+			counts = Failed
+		case must && !r.decided(), r.Verdict == NotApplicable:
+			counts = r.Verdict
+		case r.own:
+			counts = AsExpected
+		case r.decided():
+			counts = Passed
+		}
+		g.Verdict, complete = worse(g.Verdict, counts), complete && (!must || !r.Incomplete)
+	}
+	if g.Verdict == Passed && !complete {
+		g.Verdict = InPart
+	}
+	return g
+}
+
+// withdrawPass turns a pass into "not tested", for a group of which only the margins were tested.
+func (g *Group) withdrawPass() {
+	if g.Verdict == Passed || g.Verdict == InPart {
+		g.Verdict = NotTested
+	}
+}
+
+// decideBehaviors also reports whether every requirement that defines a behavior was decided.
+func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
+	all = true
+	for _, b := range spec.Behaviors() {
+		decided, excused := 0, 0
+		for _, r := range v.Requirements {
+			if slices.Contains(b.DefinedBy, r.ID) && r.decided() {
+				if decided++; r.Verdict == Excused {
+					excused++
+				}
+			}
+		}
+		defined := decided == len(b.DefinedBy)
+		g := v.group(b.Name, defined && !claim.Unfinished, func(r *Requirement) bool { return b.Includes(r.ID) })
+		if decided == 0 {
+			g.withdrawPass()
+		} else if excused == decided {
+			g.Verdict = worse(g.Verdict, AsExpected)
+		}
+		v.Behaviors, all = append(v.Behaviors, g), all && defined
+	}
+	return all
+}
+
+func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behaviorsDecided bool) {
+	parts, found := spec.ProfileDistribution.Parts(), 0
+	complete := behaviorsDecided && claim.CoversDistribution && !claim.Unfinished
+	for _, p := range catalogue.Profiles() {
+		g := v.group(string(p), !claim.Unfinished, func(r *Requirement) bool { return r.Profile == p })
+		if g.Verdict == NotApplicable {
+			continue
+		}
+		if slices.Contains(claim.Untestable, p) {
+			g.withdrawPass()
+		}
+		if v.Profiles = append(v.Profiles, g); slices.Contains(parts, p) {
+			found, complete = found+1, complete && g.Verdict != NotTested
+		}
+	}
+	if claim.names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) {
+		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts), func(r *Requirement) bool { return slices.Contains(parts, r.Profile) })
+		g.Verdict = worse(g.Verdict, NotTested)
+		v.Profiles = append(v.Profiles, g)
+	}
+}
+
+func (v *Verdicts) decideRun(claim *Claim) {
+	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.names(spec.Profile(g.Name)) && g.Verdict != Passed })
+	v.Run = v.group("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
+	if claim.Unfinished {
+		v.Run = worse(v.Run, Unknown)
+	}
+	if claim.UnexpectedPass {
+		v.Run = worse(v.Run, UnexpectedPass)
+	}
+}

@@ -1,0 +1,194 @@
+package verdict
+
+import (
+	"maps"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// run is a random input of Decide.
+type run struct {
+	*rand.Rand
+	records []Record
+	claim   Claim
+}
+
+func (r *run) decide() *Verdicts { return Decide(r.records, r.claim, spec.Default()) }
+
+// some returns an outcome, half of the time one of a requirement that defines a behavior.
+func (r *run) some() (*Record, *Outcome) {
+	for defining := r.IntN(2) == 0; ; {
+		record := &r.records[r.IntN(len(r.records))]
+		o := &record.Outcomes[r.IntN(len(record.Outcomes))]
+		if !defining || slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, o.Requirement) }) {
+			return record, o
+		}
+	}
+}
+
+func (r *run) spoil(o *Outcome, states ...State) {
+	o.State, o.Cases, o.Incidental = states[r.IntN(len(states))], []string{"observed 201"}, r.IntN(4) == 0
+}
+
+// forRuns tests a law on runs in which every requirement has two checks, and a few outcomes are not Held.
+func forRuns(t *testing.T, law func(t *testing.T, r *run)) {
+	all := spec.Default().Requirements
+	for seed := range uint64(120) {
+		r := &run{Rand: rand.New(rand.NewPCG(seed, 0)), claim: Claim{CoversDistribution: true}}
+		for _, cidr := range []string{"", "10.96.0.0/24"} {
+			for indexes := range slices.Chunk(r.Perm(len(all)), 3) {
+				record := Record{ServiceCIDR: cidr}
+				for _, i := range indexes {
+					record.Outcomes = append(record.Outcomes, Outcome{Requirement: all[i].ID, State: Held})
+				}
+				r.records = append(r.records, record)
+			}
+		}
+		for range []int{0, 2, 60}[seed%3] {
+			_, o := r.some()
+			r.spoil(o, slices.Sorted(maps.Keys(verdictOf))...)
+		}
+		if law(t, r); t.Failed() {
+			t.Fatalf("seed %d", seed)
+		}
+	}
+}
+
+// groupsOf returns the behaviors and profiles that a MUST belongs to, and the run.
+func (v *Verdicts) groupsOf(id spec.ID) []Group {
+	return slices.DeleteFunc(slices.Concat(v.Behaviors, v.Profiles, []Group{{"run", v.Run, v.Requirements}}), func(g Group) bool {
+		return !slices.ContainsFunc(g.Members, func(r *Requirement) bool { return r.ID == id && r.Level == spec.Must })
+	})
+}
+
+func (v *Verdicts) of(id spec.ID) *Requirement {
+	return v.Requirements[slices.IndexFunc(v.Requirements, func(r *Requirement) bool { return r.ID == id })]
+}
+
+func TestARunInWhichEverythingHoldsPasses(t *testing.T) {
+	var record Record
+	for _, q := range spec.Default().Requirements {
+		record.Outcomes = append(record.Outcomes, Outcome{Requirement: q.ID, State: Held})
+	}
+	v := Decide([]Record{record}, Claim{CoversDistribution: true}, spec.Default())
+	for _, g := range slices.Concat(v.Behaviors, v.Profiles, []Group{{Name: "run", Verdict: v.Run}}) {
+		if g.Verdict != Passed {
+			t.Errorf("%s is %s", g.Name, g.Verdict)
+		}
+	}
+}
+
+func TestAFailedCaseNeverEndsAsAPass(t *testing.T) {
+	forRuns(t, func(t *testing.T, r *run) {
+		_, o := r.some()
+		r.spoil(o, Violated)
+		v := r.decide()
+		if got := v.of(o.Requirement).Verdict; got != Failed && got != Blocked {
+			t.Errorf("%s is %s", o.Requirement, got)
+		}
+		for _, g := range v.groupsOf(o.Requirement) {
+			if g.Verdict != Failed {
+				t.Errorf("%s failed, but %s is %s", o.Requirement, g.Name, g.Verdict)
+			}
+		}
+		if named := slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.Level == spec.Must && r.Verdict == Failed }); named != (v.Run.ExitCode() == 1) {
+			t.Errorf("the run is %s, and names a failed MUST: %t", v.Run, named)
+		}
+	})
+}
+
+func TestNarrowingAClaimChangesNothingInsideIt(t *testing.T) {
+	forRuns(t, func(t *testing.T, r *run) {
+		wide, profiles := r.decide(), spec.Default().ClaimableProfiles()
+		r.claim.Profiles = []spec.Profile{profiles[r.IntN(2)], profiles[r.IntN(len(profiles))]}
+		for i, got := range r.decide().Requirements {
+			switch want := wide.Requirements[i]; {
+			case !r.claim.Includes(got.Requirement):
+				if got.Verdict != NotApplicable {
+					t.Errorf("%s is not claimed, but %s", got.ID, got.Verdict)
+				}
+			case got.Broken != want.Broken, got.Incomplete != want.Incomplete, got.Verdict != want.Verdict && want.Verdict != Blocked:
+				t.Errorf("%s was %+v, and is %+v under %v", got.ID, want, got, r.claim.Profiles)
+			}
+		}
+	})
+}
+
+func TestRemovingEvidenceNeverYieldsAnUnqualifiedPass(t *testing.T) {
+	forRuns(t, func(t *testing.T, r *run) {
+		record, o := r.some()
+		id := o.Requirement
+		switch r.IntN(4) {
+		case 0:
+			r.spoil(o, LeftOut, Inconclusive, NotReached)
+		case 1:
+			record.Outcomes, r.claim.Missing = nil, []spec.ID{id}
+		case 2:
+			record.Outcomes, r.claim.Unfinished = nil, true
+		default:
+			r.replace(id, Inapplicable, false)
+			o.State = Bounded
+		}
+		for _, g := range r.decide().groupsOf(id) {
+			if g.Verdict == Passed {
+				t.Errorf("%s passed without all evidence on %s", g.Name, id)
+			}
+		}
+	})
+}
+
+func (r *run) replace(id spec.ID, state State, outOfScope bool) {
+	for i, record := range r.records {
+		for k, o := range record.Outcomes {
+			if o.Requirement == id {
+				record.Outcomes[k].State, r.records[i].OutOfScope = state, outOfScope
+			}
+		}
+	}
+}
+
+func TestABehaviorPassesOnlyIfItsDefinitionWasDecided(t *testing.T) {
+	forRuns(t, func(t *testing.T, r *run) {
+		i := r.IntN(len(spec.Behaviors()))
+		defining := spec.Behaviors()[i].DefinedBy
+		for n, k := range r.Perm(len(defining)) {
+			r.replace(defining[k], []State{Inapplicable, LeftOut}[r.IntN(2)], true)
+			v := r.decide()
+			if got := v.Behaviors[i].Verdict; got == Passed || got == InPart && n == len(defining)-1 {
+				t.Errorf("%s is %s without %d of %v", v.Behaviors[i].Name, got, n+1, defining)
+			}
+			if whole := v.Profiles[len(v.Profiles)-1]; whole.Verdict == Passed {
+				t.Errorf("%s passed without %s", whole.Name, defining[k])
+			}
+		}
+	})
+}
+
+func TestAKnownDeviationCoversOnlyItsCaseAndSymptom(t *testing.T) {
+	forRuns(t, func(t *testing.T, r *run) {
+		record, o := r.some()
+		r.replace(o.Requirement, Held, false)
+		r.spoil(o, Violated)
+		record.Deviations = []Deviation{{Requirement: o.Requirement, Symptom: regexp.MustCompile("observed 201")}}
+		if got := r.decide().of(o.Requirement); got.Verdict != Excused {
+			t.Errorf("the known failure is %s", got.Verdict)
+		}
+		switch r.IntN(4) {
+		case 0:
+			o.Cases = append(o.Cases, "observed 500")
+		case 1:
+			o.Cases = nil
+		case 2:
+			record.Deviations[0].Requirement = "another"
+		default:
+			r.replace(o.Requirement, Violated, false) // in its other check too
+		}
+		if got := r.decide().of(o.Requirement); !got.Broken {
+			t.Errorf("another failure is %s", got.Verdict)
+		}
+	})
+}

@@ -1,0 +1,85 @@
+package verdict
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Verdict is a decision. The values are those of report.json, except for Excused.
+type Verdict string
+
+// The verdicts. InPart, AsExpected and UnexpectedPass are only for groups of requirements.
+const (
+	NotApplicable  Verdict = "not applicable"
+	NotTested      Verdict = "not judged"
+	Passed         Verdict = "conformant"
+	Excused        Verdict = "known deviation"
+	InPart         Verdict = "conformant-in-part"
+	AsExpected     Verdict = "fails-as-expected"
+	Unknown        Verdict = "unknown"
+	Blocked        Verdict = "blocked"
+	UnexpectedPass Verdict = "unexpected-pass"
+	Failed         Verdict = "non-conformant"
+)
+
+// precedence lists the verdicts so that each overrides those before it.
+var precedence = []Verdict{NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, Blocked, UnexpectedPass, Failed}
+
+func worse(a, b Verdict) Verdict {
+	return precedence[max(0, slices.Index(precedence, a), slices.Index(precedence, b))]
+}
+
+// ExitCode is the exit code of a run with this verdict.
+func (v Verdict) ExitCode() int {
+	switch v {
+	case Passed, InPart, AsExpected:
+		return 0
+	case Failed, UnexpectedPass:
+		return 1
+	default:
+		return 2
+	}
+}
+
+// Verdicts are all decisions about a run.
+type Verdicts struct {
+	// Outcomes has a decision for each outcome of each record, in their order.
+	Outcomes [][]Decision
+	// Requirements are sorted by ID.
+	Requirements        []*Requirement
+	Behaviors, Profiles []Group
+	Run                 Verdict
+}
+
+// Decision is the verdict on one outcome.
+type Decision struct {
+	Verdict Verdict
+	// Deviation is the index in Record.Deviations of the entry that covers an Excused outcome.
+	Deviation int
+	// Causes are the failed requirements under which a Blocked outcome is listed.
+	Causes []spec.ID
+}
+
+// Requirement is the verdict on one requirement.
+type Requirement struct {
+	*spec.Requirement
+	Verdict Verdict
+	// Broken says that a case failed without an excuse, whether the verdict is Failed or Blocked.
+	Broken bool
+	// Incomplete says that evidence is missing that one ordinary cluster could give.
+	Incomplete bool
+	// Checks counts its records, and LeftOut those that did not test it.
+	Checks, LeftOut int
+
+	exact, weak, own bool
+}
+
+func (r *Requirement) decided() bool { return r.Verdict == Passed || r.Verdict == Excused || r.Broken }
+
+// Group is the verdict on a behavior or a profile.
+type Group struct {
+	Name    string
+	Verdict Verdict
+	Members []*Requirement
+}

@@ -1,0 +1,140 @@
+package allocation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/big"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// The Service CIDR of most clusters is too large to fill. An added ServiceCIDR has bands by the same formula, and with most of its
+// upper band reserved, a few dozen allocations show exactly where they meet.
+
+// addedSizes are the host bits of the added CIDRs, and the requirements that state their band offsets.
+var addedSizes = map[int][]spec.ID{
+	6:  {spec.AllocBandOffsetMinimum},
+	9:  {spec.AllocBandOffsetSteps},
+	10: {spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize},
+	11: {spec.AllocBandOffsetSteps},
+	13: {spec.AllocBandOffsetMaximum},
+}
+
+const (
+	// unreserved is how many addresses stay free at the start of each upper band: all of those of an IPv4 /26.
+	unreserved = 46
+	// leastShare is the smallest share of allocations from which a ServiceCIDR counts as being used. kube-apiserver iterates over
+	// a Go map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), which starts at one of at least eight slots.
+	leastShare = 1. / 16
+	// mostAmbiguous bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
+	mostAmbiguous = 0.2
+
+	bySmallCIDR = check.ByAnotherRange + " of at most a /20"
+)
+
+var _ = ginkgo.Describe("bands of added ServiceCIDRs", func() {
+	check.It(spec.AllocBandOffsetFormula, "divides added ServiceCIDRs exactly at the band offset, and allocates each address once, the upper band first",
+		check.Also(spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetMaximum,
+			spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocDynamicFree, spec.AllocDynamicNotNetworkOrBroadcast),
+		check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.Timeout(fillTimeout),
+		func(ctx context.Context, cp *check.ControlPlane) {
+			if cp.Has(spec.ChosenServiceCIDR) && !cp.Has(spec.VirtualClock) && !check.SlowAsked() {
+				check.LeaveUnjudged(check.BySlow, "other checks fill Service CIDRs of their own, which is faster")
+			}
+			sizes := slices.Sorted(maps.Keys(addedSizes))
+			for attempt := 1; len(sizes) > 0; attempt++ {
+				fills, remove := addReservedCIDRs(ctx, cp, sizes)
+				fillAdded(ctx, cp, fills)
+				remove()
+				sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
+			}
+		})
+})
+
+// fillAdded creates Services until no added CIDR has served one for a long time, not counting those that have shown enough of their
+// lower band. The smallest is then full, and has had many chances to allocate an address twice.
+func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*fill) {
+	ginkgo.GinkgoHelper()
+	elsewhere := 0
+	for idle := 0; idle < check.TrialsUntil(leastShare); idle++ {
+		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved()))
+		if !a.Accepted() {
+			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)
+		}
+		i := slices.IndexFunc(fills, func(f *fill) bool { return f.cidr.Contains(clusterIP(a)) })
+		if i < 0 {
+			elsewhere++
+			cp.Delete(ctx, a.Service.Name)
+			continue
+		}
+		f := fills[i]
+		if f.rest = append(f.rest, clusterIP(a)); len(f.rest) <= unreserved+smallestBand {
+			idle = 0
+		}
+	}
+	check.Record("other allocations", "%d from the cluster's own Service CIDR", elsewhere)
+	for _, f := range fills {
+		f.beAlone(ctx, cp)
+		check.RecordAddresses("added ServiceCIDR "+f.cidr.String(), fmt.Sprintf("%d allocations, with %d addresses of the upper band reserved", len(f.rest), len(f.reserved)), f.cidr, f.rest, 0)
+	}
+}
+
+// assertAdded asserts what the fills show, and returns the sizes that need another attempt because their order fits several offsets.
+func assertAdded(fills []*fill, lastAttempt bool) (again []int) {
+	ginkgo.GinkgoHelper()
+	for _, f := range fills {
+		check.Deciding(f.beUsable, spec.AllocDynamicNotNetworkOrBroadcast)
+		check.Deciding(f.beDistinct, spec.AllocUnique, spec.AllocDynamicFree)
+	}
+	for _, f := range fills {
+		f.respectReserved()
+		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
+		// The smallest CIDR comes first. Unless it is divided somewhere, higher addresses first, what is wrong is the order.
+		if f.bands.Offset == smallestBand && !f.isDivided() {
+			check.Deciding(f.beUpperFirst, spec.AllocUpperBandFirst)
+		}
+		check.Deciding(f.beUpperFirst, about...)
+	}
+	for _, f := range fills {
+		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
+		switch {
+		case len(f.rest) < unreserved:
+			check.LeaveUnjudged(bySmallCIDR, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.rest), f.cidr)
+		case len(f.rest) < unreserved+smallestBand:
+			// This withholds a certificate, but is no failure: the server may prefer the upper band of any other ServiceCIDR.
+			check.Abort("the API server allocated the whole upper band of the added ServiceCIDR %s, but only %d addresses of its lower band; a cluster with a Service CIDR of at most a /20 decides whether it ever uses that band",
+				f.cidr, len(f.rest)-unreserved)
+		case !f.fitsAnotherOffset():
+		case lastAttempt, slices.IsSortedFunc(f.rest[unreserved:], func(a, b netip.Addr) int { return b.Compare(a) }):
+			check.InPart("the order of allocations from "+f.cidr.String()+" fits the band offset, but others too", about...)
+		default:
+			again = append(again, hostBits(f.cidr))
+		}
+	}
+	check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper)
+	return again
+}
+
+// fitsAnotherOffset reports whether the allocations could also come from bands that meet elsewhere: at some other moment, exactly
+// the highest free addresses had been allocated.
+func (f *fill) fitsAnotherOffset() bool {
+	lowest := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreserved))
+	boundary := lowest
+	for _, addr := range f.rest {
+		if boundary = boundary.Prev(); addr.Less(lowest) {
+			lowest = addr
+		}
+		if lowest == boundary && boundary != f.bands.DynamicFirst && boundary != f.bands.First {
+			return true
+		}
+	}
+	return false
+}
+
+func hostBits(p netip.Prefix) int { return p.Addr().BitLen() - p.Bits() }
