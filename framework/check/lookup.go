@@ -314,3 +314,13 @@ func describeAnswer(said candidate.Resolution) string {
 	}
 	return strings.Join(texts, ", ")
 }
+
+// NameExists expects NOERROR, with or without records, or else NXDOMAIN.
+func NameExists(exists bool) RecordsWant {
+	if !exists {
+		return RecordsWant{Text: "NXDOMAIN", Absent: true, Met: func(_ candidate.Question, said candidate.Resolution) bool { return said.Said == candidate.NoName }}
+	}
+	return RecordsWant{Text: "NOERROR", Met: func(_ candidate.Question, said candidate.Resolution) bool {
+		return said.Said == candidate.NoRecords || len(said.Records) > 0
+	}}
+}

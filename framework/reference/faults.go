@@ -41,6 +41,11 @@ func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
 var balancerFaults = []wrong{
 	{rulebook.Fault("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
 		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { balancersMade.In(b).Off() }},
+	{rulebook.Fault("load-balancer-name-too-long", "A Service with a name of 63 characters gets no load balancer.", spec.ProxyLoadBalancerCreated), func(b *book) {
+		balancerWanted.In(b).Wrap(func(right wanting) wanting {
+			return func(w *world, svc *corev1.Service) bool { return len(svc.Name) < 63 && right(w, svc) }
+		})
+	}},
 	{rulebook.Fault("load-balancers-of-any-class", "The default implementation provisions load balancers regardless of loadBalancerClass.",
 		spec.ProxyLoadBalancerClassIgnored), func(b *book) {
 		foreign := map[types.UID]bool{} // Services whose status somebody else has set

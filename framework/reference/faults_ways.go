@@ -12,6 +12,8 @@ import (
 var wayFaults = []wrong{
 	{rulebook.Fault("host-backend-outside", "External clients cannot reach host-network endpoints.",
 		spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable), closed(func(w *way) bool { return w.byOutside() && w.to.HostNetwork })},
+	{rulebook.Fault("local-host-backend", "With externalTrafficPolicy Local, external clients cannot reach host-network endpoints.",
+		spec.ProxyExternalLocalNodeEndpoints), closed(func(w *way) bool { return w.local && w.byOutside() && w.to.HostNetwork })},
 	{rulebook.Fault("host-backend-own-pods", "A Pod cannot reach a host-network endpoint on its own node through a cluster IP.",
 		spec.ProxyEveryWay), closed(func(w *way) bool { return w.byPod() && w.home() && w.to.HostNetwork && w.kind == proxy.ClusterIP })},
 	{rulebook.Fault("host-own-node-port", "A node cannot reach a local endpoint through its own node port.",

@@ -259,7 +259,7 @@ func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
 		on("10.0.0.0/24", result("alloc-x", "x", check.NonConformant)), on("10.0.0.0/20", result("alloc-x", "x", check.Conformant)),
 		on("10.0.0.0/24", result("alloc-a", "x", check.NonConformant)), both,
 	})
-	if line := r.RootsLine(); line != "1 requirement failed, blocking 2 more: alloc-x" {
+	if line := r.RootsLine(); line != "2 requirements failed, blocking 1 more: alloc-x (blocks 1), alloc-b" {
 		t.Errorf("%s\n%+v", line, r.Checks)
 	}
 }

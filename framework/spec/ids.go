@@ -362,6 +362,14 @@ const (
 	APISessionAffinityTimeoutMaximum  ID = "api-session-affinity-timeout-maximum"
 	APISessionAffinityTimeoutDefault  ID = "api-session-affinity-timeout-default"
 
+	// api-related.yaml
+
+	APISliceAddressType      ID = "api-slice-address-type"
+	APISliceSpecialAddresses ID = "api-slice-special-addresses"
+	APISliceEndpoints        ID = "api-slice-endpoints"
+	APISlicePorts            ID = "api-slice-ports"
+	APIQuota                 ID = "api-quota"
+
 	// api-requests.yaml
 
 	APIDryRunCreate                 ID = "api-dry-run-create"
@@ -537,6 +545,7 @@ const (
 	ProxyEnvironmentCurrent          ID = "proxy-environment-current"
 	ProxyEnvironmentOwnFirst         ID = "proxy-environment-own-first"
 	ProxyEnvironmentReferences       ID = "proxy-environment-references"
+	ProxyDNSUnknownName              ID = "proxy-dns-unknown-name"
 
 	// proxy-endpoints.yaml
 
@@ -654,7 +663,6 @@ const (
 	ProxyRulesLeftBehind                   ID = "proxy-rules-left-behind"
 	ProxyAdministratorsOnly                ID = "proxy-administrators-only"
 	ProxyCleanupUnofficial                 ID = "proxy-cleanup-unofficial"
-	ProxyRestartKeepsTraffic               ID = "proxy-restart-keeps-traffic"
 	ProxyGapFollowed                       ID = "proxy-gap-followed"
 	ProxyHealthz                           ID = "proxy-healthz"
 	ProxyNodePortAddresses                 ID = "proxy-node-port-addresses"
@@ -669,6 +677,7 @@ const (
 	ProxyNftablesUnallocatedAddressDropped ID = "proxy-nftables-unallocated-address-dropped"
 	ProxyNftablesUnallocatedRangeAdded     ID = "proxy-nftables-unallocated-range-added"
 	ProxyNftablesNodePortsPrimary          ID = "proxy-nftables-node-ports-primary"
+	ProxyRestartKeepsTraffic               ID = "proxy-restart-keeps-traffic"
 
 	// proxy-policies.yaml
 
@@ -706,6 +715,7 @@ const (
 	ProxyTopologyModeAuto                 ID = "proxy-topology-mode-auto"
 	ProxyNodeZoneFollowed                 ID = "proxy-node-zone-followed"
 	ProxySliceZoneFollowed                ID = "proxy-slice-zone-followed"
+	ProxyExternalLocalClusterIPType       ID = "proxy-external-local-cluster-ip-type"
 
 	// proxy-ports.yaml
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -34,6 +35,7 @@ type Placement struct {
 	// contains only the fields that the scenario changes.
 	services map[int]*corev1.Service
 	slices   map[int]*discoveryv1.EndpointSlice
+	mirrored map[int]metav1.Object // Endpoints, by the ID of the Service
 	// stored are the Services as the server returned them, and former is stored before the last Apply.
 	stored, former map[int]*corev1.Service
 	nodePorts      map[int]int32
@@ -43,7 +45,7 @@ type Placement struct {
 // from which names, default ports and external addresses are derived.
 func (e *Environment) Place(slot int, s Scenario) *Placement {
 	return &Placement{
-		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{},
+		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{}, mirrored: map[int]metav1.Object{},
 		services: map[int]*corev1.Service{}, slices: map[int]*discoveryv1.EndpointSlice{}, stored: map[int]*corev1.Service{},
 	}
 }
@@ -122,8 +124,14 @@ func (p *Placement) move(state State, do func(request) error) (map[int]*apierror
 	for i := range state.Services {
 		services[state.Services[i].ID] = p.service(&state.Services[i])
 	}
-	for i := range state.Slices {
-		endpointSlices[state.Slices[i].ID] = p.slice(&state.Slices[i])
+	isMirrored := func(id int) bool { return state.Service(id) != nil && state.Service(id).Mirrored }
+	for _, l := range state.Slices {
+		if !isMirrored(l.Service) {
+			endpointSlices[l.ID] = p.slice(&l)
+		}
+	}
+	if err := removeStale(p.mirrored, func(id int) bool { return staleServices[id] || !isMirrored(id) }, do); err != nil {
+		return nil, err
 	}
 	// By default Services go first: for each UDP endpoint that a Service loses, older kube-proxies run conntrack once per address.
 	removals := []func() error{
@@ -156,7 +164,13 @@ func (p *Placement) move(state State, do func(request) error) (map[int]*apierror
 		}
 	}
 	for _, l := range state.Slices {
-		if err := unlessRejected(l.Service, put(p.slices, l.ID, endpointSlices[l.ID], false, do)); err != nil {
+		var err error
+		if isMirrored(l.Service) {
+			err = put[metav1.Object](p.mirrored, l.Service, p.endpointsObject(l.Service), false, do)
+		} else {
+			err = put(p.slices, l.ID, endpointSlices[l.ID], false, do)
+		}
+		if err := unlessRejected(l.Service, err); err != nil {
 			return nil, err
 		}
 	}
@@ -216,6 +230,15 @@ func put[T metav1.Object](written map[int]T, id int, object T, status bool, do f
 }
 
 func (p *Placement) send(ctx context.Context, r request) error {
+	if endpoints, ok := r.object.(*corev1.Endpoints); ok { //nolint:staticcheck // see endpointsObject
+		var err error
+		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.patch != nil {
+			_, err = candidate.Update(ctx, c, endpoints.DeepCopy())
+		} else {
+			_, err = send(ctx, c, endpoints, r)
+		}
+		return err
+	}
 	if slice, ok := r.object.(*discoveryv1.EndpointSlice); ok {
 		var err error
 		if c := p.env.API.DiscoveryV1().EndpointSlices(p.env.Namespace); r.patch != nil {
@@ -299,11 +322,7 @@ func send[T metav1.Object](ctx context.Context, c client[T], object T, r request
 }
 
 func (r request) command() string {
-	target := "service"
-	if _, ok := r.object.(*discoveryv1.EndpointSlice); ok {
-		target = "endpointslice"
-	}
-	target += fmt.Sprintf(" -n %s %s", r.object.GetNamespace(), r.object.GetName())
+	target := fmt.Sprintf("%s -n %s %s", strings.ToLower(reflect.TypeOf(r.object).Elem().Name()), r.object.GetNamespace(), r.object.GetName())
 	switch {
 	case r.remove:
 		return "kubectl delete " + target

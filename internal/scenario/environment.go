@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"net/netip"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -20,6 +21,8 @@ type Environment struct {
 	ClientPods [Nodes]candidate.Client
 	// Backends are shared by all scenarios. If there are none, endpoints get unique addresses that nothing listens on.
 	Backends []candidate.Pod
+	// HostPort is the port of the backends in the host network.
+	HostPort int32
 	// Externals are addresses that external clients route to the nodes. See Capacity.
 	Externals []netip.Addr
 	// AddressOf returns the source address of a client.
@@ -80,4 +83,63 @@ func (p *Placement) Backend(service, number int) candidate.Pod {
 		netip.AddrFrom4([4]byte{198, 18 + byte(n>>16), byte(n >> 8), byte(n)}),
 		netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 13: byte(n >> 16), 14: byte(n >> 8), 15: byte(n)}),
 	}}
+}
+
+// BackendsOf returns the pods that scenarios need, by their number. Pods without ports can have the default ones.
+// hostPort is called if one uses the host network.
+func (e *Environment) BackendsOf(scenarios []Scenario, hostPort func() int) map[int]candidate.Pod {
+	count, secondPort, hosts := Nodes, false, false
+	for _, s := range scenarios {
+		for _, state := range s.States {
+			for _, v := range state.Services {
+				if v.PublishNotReady {
+					count = max(count, UnreadyBackend+1)
+				} else if v.Selector != "" {
+					count = max(count, UnreadyBackend)
+				}
+				hosts = hosts || state.InHostNetwork(&v)
+				secondPort = secondPort || slices.ContainsFunc(v.Ports, func(p Port) bool { return p.Target != 0 })
+			}
+			for _, l := range state.Slices {
+				for _, e := range l.Endpoints {
+					count = max(count, e.Pod%Backends+1)
+				}
+				secondPort = secondPort || slices.ContainsFunc(l.Ports, func(p SlicePort) bool { return p.Number != BackendPort })
+			}
+		}
+	}
+	if hosts {
+		e.HostPort = int32(hostPort())
+	}
+	pods := map[int]candidate.Pod{}
+	for i := range AllPods {
+		pod := candidate.Pod{Node: e.Nodes[i%Nodes].Name, Labels: Labels(i), Unready: i == UnreadyBackend, HostNetwork: i >= Backends}
+		if pod.HostNetwork {
+			pod.Ports = podPorts(BackendPort, e.HostPort)
+		} else if secondPort {
+			pod.Ports = append(podPorts(BackendPort, BackendPort), podPorts(SecondBackendPort, SecondBackendPort)...)
+		}
+		if i < count || pod.HostNetwork && hosts {
+			pods[i] = pod
+		}
+	}
+	return pods
+}
+
+func podPorts(standsFor, number int32) (ports []candidate.PodPort) {
+	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
+		ports = append(ports, candidate.PodPort{Name: PortName(protocol, standsFor), Protocol: protocol, Number: int(number)})
+	}
+	return ports
+}
+
+// Answerer returns the number of the backend that answered, or -1, and the port as scenarios name it.
+func (e *Environment) Answerer(o *candidate.Outcome) (backend int, port int32) {
+	backend = slices.IndexFunc(e.Backends, func(p candidate.Pod) bool {
+		return o.Result == candidate.Answered && p.Name != "" && p.PodName == o.Pod
+	})
+	if backend >= Backends && o.PodPort == int(e.HostPort) {
+		return backend, BackendPort
+	}
+	return backend, int32(o.PodPort)
 }

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 )
 
 // unimplemented is a load balancer class and a proxy name that nothing implements.
@@ -71,11 +72,7 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	if v.OtherProxy {
 		svc.Labels = map[string]string{"service.kubernetes.io/service-proxy-name": "conformance-none"}
 	}
-	if v.Selector == AllBackends {
-		spec.Selector = map[string]string{"app": string(AllBackends)}
-	} else if v.Selector != "" {
-		spec.Selector = map[string]string{"half": string(v.Selector)}
-	}
+	spec.Selector = v.Selector.labels()
 	if v.InternalLocal {
 		spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 	}
@@ -98,6 +95,9 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	if v.IsLoadBalancer() {
 		p.addLoadBalancer(svc, v)
 	}
+	if v.PreferDualStack {
+		spec.IPFamilyPolicy, spec.IPFamilies = new(corev1.IPFamilyPolicyPreferDualStack), spec.IPFamilies[:1]
+	}
 	return svc
 }
 
@@ -115,6 +115,14 @@ func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 		Name: port.Name, Protocol: port.Protocol, AppProtocol: optional(port.AppProtocol),
 		Port:       cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*defaultPorts+index)),
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
+	}
+	if v.Selector == HostNetwork {
+		if out.TargetPort = intstr.FromInt32(p.env.HostPort); port.Number == BackendPort {
+			out.Port = p.env.HostPort
+		}
+	}
+	if port.TargetByName {
+		out.TargetPort = intstr.FromString(PortName(port.Protocol, port.Target))
 	}
 	if port.NodePort != 0 && p.env.FreeNodePort != nil {
 		if p.nodePorts[port.NodePort] == 0 {
@@ -203,6 +211,9 @@ func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
 		Endpoints:   []discoveryv1.Endpoint{},
 	}
 	for _, port := range l.Ports {
+		if l.inHostNetwork() {
+			port.Number = p.env.HostPort
+		}
 		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: port.Name, Protocol: optional(port.Protocol), Port: optional(port.Number)})
 	}
 	for _, e := range l.Endpoints {
@@ -213,8 +224,33 @@ func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
 			Conditions: discoveryv1.EndpointConditions{Ready: e.Ready, Serving: e.Serving, Terminating: e.Terminating},
 			Hostname:   optional(e.Hostname), NodeName: optional(nodeNames[e.Node]), Zone: optional(node.Zone), Hints: p.hints(&e),
 		})
+		if l.TargetRefs {
+			pod := p.Backend(l.Service, e.Pod)
+			slice.Endpoints[len(slice.Endpoints)-1].TargetRef = &corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+		}
 	}
 	return slice
+}
+
+// endpointsObject has a subset for each Slice of a Mirrored Service.
+//
+//nolint:staticcheck // The API is deprecated, and charts still use it.
+func (p *Placement) endpointsObject(id int) *corev1.Endpoints {
+	object := &corev1.Endpoints{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Endpoints"}, ObjectMeta: metav1.ObjectMeta{Name: p.name(id), Namespace: p.env.Namespace}}
+	for _, l := range p.state.Slices {
+		if l.Service != id || len(l.Endpoints) == 0 {
+			continue
+		}
+		slice, subset := p.slice(&l), corev1.EndpointSubset{}
+		for _, port := range slice.Ports {
+			subset.Ports = append(subset.Ports, corev1.EndpointPort{Name: ptr.Deref(port.Name, ""), Protocol: ptr.Deref(port.Protocol, ""), Port: ptr.Deref(port.Port, 0)})
+		}
+		for _, e := range slice.Endpoints {
+			subset.Addresses = append(subset.Addresses, corev1.EndpointAddress{IP: e.Addresses[0], NodeName: e.NodeName})
+		}
+		object.Subsets = append(object.Subsets, subset)
+	}
+	return object
 }
 
 func (p *Placement) hints(e *Endpoint) *discoveryv1.EndpointHints {

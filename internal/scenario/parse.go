@@ -75,8 +75,8 @@ func (s *State) validateSlices() error {
 			return fmt.Errorf("slice %d: it needs a unique id, a service below %d and the family 4 or 6", slice.ID, MaxServices)
 		}
 		for _, e := range slice.Endpoints {
-			if !below(Backends, e.Pod) || !below(Nodes, slices.Concat(e.Zones, e.Nodes)...) {
-				return fmt.Errorf("slice %d: pods must be below %d, and hints below %d", slice.ID, Backends, Nodes)
+			if !below(AllPods, e.Pod) || !below(Nodes, slices.Concat(e.Zones, e.Nodes)...) || slice.inHostNetwork() && e.Pod < Backends {
+				return fmt.Errorf("slice %d: pods must be below %d and of one kind, and hints below %d", slice.ID, AllPods, Nodes)
 			}
 		}
 	}

@@ -9,14 +9,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
 
 // Limits of a scenario. Backend i runs on node i%Nodes.
 const (
-	Nodes       = 3
-	Backends    = 6
+	Nodes    = 3
+	Backends = 6
+	// The backends from Backends up to AllPods use the host network. A Service has only one of the two kinds.
+	AllPods     = Backends + 2
 	Externals   = 4 // external addresses of each IP family
 	MaxServices = 3
 	MaxPorts    = 4
@@ -24,7 +27,11 @@ const (
 	defaultPorts = 2
 )
 
-// Backends listen on both of these ports, for TCP and UDP.
+// ShortTimeout is the one affinity timeout, in seconds, that need not outlast a scenario.
+const ShortTimeout = 1
+
+// Backends listen on both of these ports, for TCP and UDP. In the host network they have only the first, which stands for
+// Environment.HostPort.
 const (
 	BackendPort       = 8080
 	SecondBackendPort = 9090
@@ -69,7 +76,9 @@ type Service struct {
 	Type corev1.ServiceType `json:"type,omitempty"`
 	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
 	Families string `json:"families,omitempty"`
-	Ports    []Port `json:"ports,omitempty"`
+	// PreferDualStack requests only the first of them. Families must list all that the cluster has.
+	PreferDualStack bool   `json:"preferDualStack,omitempty"`
+	Ports           []Port `json:"ports,omitempty"`
 	// Target is the externalName. "service N" stands for the DNS name of another Service.
 	Target string `json:"target,omitempty"`
 	// Digit starts the name with a digit. LongName pads it to 63 characters, of which only the last is unique.
@@ -78,6 +87,8 @@ type Service struct {
 	// OtherProxy sets the label service.kubernetes.io/service-proxy-name.
 	OtherProxy bool     `json:"otherProxy,omitempty"`
 	Selector   Selector `json:"selector,omitempty"`
+	// Mirrored writes an Endpoints object in place of the Service's Slices, whose endpoints must be ready.
+	Mirrored bool `json:"mirrored,omitempty"`
 	// InternalLocal and ExternalLocal set the traffic policies to Local.
 	InternalLocal bool `json:"internalLocal,omitempty"`
 	ExternalLocal bool `json:"externalLocal,omitempty"`
@@ -110,11 +121,21 @@ type Port struct {
 	Number int32 `json:"number,omitempty"`
 	// Target is the targetPort, and defaults to BackendPort.
 	Target int32 `json:"target,omitempty"`
+	// TargetByName refers to it by its PortName.
+	TargetByName bool `json:"targetByName,omitempty"`
 	// NodePort requests a specific node port if it is not 0. Equal values stand for the same port.
 	NodePort    int    `json:"nodePort,omitempty"`
 	AppProtocol string `json:"appProtocol,omitempty"`
 	// SameAsNodePort uses the requested node port in place of Number.
 	SameAsNodePort bool `json:"sameAsNodePort,omitempty"`
+}
+
+// PortName is the name of a container port of the backends.
+func PortName(protocol corev1.Protocol, number int32) string {
+	if number == SecondBackendPort {
+		return strings.ToLower(string(protocol)) + "-2"
+	}
+	return strings.ToLower(string(protocol))
 }
 
 // Selector names a group of backends.
@@ -125,6 +146,9 @@ const (
 	AllBackends Selector = "all"
 	FrontHalf   Selector = "front"
 	BackHalf    Selector = "back"
+	HostNetwork Selector = "host"
+	// OnePod has several labels, like the selector of a Service for one member of a StatefulSet.
+	OnePod Selector = "pod"
 )
 
 // UnreadyBackend is the last backend that selectors match. Its Pod is not ready.
@@ -132,7 +156,22 @@ const UnreadyBackend = 4
 
 // Selects reports whether the selector matches a backend.
 func (s Selector) Selects(backend int) bool {
-	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend))
+	if backend >= Backends {
+		return s == HostNetwork
+	}
+	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend) || s == OnePod && backend == 0)
+}
+
+func (s Selector) labels() map[string]string {
+	switch s {
+	case "":
+		return nil
+	case OnePod:
+		return Labels(0)
+	case AllBackends, HostNetwork:
+		return map[string]string{"app": string(s)}
+	}
+	return map[string]string{"half": string(s)}
 }
 
 func halfOf(backend int) Selector {
@@ -144,7 +183,10 @@ func halfOf(backend int) Selector {
 
 // Labels returns the labels that a backend needs for selectors to match it.
 func Labels(backend int) map[string]string {
-	return map[string]string{"app": string(AllBackends), "half": string(halfOf(backend))}
+	if backend >= Backends {
+		return HostNetwork.labels()
+	}
+	return map[string]string{"app": string(AllBackends), "half": string(halfOf(backend)), "number": fmt.Sprint(backend)}
 }
 
 // Ingress is an entry of status.loadBalancer.ingress, with the number of an external address.
@@ -178,6 +220,17 @@ type Slice struct {
 	Family    int         `json:"family"`
 	Ports     []SlicePort `json:"ports,omitempty"`
 	Endpoints []Endpoint  `json:"endpoints,omitempty"`
+	// TargetRefs makes each endpoint refer to its Pod.
+	TargetRefs bool `json:"targetRefs,omitempty"`
+}
+
+func (l *Slice) inHostNetwork() bool {
+	return slices.ContainsFunc(l.Endpoints, func(e Endpoint) bool { return e.Pod >= Backends })
+}
+
+// InHostNetwork reports whether the backends of a Service use the host network.
+func (s *State) InHostNetwork(v *Service) bool {
+	return v.Selector == HostNetwork || slices.ContainsFunc(s.Slices, func(l Slice) bool { return l.Service == v.ID && l.inHostNetwork() })
 }
 
 // SlicePort is a port of an EndpointSlice. Zero values leave the field unset.

@@ -42,7 +42,7 @@ func TestInvalidInputIsNamed(t *testing.T) {
 		{`"families":"4"`, `"kind":"other"`, `unknown kind "other"`},
 		{`"external":[0]`, `"external":[7]`, "external addresses must be below 4"},
 		{`"service":0,"family":4`, `"service":3,"family":4`, "slice 0"},
-		{`"pod":1`, `"address":6`, "pods must be below 6"},
+		{`"pod":1`, `"address":8`, "pods must be below 8"},
 		{`"node":0`, `"node":3`, "no such client or address"},
 		{`"node":0`, `"former":true`, "state 0: probe"},
 		{`"probes"`, `"questions":[{"type":"PTR","of":"endpoint","family":5}],"probes"`, "no such name or address"},

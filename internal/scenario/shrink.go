@@ -72,6 +72,18 @@ type edit func(Scenario) any
 
 // simplifications reset the properties whose ordinary value is not the zero value.
 var simplifications = []edit{
+	inEveryState(func(s *State) { // backends in the pod network
+		for i := range s.Services {
+			if s.Services[i].Selector == HostNetwork {
+				s.Services[i].Selector = FrontHalf
+			}
+		}
+		for _, l := range s.Slices {
+			for i := range l.Endpoints {
+				l.Endpoints[i].Pod %= Backends
+			}
+		}
+	}),
 	inEveryState(func(s *State) {
 		for _, l := range s.Slices {
 			for i := range l.Endpoints {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -50,6 +51,12 @@ var _ = ginkgo.Describe("a list", func() {
 			Expect(list.ResourceVersion).NotTo(BeEmpty())
 			Expect(listNames(list.Items)).To(Equal([]string{"here"}))
 			Expect(listNames(listPart(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items)).To(Equal([]string{"there"}))
+			// A cache serves these, and may be of any age. One name is a prefix of the other namespace, as its key would be.
+			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
+				for _, svc := range listPart(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
+					Expect(svc.Namespace).To(Equal(namespace), "the namespace of Service %s in a list with resourceVersion=0", svc.Name)
+				}
+			}
 		})
 
 	check.It(spec.APIListNamespace, "lists Services across all namespaces",

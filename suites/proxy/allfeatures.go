@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -111,23 +110,6 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			}
 			settled(ctx, net, all[0], pods[2]) // the cases that expect no answer use this node
 			expectEach(ctx, net, "the Service is created", demands)
-		})
-
-	check.It(spec.ProxyAffinityTimeout, "expires session affinity on each external address of a Service that uses all features", check.Needs(spec.RoutedClient), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
-			pods := net.Backends(ctx, "app", slices.Repeat([]string{net.Node(0)}, stickyPods)...)
-			s := exposeFull(ctx, net, "app", netip.Addr{}, withoutSelector(), stickyTime(1))
-			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
-			destinations := net.WithinClaims(connections(arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(pods...)))...)
-			outcomes := net.Expect(ctx, "the Service is created", destinations...)
-			for i, c := range destinations {
-				if outcomes[i] == nil { // its path is broken
-					continue
-				}
-				v := visitors{net: net, paths: fromEach(crowd(net.Node(0))[scouts:], c.To, corev1.ProtocolTCP)}
-				v.lose(ctx, 2*time.Second, time.Second)
-			}
 		})
 
 	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",

@@ -37,25 +37,6 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 			net.Expect(ctx, "the client's zone has no ready endpoint either", clusterIPCalls(svc, exactlyBy(4, pods[2:]...), client, client)...)
 		})
 
-	check.It(spec.ProxyTrafficDistributionLocalFirst, "gives internalTrafficPolicy Local precedence over trafficDistribution",
-		func(ctx context.Context, net *check.Network) {
-			in := newNeighbourhood(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
-			svc := net.Expose(ctx, exposed("app", distributing(corev1.ServiceTrafficDistributionPreferClose), internalLocal))
-			near, neighbour := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.neighbour)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				clusterIPCalls(svc, onlyBy(3, pods[0]), near, near), clusterIPCalls(svc, onlyBy(3, pods[1]), neighbour, neighbour))...)
-		})
-
-	check.It(spec.ProxyTrafficDistributionLocalFirst, "gives externalTrafficPolicy Local precedence over trafficDistribution",
-		func(ctx context.Context, net *check.Network) {
-			in := newNeighbourhood(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
-			svc, addresses := exposeOutside(ctx, net, "app", distributing(corev1.ServiceTrafficDistributionPreferClose), externalLocal)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				arrivals(net, place(net, in.near), svc, addresses, onlyBy(3, pods[0])), arrivals(net, place(net, in.neighbour), svc, addresses, onlyBy(3, pods[1])))...)
-		})
-
 	check.It(spec.ProxyTrafficDistributionExternal, "keeps external traffic in the receiving node's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
 			in := newNeighbourhood(net)

@@ -162,3 +162,25 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "Services are created", lookups...)
 		})
 })
+
+var _ = ginkgo.Describe("the DNS names above a Service's", func() {
+	check.It(spec.ProxyDNSParentsEmpty, "returns no address for the name of a namespace that has Services",
+		func(ctx context.Context, net *check.Network) {
+			svc := exposeSelectorless(ctx, net, "app")
+			net.ExpectRecords(ctx, "the Service is created", named(net, svc))
+			var above []check.Lookup
+			for _, t := range []candidate.RecordType{candidate.A, candidate.AAAA} {
+				above = append(above, check.Ask(t, svc.Namespace+".svc", check.NoRecords()), check.Ask(t, "svc", check.NoRecords()))
+			}
+			net.ExpectRecords(ctx, "the Service exists", above...)
+		})
+	check.It(spec.ProxyDNSUnknownName, "returns NXDOMAIN for every record type of a Service that does not exist, and for none of one that does", func(ctx context.Context, net *check.Network) {
+		svc := exposeSelectorless(ctx, net, "app")
+		net.ExpectRecords(ctx, "the Service is created", named(net, svc))
+		var lookups []check.Lookup
+		for _, t := range []candidate.RecordType{candidate.A, candidate.AAAA, candidate.SRV, candidate.TXT} {
+			lookups = append(lookups, check.Ask(t, nameOf(svc), check.NameExists(true)), check.Ask(t, "no-"+nameOf(svc), check.NameExists(false)))
+		}
+		net.ExpectRecords(ctx, "the Service exists", lookups...)
+	})
+})

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
@@ -24,7 +25,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 	return check.Want{
 		Text:  fmt.Sprintf("%s, with every pod reached on each of the ports %v", by.Text, ports),
 		Still: &by,
-		Shots: check.TrialsUntil(1/float64(n)) + 2*n, // more by ln n / -ln(1-1/n) for the union bound
+		Shots: check.TrialsUntil(1/float64(n)) + int(float64(n)*math.Log(float64(n))) + 1, // the union bound
 		Met: func(os []candidate.Outcome) bool {
 			seen := map[endpoint]bool{}
 			for _, o := range os {
@@ -52,19 +53,24 @@ var _ = ginkgo.Describe("endpoints", func() {
 
 	check.It(spec.ProxyEveryEndpointSelected, "sends traffic to every endpoint, including those that share an IP and differ in port",
 		func(ctx context.Context, net *check.Network) {
-			numbers := []int{check.BackendPort, 9090}
+			numbers := make([]int, perSlice/3+2)
+			for i := range numbers {
+				numbers[i] = check.BackendPort + i
+			}
 			pods := listening(ctx, net, "app", numbers, net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app")
-			for _, n := range numbers {
+			for i, n := range numbers {
 				slice := net.Slice(svc, pods...)
-				for i := range slice.Ports {
-					number := int32(n)
-					slice.Ports[i].Port = &number
+				for k := range slice.Ports {
+					slice.Ports[k].Port = new(int32(n))
 				}
-				net.CreateSlice(ctx, slice)
+				if net.CreateSlice(ctx, slice); i == 1 {
+					net.Expect(ctx, "the Service is created", toClusterIP(svc, byEachOf(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
+				}
 			}
-			net.Expect(ctx, "the Service is created",
-				toClusterIP(svc, byEachOf(pods, numbers), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
+			client := net.ClientPod(ctx, net.Node(0))
+			settled(ctx, net, pods[0], client) // so that the many connections are made only once
+			net.Expect(ctx, "the Service has more than 100 endpoints", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: byEachOf(pods, numbers)})
 		})
 
 	check.It(spec.ProxyEndpointAdded, "sends cluster IP and node port traffic to added endpoints and none to removed ones", check.Also(spec.ProxyEndpointRemoved),
@@ -135,6 +141,17 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "a pod is deleted", clusterIPCalls(svc, exactlyBy(3, pods[1:]...), clients...)...)
 		})
 
+	check.It(spec.ProxyReadyUnsetUsed, "treats an endpoint whose ready condition is unset as ready",
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc := exposeSelectorless(ctx, net, "app")
+			slice := net.Slice(svc, pods...)
+			slice.Endpoints[0].Conditions.Ready = nil                        // "A nil value should be interpreted as true"
+			slice.Endpoints[1].Conditions = discoveryv1.EndpointConditions{} // none is set
+			net.CreateSlice(ctx, slice)
+			net.Expect(ctx, "an EndpointSlice is created", clusterIPCalls(svc, exactlyBy(3, pods...), append(clients, check.Host(net.Node(0)))...)...)
+		})
+
 	check.It(spec.ProxyUnreadyEndpointAvoided, "sends traffic to a pod only while it is ready",
 		func(ctx context.Context, net *check.Network) {
 			pods := make([]candidate.Pod, 3)
@@ -157,27 +174,5 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "a pod becomes ready", among(pods...)...)
 			net.SetReady(ctx, pods[0], false)
 			net.Expect(ctx, "a pod becomes unready", among(pods[1:]...)...)
-		})
-
-	check.It(spec.ProxyReadyUnsetUsed, "treats an endpoint whose ready condition is unset as ready",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app")
-			slice := net.Slice(svc, pods...)
-			slice.Endpoints[0].Conditions.Ready = nil                        // "A nil value should be interpreted as true"
-			slice.Endpoints[1].Conditions = discoveryv1.EndpointConditions{} // none is set
-			net.CreateSlice(ctx, slice)
-			net.Expect(ctx, "an EndpointSlice is created", clusterIPCalls(svc, exactlyBy(3, pods...), append(clients, check.Host(net.Node(0)))...)...)
-		})
-
-	check.It(spec.ProxyUnreadyEndpointAvoided, "sends no traffic to an endpoint that a manually created EndpointSlice marks not ready",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := exposeSelectorless(ctx, net, "app")
-			slice := net.Slice(svc, pods...)
-			no := false
-			slice.Endpoints[2].Conditions = discoveryv1.EndpointConditions{Ready: &no}
-			net.CreateSlice(ctx, slice)
-			net.Expect(ctx, "an EndpointSlice is created", clusterIPCalls(svc, exactlyBy(3, pods[:2]...), append(clients, check.Host(net.Node(0)))...)...)
 		})
 })

@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 	check.It(spec.ProxyTopologyHintsUsed, "generated: honors endpoint conditions with each kind of hint", check.Timeout(generatedTimeout), check.Versions(">=1.31"),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
-			scenarios, total := coverage.ConditionsWithHints(func(needs []spec.ID) bool { return st.supports(needs...) })
+			scenarios, total := coverage.ConditionsWithHints(st.supportsAll)
 			life := st.lifecycle()
 			for i := range scenarios {
 				scenarios[i] = life.Extend(scenarios[i], i, coverage.Delete)
@@ -88,6 +88,26 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			st.runClasses(ctx, c.classes, func(s scenario.Scenario, i int) scenario.Scenario { return life.Extend(s, i, c.epilogue...) })
 		})
 	}
+
+	for _, c := range coverage.Examples {
+		check.It(c.Requirement, c.Title, check.Timeout(generatedTimeout), check.Needs(c.Needs...), func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			scenarios, err := coverage.Written(st.supportsAll, c.Rows...)
+			check.Must(err)
+			st.runScenarios(ctx, scenarios, len(c.Rows), len(c.Rows)-len(scenarios), "")
+		})
+	}
+
+	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", check.Timeout(generatedTimeout), func(ctx context.Context, net *check.Network) {
+		st := newStage(net)
+		scenarios := st.lifecycle().Surveyed(st.supportsAll, true)
+		st.runScenarios(ctx, scenarios, len(scenarios), 0, "")
+	})
+
+	check.It(spec.ProxyDNSHeadless, "generated: resolves the Services of public charts that have no cluster IP", check.Claiming(spec.FeatureHeadlessService), func(ctx context.Context, net *check.Network) {
+		st := newStage(net)
+		st.resolve(ctx, "", st.lifecycle().Surveyed(st.supportsAll, false)...)
+	})
 
 	check.It(spec.ProxyServiceRecreated, "generated: serves a Service each time that it is deleted and created again at once, until it stays deleted",
 		check.Also(spec.ProxyServiceRemoved), check.Timeout(generatedTimeout),
@@ -156,7 +176,7 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 		if !st.supports(rows[i].Needs()...) {
 			reduced++
 		}
-		if s, ok := rows[i].Scenario(func(needs []spec.ID) bool { return st.supports(needs...) }); ok {
+		if s, ok := rows[i].Scenario(st.supportsAll); ok {
 			if group.Dimension() == nil && st.supports(spec.ProxyAffinityTimeout) {
 				s = coverage.WithTimeout(s, i)
 			}
@@ -218,6 +238,9 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 	if st.held > 0 {
 		return
 	}
+	if !st.net.Has(spec.TwoNodes) && slices.Contains(aboutLocality, updated) {
+		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
+	}
 	check.NeedClaimed(missing...)
 	if !st.net.Has(spec.ThreeNodes) {
 		check.LeaveUnjudged("a cluster with three schedulable nodes", "the scenarios need three nodes")
@@ -231,26 +254,28 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
 }
 
-// resolve takes a scenario through its states, and asks each question that has records in one of them.
-func (st *stage) resolve(ctx context.Context, field string, s scenario.Scenario) {
+// resolve takes scenarios of equal length through their states, and asks each question that has records in one of them.
+func (st *stage) resolve(ctx context.Context, field string, scenarios ...scenario.Scenario) {
 	ginkgo.GinkgoHelper()
-	if slices.ContainsFunc(s.States, func(state scenario.State) bool { return state.Services[0].Selector != "" }) {
-		st.startBackends(ctx, []scenario.Scenario{s})
+	if len(scenarios) == 0 {
+		check.LeaveUnjudged(check.ByImplementation, "the Services need the endpoint controllers")
 	}
-	placement := st.env.Place(0, s)
+	if len(scenarios) > 1 || slices.ContainsFunc(scenarios[0].States, func(state scenario.State) bool { return state.Services[0].Selector != "" }) {
+		st.startBackends(ctx, scenarios)
+	}
+	var placements []*scenario.Placement
+	for slot, s := range scenarios {
+		placements = append(placements, st.env.Place(slot, s))
+	}
 	what := "the Service is created"
-	for i := range s.States {
-		st.apply(ctx, placement, i, true)
+	for i := range scenarios[0].States {
 		var lookups []check.Lookup
-		for _, q := range s.States[i].Questions {
-			answered := func(state scenario.State) bool {
-				records, known := oracle.Resolve(&state, q)
-				return known && records != oracle.Records{}
-			}
-			records, known := oracle.Resolve(&s.States[i], q)
-			// Asking before the first record exists would only fill a negative cache.
-			if question, ok := placement.Question(q); ok && known && slices.ContainsFunc(s.States[:i+1], answered) {
-				lookups = append(lookups, check.Lookup{Question: question, Want: recordsWant(placement, question.Type, records)})
+		for k, placement := range placements {
+			st.apply(ctx, placement, i, true)
+			for q, records := range oracle.Answers(scenarios[k].States[:i+1]) {
+				if question, ok := placement.Question(q); ok {
+					lookups = append(lookups, check.Lookup{Question: question, Want: recordsWant(placement, question.Type, records)})
+				}
 			}
 		}
 		if len(lookups) > 0 {
@@ -276,7 +301,7 @@ func recordsWant(p *scenario.Placement, t candidate.RecordType, r oracle.Records
 	case r.ClusterIP:
 		return check.ResolvesTo(p.ClusterIP(0, family))
 	}
-	for b := range scenario.Backends {
+	for b := range scenario.AllPods {
 		if r.Backends.Has(b) {
 			addresses = append(addresses, check.AddressOf(p.Backend(0, b).Addresses, family))
 		}

@@ -88,7 +88,9 @@ func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 && !m.States[1].Epilogue }) {
 		batch = append(batch, st.member(coverage.Plain(true), true))
 	}
-	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation { return st.await(ctx, what, trials) })
+	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation {
+		return st.expire(ctx, trials, st.await(ctx, what, trials))
+	})
 	for _, m := range batch {
 		findings = append(findings, m.findings...)
 	}
@@ -187,12 +189,17 @@ type trial struct {
 	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
 	// requirements are those that violation can return.
 	requirements []spec.ID
+	// expires says that the client's session must expire too.
+	expires bool
 	check.Case
 }
 
 // broken returns the requirement that the outcomes of a failed trial break.
 func (t *trial) broken(outcomes []candidate.Outcome) spec.ID {
-	return cmp.Or(t.violation(outcomes, false), t.violation(outcomes, true))
+	if id := cmp.Or(t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || !t.expires {
+		return id
+	}
+	return spec.ProxyAffinityTimeout
 }
 
 func (t *trial) knownToBreak(id spec.ID) bool { return !t.control && knownDeviation(t.probe, id) }
@@ -224,7 +231,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 				}
 				continue
 			}
-			t := trial{member: m, probe: p, violation: st.judge(&out, &probe, st.env.Family(p.Family), previous), requirements: out.Requirements()}
+			t := trial{member: m, probe: p, violation: st.judge(&out, &probe, st.env.Family(p.Family), previous), requirements: out.Requirements(), expires: out.Expires}
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
 			want.Text, want.Shots = st.describe(&out, previous)
@@ -272,7 +279,7 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
 		t.previous[t.probe] = st.backendOf(&o.Outcomes[0])
-		if counts && t.SourcePort != 0 {
+		if counts && t.SourcePort != 0 && t.previous[t.probe] < scenario.Backends {
 			st.others.revisit(ctx, t, &o.Outcomes[0], st.env.Backends[t.previous[t.probe]])
 		}
 	}
@@ -289,7 +296,8 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 
 // backendOf returns the number of the backend that answered, or -1.
 func (st *stage) backendOf(o *candidate.Outcome) int {
-	return slices.IndexFunc(st.env.Backends, func(p candidate.Pod) bool { return o.Result == candidate.Answered && p.PodName == o.Pod })
+	backend, _ := st.env.Answerer(o)
+	return backend
 }
 
 func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily, previous int) func([]candidate.Outcome, bool) spec.ID {
@@ -305,7 +313,8 @@ func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev
 		answers := make([]oracle.Answer, len(outcomes))
 		for i := range outcomes {
 			o := &outcomes[i]
-			answers[i] = oracle.Answer{Backend: st.backendOf(o), Port: int32(o.PodPort), SourceKept: out.KeepsSource && kept(o)}
+			answers[i].Backend, answers[i].Port = st.env.Answerer(o)
+			answers[i].SourceKept = out.KeepsSource && kept(o)
 			if o.HTTP != nil {
 				answers[i].Status = o.HTTP.Code
 			}
@@ -337,7 +346,11 @@ func (st *stage) describe(out *oracle.Outcome, previous int) (text string, reque
 	case out.Each:
 		text, requests = "answered by each of ", check.AnsweredByEach(pods...).Shots
 	}
-	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), out.Port)
+	port := out.Port
+	if out.Backends>>scenario.Backends != 0 {
+		port = st.env.HostPort
+	}
+	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), port)
 	if out.KeepsSource {
 		text += ", seen from the client's address"
 	}

@@ -185,16 +185,3 @@ func (st *stage) watch(ctx context.Context) {
 		st.others.watchPods(ctx, "a connection to another port of a node", from, port, program)
 	}
 }
-
-var _ = ginkgo.Describe("the DNS names above a Service's", func() {
-	check.It(spec.ProxyDNSParentsEmpty, "returns no address for the name of a namespace that has Services",
-		func(ctx context.Context, net *check.Network) {
-			svc := exposeSelectorless(ctx, net, "app")
-			net.ExpectRecords(ctx, "the Service is created", named(net, svc))
-			var above []check.Lookup
-			for _, t := range []candidate.RecordType{candidate.A, candidate.AAAA} {
-				above = append(above, check.Ask(t, svc.Namespace+".svc", check.NoRecords()), check.Ask(t, "svc", check.NoRecords()))
-			}
-			net.ExpectRecords(ctx, "the Service exists", above...)
-		})
-})

@@ -56,7 +56,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			continue
 		}
 		tried = append(tried, f.requirement)
-		if each > 0 && !known {
+		if each > 0 && !known && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
 		if f.passesAlone && len(diagnosed) > 0 { // which is more likely to be the cause

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -55,7 +56,7 @@ func newStage(net *check.Network) *stage {
 	return st
 }
 
-// aboutLocality are the requirements whose outcomes the oracle derives from three distinct nodes.
+// aboutLocality are the requirements whose outcomes the oracle derives from at least two nodes.
 var aboutLocality = []spec.ID{
 	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops,
 	spec.ProxyTerminatingLocalUsed, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyEndpointWithoutNodeRemote,
@@ -64,6 +65,12 @@ var aboutLocality = []spec.ID{
 // supports reports whether scenarios can rely on the requirements.
 func (st *stage) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
+		if id == coverage.HostBackends {
+			if !st.net.Has(spec.TwoNodes) {
+				return false
+			}
+			continue
+		}
 		if _, known := st.supported[id]; !known {
 			ok := st.net.CanTest(id) || st.env.AwaitIngress != nil && st.net.CanRelyOn(id)
 			switch spec.Default().Get(id).Feature {
@@ -76,7 +83,7 @@ func (st *stage) supports(ids ...spec.ID) bool {
 			case spec.FeatureTrafficDistribution:
 				ok = ok && !st.withoutZones
 			}
-			st.supported[id] = ok && (st.net.Has(spec.ThreeNodes) || !slices.Contains(aboutLocality, id))
+			st.supported[id] = ok && (st.net.Has(spec.TwoNodes) || !slices.Contains(aboutLocality, id))
 		}
 		if !st.supported[id] {
 			return false
@@ -84,6 +91,8 @@ func (st *stage) supports(ids ...spec.ID) bool {
 	}
 	return true
 }
+
+func (st *stage) supportsAll(ids []spec.ID) bool { return st.supports(ids...) }
 
 // hasClient reports whether the environment has an external client.
 func (st *stage) hasClient(from scenario.From) bool {
@@ -107,7 +116,7 @@ func (st *stage) lifecycle() *coverage.Lifecycle {
 }
 
 func (st *stage) describeCluster() {
-	st.cluster = oracle.Cluster{NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
+	st.cluster = oracle.Cluster{TwoNodes: !st.net.Has(spec.ThreeNodes), NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
 	for i, node := range st.env.Nodes {
 		st.cluster.Zones[i] = node.Zone
 	}
@@ -180,36 +189,10 @@ func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 // startBackends starts those that the scenarios use. They come from the shared pool unless they need a second port.
 func (st *stage) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
-	count, secondPort := scenario.Nodes, false
-	for _, s := range scenarios {
-		for _, state := range s.States {
-			for _, v := range state.Services {
-				if v.PublishNotReady {
-					count = scenario.UnreadyBackend + 1
-				} else if v.Selector != "" {
-					count = max(count, scenario.UnreadyBackend)
-				}
-				secondPort = secondPort || slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Target != 0 })
-			}
-			for _, l := range state.Slices {
-				for _, e := range l.Endpoints {
-					count = max(count, e.Pod+1)
-				}
-				secondPort = secondPort || slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number != scenario.BackendPort })
-			}
-		}
-	}
-	var ports []candidate.PodPort
-	if secondPort {
-		for _, number := range []int{scenario.BackendPort, scenario.SecondBackendPort} {
-			ports = append(ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: number}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: number})
-		}
-	}
-	pods := make([]candidate.Pod, count)
-	check.Concurrently(count, func(i int) {
-		pods[i] = st.net.Start(ctx, candidate.Pod{Node: st.env.Nodes[i%scenario.Nodes].Name, Labels: scenario.Labels(i), Ports: ports, Unready: i == scenario.UnreadyBackend})
-	})
-	if slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.Name == "" }) { // the goroutine has failed the check
+	wanted, pods := st.env.BackendsOf(scenarios, st.net.HostPort), make([]candidate.Pod, scenario.AllPods)
+	numbers := slices.Sorted(maps.Keys(wanted))
+	check.Concurrently(len(numbers), func(i int) { pods[numbers[i]] = st.net.Start(ctx, wanted[numbers[i]]) })
+	if slices.ContainsFunc(numbers, func(i int) bool { return pods[i].Name == "" }) { // the goroutine has failed the check
 		check.Abort("a backend did not start")
 	}
 	st.env.Backends = pods

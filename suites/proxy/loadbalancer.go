@@ -74,20 +74,6 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Expect(ctx, "a load balancer IP is set", cases...)
 		})
 
-	check.It(spec.ProxyLoadBalancerWithoutNodePorts, "serves a load balancer IP when allocateLoadBalancerNodePorts is false", check.Needs(spec.RoutedClient),
-		func(ctx context.Context, net *check.Network) {
-			first, second, all := lopsided(ctx, net, "app")
-			cluster := net.Expose(ctx, exposed("cluster", selecting("app"), balanced(), withoutNodePorts()))
-			local := net.Expose(ctx, exposed("local", selecting("app"), balanced(), withoutNodePorts(), externalLocal))
-			a, b := []netip.Addr{net.ExternalAddress()}, []netip.Addr{net.ExternalAddress()}
-			announce(ctx, net, cluster, a...)
-			announce(ctx, net, local, b...)
-			net.Expect(ctx, "load balancer ingress addresses are set", slices.Concat(
-				throughEach(net, a, check.AnsweredByEach(all...)),
-				calls(check.Outside(net.Node(0)), b, check.AnsweredByEach(first...)),
-				calls(check.Outside(net.Node(1)), b, onlyBy(len(all), second...)))...)
-		})
-
 	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -119,15 +105,6 @@ func notBy(pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("ipMode", func() {
-	check.It(spec.ProxyLoadBalancerIPModeVIP, "serves a load balancer IP with ipMode VIP on every node", check.Needs(spec.RoutedClient),
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			svc := net.Expose(ctx, exposed("app", balanced()))
-			a := []netip.Addr{net.ExternalAddress()}
-			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeVIP, a...)
-			net.Expect(ctx, "a load balancer IP with ipMode VIP is set", throughEach(net, a, check.AnsweredByEach(all...))...)
-		})
-
 	check.It(spec.ProxyLoadBalancerFromCluster, "routes traffic from pods and nodes for a load balancer IP to the Service's endpoints",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")

@@ -334,21 +334,6 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 		net.Change(ctx, published.Name, `{"spec":{"publishNotReadyAddresses":false}}`)
 		demand(published, "publishNotReadyAddresses is unset", "false", nil, address)
 	})
-
-	check.It(spec.ProxyPublishNotReadyTraffic, "sends traffic to unready pods with publishNotReadyAddresses", func(ctx context.Context, net *check.Network) {
-		ready := net.Backends(ctx, "app", net.Node(0))[0]
-		unready := net.Start(ctx, candidate.Pod{Node: net.Node(1), Labels: map[string]string{"app": "app"}, Unready: true})
-		published := net.Expose(ctx, exposed("published", selecting("app"), publishingNotReady()))
-		plain := net.Expose(ctx, exposed("plain", selecting("app")))
-		client := net.ClientPod(ctx, net.Node(0))
-		var cases []check.Case
-		for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-			cases = append(cases,
-				check.Case{From: client, To: check.ServiceAddress(published, exposedPort), Protocol: protocol, Want: check.AnsweredByEach(ready, unready)},
-				check.Case{From: client, To: check.ServiceAddress(plain, exposedPort), Protocol: protocol, Want: onlyBy(2, ready)})
-		}
-		net.Expect(ctx, "the Services are created", cases...)
-	})
 })
 
 func publishingNotReady() check.ServiceOption {

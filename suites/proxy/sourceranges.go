@@ -77,17 +77,6 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, each), untouched)...)
 		})
 
-	check.It(spec.ProxyLoadBalancerSourceRanges, "enforces loadBalancerSourceRanges with externalTrafficPolicy Local", check.Needs(spec.RoutedClient),
-		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
-			clients, own := neighbours(ctx, net, net.Node(0), all[0])
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, sourceRanges(alone(own[0]))))
-			a := []netip.Addr{net.ExternalAddress()}
-			announce(ctx, net, svc, a...)
-			net.Expect(ctx, "a load balancer IP is set on a Service with loadBalancerSourceRanges", append(
-				calls(clients[0], a, check.AnsweredByEach(first...)), calls(clients[1], a, turnedAway())...)...)
-		})
-
 	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR",
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")

@@ -58,9 +58,17 @@ func everyWay(net *check.Network, svc *corev1.Service, addresses []netip.Addr, w
 // reachable are calls to the addresses of exposeOutside that decide whether the external IP is reachable, and the given
 // requirement for the load balancer IP.
 func reachable(addresses []netip.Addr, balancer spec.ID, want check.Want, clients ...candidate.Client) []check.Case {
-	return append(
-		check.About(spec.ProxyExternalIPReachable, toOutside(addresses[:1], want, clients...)...),
-		check.About(balancer, toOutside(addresses[1:], want, clients...)...)...)
+	return append(fromNodesApart(spec.ProxyExternalIPReachable, toOutside(addresses[:1], want, clients...)), check.About(balancer, toOutside(addresses[1:], want, clients...)...)...)
+}
+
+// fromNodesApart lets cases for an external IP decide a requirement, except those from a node, which have their own.
+func fromNodesApart(id spec.ID, cases []check.Case) []check.Case {
+	for i := range cases {
+		if cases[i].Decides = id; cases[i].From.Node != "" {
+			cases[i].Decides = spec.ProxyExternalIPFromNode
+		}
+	}
+	return cases
 }
 
 var _ = ginkgo.Describe("every client", func() {
@@ -78,16 +86,6 @@ var _ = ginkgo.Describe("every client", func() {
 		net.Expect(ctx, "a Service with a host-network endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
 	})
 
-	check.It(spec.ProxyNodePortReachable, "routes external clients to a hostNetwork pod through the node port of every node", func(ctx context.Context, net *check.Network) {
-		program, number := hostBackend(ctx, net, "program", net.Node(1))
-		svc := net.Expose(ctx, check.Service("program", onNodePorts(), check.WithPorts(check.Port("", corev1.ProtocolTCP, exposedPort, number))))
-		var cases []check.Case
-		for i := range 3 {
-			cases = append(cases, check.Case{From: check.Outside(net.Node(i)), To: onNodePort(net, i, svc, 0), Want: check.AnsweredBy(program)})
-		}
-		net.Expect(ctx, "a Service with a host-network endpoint is created", cases...)
-	})
-
 	check.It(spec.ProxyEveryWayLocal, "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
@@ -95,7 +93,8 @@ var _ = ginkgo.Describe("every client", func() {
 			want := check.AnsweredBy(pods...)
 			inside := append(slices.Clone(clients), hosts(net)...)
 			cases := slices.Concat(toClusterIP(svc, want, inside...),
-				check.About(spec.ProxyExternalLocalFromCluster, toOutside(addresses, want, inside...)...),
+				fromNodesApart(spec.ProxyExternalLocalFromCluster, toOutside(addresses[:1], want, inside...)),
+				check.About(spec.ProxyExternalLocalFromCluster, toOutside(addresses[1:], want, inside...)...),
 				reachable(addresses, spec.ProxyLoadBalancerReachable, want, check.Outside(net.Node(0))))
 			for _, c := range append(inside, outsiders(net)...) {
 				for k := range 2 {

@@ -9,6 +9,9 @@ import (
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
 )
 
 // The limits of an EndpointSlice (API reference of discovery.k8s.io/v1).
@@ -34,15 +37,15 @@ func (endpointSliceStrategy) defaults(_ *Server, obj object) {
 	}
 }
 
-func (endpointSliceStrategy) create(_ *Server, obj object, _ bool) (transaction, error) {
+func (endpointSliceStrategy) create(s *Server, obj object, _ bool) (transaction, error) {
 	slice := obj.(*discoveryv1.EndpointSlice)
 	slice.Generation = 1
 	settleEndpointSlice(slice)
 	errs := validateMetadata(endpointSlices, &slice.ObjectMeta, apivalidation.NameIsDNSSubdomain)
-	return noTransaction{}, refusal(endpointSlices, slice.Name, append(errs, validateEndpointSlice(slice)...))
+	return noTransaction{}, refusal(endpointSlices, slice.Name, sliceValidated.In(s.cluster).Do(append(errs, validateEndpointSlice(slice)...)))
 }
 
-func (endpointSliceStrategy) update(_ *Server, obj, old object, _ string, _ bool) (transaction, error) {
+func (endpointSliceStrategy) update(s *Server, obj, old object, _ string, _ bool) (transaction, error) {
 	slice, was := obj.(*discoveryv1.EndpointSlice), old.(*discoveryv1.EndpointSlice)
 	settleEndpointSlice(slice)
 	if !equality.Semantic.DeepEqual(slice.Endpoints, was.Endpoints) || !equality.Semantic.DeepEqual(slice.Ports, was.Ports) ||
@@ -53,7 +56,7 @@ func (endpointSliceStrategy) update(_ *Server, obj, old object, _ string, _ bool
 	errs = append(errs, validateFinalizers(&slice.ObjectMeta)...)
 	errs = append(errs, validateEndpointSlice(slice)...)
 	errs = append(errs, apivalidation.ValidateImmutableField(slice.AddressType, was.AddressType, field.NewPath("addressType"))...)
-	return noTransaction{}, refusal(endpointSlices, slice.Name, errs)
+	return noTransaction{}, refusal(endpointSlices, slice.Name, sliceValidated.In(s.cluster).Do(errs))
 }
 
 func (endpointSliceStrategy) deleted(*Server, object) {}
@@ -190,3 +193,7 @@ func validateHints(hints *discoveryv1.EndpointHints, path *field.Path) (errs fie
 	}
 	return errs
 }
+
+// sliceValidated returns the validation errors that the server reports.
+var sliceValidated = rulebook.Rule(clusterRules, "slice-validated", func(errs field.ErrorList) field.ErrorList { return errs },
+	spec.APISliceAddressType, spec.APISliceSpecialAddresses, spec.APISliceEndpoints, spec.APISlicePorts)

@@ -19,7 +19,7 @@ type (
 var (
 	requestWrongs = slices.Concat(answerFaults, bodyFaults, parameterFaults, createFaults, changeFaults, dryRunFaults, patchFaults, applyFaults,
 		deleteFaults, listFaults, watchFaults)
-	clusterWrongs = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults)
+	clusterWrongs = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults, relatedFaults)
 )
 
 func (s *Server) loadBooks() {

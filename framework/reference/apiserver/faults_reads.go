@@ -16,6 +16,14 @@ import (
 var listFaults = []requestWrong{
 	{rulebook.Fault("list-everywhere", "Listing one namespace returns Services from all namespaces.",
 		spec.APIListNamespace, spec.APIListLabels), func(b *requestBook) { listNamespace.In(b).Off() }},
+	{rulebook.Fault("cached-list-everywhere", "With resourceVersion=0, listing one namespace returns Services from all namespaces.", spec.APIListNamespace), func(b *requestBook) {
+		listNamespace.In(b).Replace(func(rq *request) string {
+			if rq.r.URL.Query().Get("resourceVersion") == "0" {
+				return ""
+			}
+			return rq.namespace
+		})
+	}},
 	{rulebook.Fault("list-default-only", "Listing all namespaces returns only Services in the default namespace.",
 		spec.APIListNamespace), func(b *requestBook) {
 		listNamespace.In(b).Wrap(func(right func(*request) string) func(*request) string {

@@ -217,7 +217,7 @@ var (
 // resources are all served resources; their index is their place here. Namespaces come first: the store looks
 // there before it takes an object with a namespace.
 var resources = func() []*resource {
-	all := []*resource{namespaces, services, endpoints, pods, nodes, events, endpointSlices, serviceCIDRs, ipAddresses}
+	all := []*resource{namespaces, services, endpoints, pods, nodes, events, endpointSlices, serviceCIDRs, ipAddresses, resourceQuotas}
 	for i, r := range all {
 		r.index = i
 		r.columns, r.cells = tableColumns(r.name)

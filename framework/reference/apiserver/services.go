@@ -26,7 +26,11 @@ func (serviceStrategy) create(s *Server, obj object, dryRun bool) (transaction, 
 	if err := s.refuseAbsent(svc, nil); err != nil {
 		return nil, err
 	}
-	return heldBy(s.rules.Load().Create(svc, dryRun))
+	tx, err := s.rules.Load().Create(svc, dryRun)
+	if err != nil {
+		return nil, err
+	}
+	return s.withinQuota(tx, svc, nil)
 }
 
 func (serviceStrategy) update(s *Server, obj, old object, subresource string, dryRun bool) (transaction, error) {
@@ -37,15 +41,11 @@ func (serviceStrategy) update(s *Server, obj, old object, subresource string, dr
 	if err := s.refuseAbsent(svc, was); err != nil {
 		return nil, err
 	}
-	return heldBy(s.rules.Load().Update(svc, was, dryRun))
-}
-
-// heldBy keeps a nil transaction from becoming an interface that is not nil.
-func heldBy[T transaction](tx T, err error) (transaction, error) {
+	tx, err := s.rules.Load().Update(svc, was, dryRun)
 	if err != nil {
 		return nil, err
 	}
-	return tx, nil
+	return s.withinQuota(tx, svc, was)
 }
 
 func (serviceStrategy) deleted(s *Server, obj object) {

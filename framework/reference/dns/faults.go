@@ -81,6 +81,9 @@ var wrongs = []wrong{
 		spec.ProxyDNSExternalNameNoSubdomains), func(b *book) {
 		nothingBelowAlias.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return aliasOfExternalName.In(z.book).Do(z, q) })
 	}},
+	{rulebook.Fault("dns-unknown-txt-exists", "A TXT query for a Service that does not exist returns NOERROR.", spec.ProxyDNSUnknownName), func(b *book) {
+		unknownService.In(b).Replace(func(_ *Zone, q *query) ([]candidate.Record, bool) { return nil, q.recordType == candidate.TXT })
+	}},
 	{rulebook.Fault("dns-namespace-resolves", "The name of a namespace resolves to the cluster IPs of its Services.", spec.ProxyDNSParentsEmpty), func(b *book) {
 		nothingAtNamespace.In(b).Replace(func(z *Zone, q *query) (all []candidate.Record, exists bool) {
 			for _, q.svc = range z.services {

@@ -97,7 +97,7 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 	}
 	svc := serviceFound.In(z.book).Do(z, labels[n], labels[n+1])
 	if svc == nil {
-		return nil, false
+		return unknownService.In(z.book).Do(z, &query{name: name, recordType: t})
 	}
 	q := &query{name: name, below: labels[:n], recordType: t, svc: svc, endpoints: z.readyEndpoints(svc)}
 	isAlias, isHeadless := svc.Spec.Type == corev1.ServiceTypeExternalName, svc.Spec.ClusterIP == corev1.ClusterIPNone
@@ -131,6 +131,9 @@ var nameCompared = rulebook.Rule(registry, "dns-name-compared", strings.ToLower,
 
 // An alias is a name alone.
 var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalNameNoSubdomains)
+
+// The name of a Service that does not exist does not exist either.
+var unknownService = rulebook.Rule(registry, "dns-unknown-service", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSUnknownName)
 
 // The name of a namespace has no records.
 var nothingAtNamespace = rulebook.Rule(registry, "dns-nothing-at-namespace", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSParentsEmpty)

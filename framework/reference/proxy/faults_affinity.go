@@ -23,6 +23,18 @@ var affinityFaults = []wrong{
 		func(b *book) { affinityAsked.In(b).Off() }},
 	{rulebook.Fault("affinity-of-tcp-only", "Session affinity does not apply to UDP.",
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},
+	{rulebook.Fault("affinity-not-with-named-target", "Session affinity does not apply if targetPort is a name.",
+		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.TargetPort.StrVal != "" })},
+	{rulebook.Fault("affinity-not-with-unready-published", "Session affinity does not apply with publishNotReadyAddresses.",
+		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.service.Spec.PublishNotReadyAddresses })},
+	{rulebook.Fault("affinity-of-udp-never-expires", "Session affinity never expires for UDP.", spec.ProxyAffinityTimeout), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			if e := c.affinity[affinityKeyed.In(c.book).Do(c.dest.port, c.Source.Addr())]; e != nil && c.Protocol == corev1.ProtocolUDP {
+				e.used = c.now
+			}
+			return true
+		})
+	}},
 	{rulebook.Fault("affinity-not-on-node-ports", "Session affinity does not apply to node ports.",
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.kind == NodePort })},
 	{rulebook.Fault("affinity-not-under-local", "Session affinity does not apply with a Local traffic policy.",

@@ -41,7 +41,7 @@ var (
 
 	externalLocal = rulebook.Rule(registry, "proxy-external-policy", func(c *connection) bool {
 		return local(c.serviceSpec(), NodePort)
-	}, spec.ProxyExternalPolicyScope, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyExternalIPShared, spec.ProxyTrafficDistributionLocalFirst)
+	}, spec.ProxyExternalPolicyScope, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalClusterIPType, spec.ProxyPoliciesIndependent, spec.ProxyExternalIPShared, spec.ProxyTrafficDistributionLocalFirst)
 
 	// What comes from inside of the cluster to an address that is meant for the outside always follows Cluster.
 	externalTraffic = rulebook.Rule(registry, "proxy-external-policy-of-outside-traffic", func(c *connection) bool {

@@ -3,6 +3,8 @@
 package coverage
 
 import (
+	"reflect"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -32,13 +34,19 @@ type value struct {
 	set  func(*draft)
 	// needs are requirements that must apply to an implementation for it to get this value.
 	needs []spec.ID
-	when  func(*draft) bool
+	// needsToo adds those that depend on the earlier dimensions.
+	needsToo func(*draft) []spec.ID
+	// fallback names the value for an implementation that cannot get this one. Empty means the default.
+	fallback string
+	when     func(*draft) bool
 	// ignored names the value that a proxy behaves like if it mishandles this one. Empty means the default.
 	ignored string
 	// neutral values must make no difference, so they count as tested by any probe that expects an answer.
 	neutral bool
 	// updatesOnly values take no part in pairs, and createOnly values take no part in updates.
 	updatesOnly, createOnly bool
+	// costly values need more pods or objects, and are not set while another dimension is updated.
+	costly bool
 }
 
 func needs(ids ...spec.ID) []spec.ID { return ids }
@@ -47,6 +55,25 @@ func loadBalancer(d *draft) bool { return d.IsLoadBalancer() }
 func manual(d *draft) bool       { return d.Selector == "" }
 func selected(d *draft) bool     { return d.Selector != "" }
 func unready(d *draft) bool      { return d.first.Ready != nil && !*d.first.Ready }
+
+// mirrorable reports whether an Endpoints object can express the endpoints.
+func mirrorable(d *draft) bool { return d.hint == nil && reflect.DeepEqual(d.first, readyEndpoint()) }
+
+// HostBackends stands among the needs of a value for backends in the host network of two nodes.
+const HostBackends spec.ID = "host-network backends"
+
+func inHostNetwork(d *draft) {
+	if selected(d) {
+		d.Selector = scenario.HostNetwork
+	}
+	pods := d.pods
+	d.pods = nil
+	for _, pod := range pods {
+		if pod+scenario.Backends < scenario.AllPods {
+			d.pods = append(d.pods, pod+scenario.Backends)
+		}
+	}
+}
 
 func externalIPs(numbers ...int) func(*draft) { return func(d *draft) { d.External = numbers } }
 func pods(numbers ...int) func(*draft)        { return func(d *draft) { d.pods = numbers } }
@@ -88,7 +115,7 @@ func hints(set func(e *scenario.Endpoint, node int)) func(*draft) {
 var Dimensions = [...]Dimension{
 	{Name: "spec.type", Requirement: spec.ProxyAddressWithdrawn, values: []value{
 		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: needs(spec.ProxyNodePortReachable)},
-		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: needs(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable)},
+		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: needs(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable), fallback: "NodePort"},
 	}},
 	{Name: "provisioned", when: loadBalancer, values: []value{
 		{name: "true", set: func(d *draft) { d.Provisioned = true }, updatesOnly: true, createOnly: true},
@@ -123,9 +150,10 @@ var Dimensions = [...]Dimension{
 	}},
 	{Name: "spec.ports.targetPort", Requirement: spec.ProxyTargetPortNumber, when: selected, values: []value{
 		{name: "second", set: eachPort(func(p *scenario.Port) { p.Target = scenario.SecondBackendPort }), updatesOnly: true},
+		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), neutral: true, needs: needs(spec.ProxyTargetPortName)},
 	}},
 	{Name: "spec.ports.nodePort", Requirement: spec.ProxyNodePortReachable, when: func(d *draft) bool { return d.Type != "" }, permanent: true, values: []value{
-		{name: "one", set: func(d *draft) { d.Ports[0].NodePort = 1 }, updatesOnly: true},
+		{name: "one", set: func(d *draft) { d.Ports[0].NodePort = 1 }, neutral: true, costly: true},
 		{name: "another", set: func(d *draft) { d.Ports[0].NodePort = 2 }, updatesOnly: true},
 	}},
 	{Name: "spec.ports.appProtocol", values: []value{
@@ -156,9 +184,13 @@ var Dimensions = [...]Dimension{
 	{Name: "spec.internalTrafficPolicy", Requirement: spec.ProxyInternalLocalNodeEndpoints, values: []value{
 		{name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: needs(spec.ProxyInternalLocalNodeEndpoints)},
 	}},
-	// Kubernetes 1.28 rejects the field on a ClusterIP Service, even one with externalIPs.
-	{Name: "spec.externalTrafficPolicy", Requirement: spec.ProxyExternalLocalNodeEndpoints, when: func(d *draft) bool { return d.Type != "" }, values: []value{
-		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, needs: needs(spec.ProxyExternalLocalNodeEndpoints)},
+	{Name: "spec.externalTrafficPolicy", Requirement: spec.ProxyExternalLocalNodeEndpoints, when: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, values: []value{
+		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, needs: needs(spec.ProxyExternalLocalNodeEndpoints), needsToo: func(d *draft) []spec.ID {
+			if d.Type == "" { // which Kubernetes 1.28 rejects
+				return needs(spec.ProxyExternalLocalClusterIPType)
+			}
+			return nil
+		}},
 	}},
 	{Name: "spec.sessionAffinity", Requirement: spec.ProxyAffinityClientIP, values: []value{
 		{name: "ClientIP", set: func(d *draft) { d.Affinity = true }, needs: needs(spec.ProxyAffinityClientIP)},
@@ -168,7 +200,7 @@ var Dimensions = [...]Dimension{
 		{name: "PreferSameNode", set: func(d *draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode }, needs: needs(spec.ProxyTrafficDistributionSameNode)},
 	}},
 	{Name: "spec.publishNotReadyAddresses", Requirement: spec.ProxyPublishNotReadyTraffic, when: selected, values: []value{
-		{name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: needs(spec.ProxyPublishNotReadyTraffic), updatesOnly: true},
+		{name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: needs(spec.ProxyPublishNotReadyTraffic), costly: true},
 	}},
 	{Name: "metadata.labels.service-proxy-name", Requirement: spec.ProxyServiceProxyName, values: []value{
 		{name: "other", set: func(d *draft) { d.OtherProxy = true }, needs: needs(spec.ProxyServiceProxyName)},
@@ -182,6 +214,9 @@ var Dimensions = [...]Dimension{
 		{name: "other-nodes", set: pods(1, 2)},
 		{name: "none", set: pods()},
 		{name: "all", set: pods(0, 1, 2, 3), updatesOnly: true},
+	}},
+	{Name: "backends", values: []value{
+		{name: "host-network", set: inHostNetwork, neutral: true, costly: true, needs: needs(HostBackends)},
 	}},
 	{Name: "endpoints.conditions.ready", Requirement: spec.ProxyUnreadyEndpointAvoided, when: manual, values: []value{
 		{name: "false", set: func(d *draft) { d.first.Ready = new(false) }},
@@ -224,13 +259,15 @@ var Dimensions = [...]Dimension{
 
 	{Name: "slices", when: manual, values: []value{
 		{name: "one-per-endpoint", set: func(d *draft) { d.split = true }, neutral: true},
+		{name: "like-the-controller", set: func(d *draft) { d.likeController = true }, neutral: true, costly: true},
+		{name: "mirrored", set: func(d *draft) { d.Mirrored = true }, neutral: true, costly: true, when: mirrorable, needs: needs(spec.ProxySelectorlessEndpointsMirrored)},
 	}},
 	// The neighbor has a similar name and the same external addresses, but other ports and another backend.
 	{Name: "neighbor", values: []value{
 		{name: "true", set: func(d *draft) { d.neighbor = true }, neutral: true},
 	}},
 	{Name: "order", values: []value{
-		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, neutral: true, createOnly: true, when: manual},
+		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, neutral: true, createOnly: true, when: func(d *draft) bool { return manual(d) && !d.Mirrored }},
 		{name: "by-update", set: func(d *draft) { d.order = byUpdate }, neutral: true, createOnly: true},
 	}},
 }

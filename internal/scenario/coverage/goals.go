@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/scenario"
 	"github.com/service-conformance/conformance/internal/scenario/oracle"
 )
@@ -142,6 +143,10 @@ func combinations(r *Row, strength int) (options []option) {
 				features = append(features, effective[i])
 			}
 		}
+		if onlyRecommended(&out) {
+			options = append(options, option{p, []goal{{stops, probeFeatures(&d.Service, p)[0]}}})
+			continue
+		}
 		matters := len(features)
 		features = append(features, probeFeatures(&d.Service, p)...)
 		answered := out.Backends != 0 || out.Health != 0
@@ -164,6 +169,12 @@ func combinations(r *Row, strength int) (options []option) {
 		options = append(options, o)
 	}
 	return options
+}
+
+// onlyRecommended reports whether source ranges turn away a client inside the cluster. That is a SHOULD, so it cannot stand in for
+// a probe from outside.
+func onlyRecommended(out *oracle.Outcome) bool {
+	return out.Backends == 0 && out.Health == 0 && slices.Contains(out.Requirements(), spec.ProxyLoadBalancerSourceRangesInCluster)
 }
 
 func sorted(a, b, c uint8) goal {
@@ -203,6 +214,8 @@ func updates(r *Row, dimension int) (options []option) {
 			continue
 		case p.Flow:
 			kind = flowMoves
+		case onlyRecommended(&out):
+			kind = stops
 		default:
 			for _, effect := range effects {
 				o.goals = append(o.goals, goal{effect, feature(dimension, r.before[dimension]), feature(dimension, r.values[dimension])})

@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/scenario"
 	"github.com/service-conformance/conformance/internal/scenario/oracle"
 )
@@ -47,7 +48,9 @@ type Lifecycle struct {
 // Epilogue returns the steps that follow the row with an index in a group. The rows of a batch share each wait, so it
 // is the longest epilogue that takes time. Updates divide the steps among the rows of their first batch.
 func (g *Group) Epilogue(index int, r *Row) []Step {
-	switch {
+	switch d, _ := r.values.draft(nil); {
+	case d.Mirrored: // the controller deletes the Endpoints of a deleted Service at any time, even those that were written again
+		return []Step{Delete}
 	case g.Kind == Pairs:
 		return []Step{Delete, Recreate, MoveFlows, HandOver}
 	case g.Kind == Provisioned && index == 0:
@@ -308,4 +311,38 @@ func WithTimeout(s scenario.Scenario, variant int) scenario.Scenario {
 		}
 	}
 	return s
+}
+
+// Expiring returns the pairs that have session affinity, with the shortest timeout. They keep the probes that can show it to
+// expire, and get one for each port on each kind of address.
+func (l *Lifecycle) Expiring(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, err error) {
+	for _, g := range Plan() {
+		if g.Kind != Pairs {
+			continue
+		}
+		rows, err := g.Rows()
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rows {
+			if s, ok := r.Scenario(supported); ok && last(s).Service(0).Affinity && l.expire(last(s)) {
+				scenarios = append(scenarios, scenario.Scenario{States: []scenario.State{*last(s)}})
+			}
+		}
+	}
+	return scenarios, nil
+}
+
+func (l *Lifecycle) expire(state *scenario.State) bool {
+	state.Service(0).AffinityTimeout = scenario.ShortTimeout
+	planned, candidates, seen := len(state.Probes), append(state.Probes, probesOf(state, false)...), map[scenario.Probe]bool{}
+	state.Probes = nil
+	for i, p := range candidates {
+		kind := scenario.Probe{To: p.To, Port: p.Port}
+		if out, ok := l.Cluster.Against(state, state, p); ok && out.Expires && l.CanSend(p, &out) && (i < planned || !seen[kind]) {
+			p.Brief, seen[kind] = true, true
+			addProbes(state, p)
+		}
+	}
+	return len(state.Probes) > 0
 }

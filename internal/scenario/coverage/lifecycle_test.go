@@ -56,6 +56,8 @@ func TestEveryValueOfThePairsIsDeletedAndRecreated(t *testing.T) {
 	}
 	// With these nothing answers, or a SHOULD takes the blame.
 	exempt := []string{"metadata.labels.service-proxy-name=other", "endpoints.addresses=none"}
+	slicesDimension := dimensionIndex("slices") // see Epilogue for why this value is only deleted
+	tested[spec.ProxyServiceRecreated][feature(slicesDimension, Dimensions[slicesDimension].index("mirrored"))] = true
 	for id, features := range tested {
 		for dimension, d := range Dimensions {
 			for i := range d.values {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/scenario"
 )
 
 func rowsOf(t *testing.T, g *Group) []Row {
@@ -61,6 +62,7 @@ func TestNoOtherSampleHasAnUncoveredPair(t *testing.T) {
 // withoutEffect are the updates that no client can notice, whatever the other values are.
 var withoutEffect = []string{
 	"spec.type=NodePort -> spec.type=LoadBalancer", // until the status is set
+	"defaults -> spec.ports.targetPort=name", "spec.ports.targetPort=name -> defaults",
 	"defaults -> status.loadBalancer.ingress.ipMode=VIP", "status.loadBalancer.ingress.ipMode=VIP -> defaults",
 	"defaults -> spec.loadBalancerSourceRanges=everybody", "spec.loadBalancerSourceRanges=everybody -> defaults",
 	"defaults -> spec.allocateLoadBalancerNodePorts=false", // the Service keeps its node ports
@@ -148,7 +150,7 @@ func TestUnsupportedValuesBecomeDefaults(t *testing.T) {
 	if state := s.States[0]; !ok || state.Services[0].Families != "4" || !state.Services[0].Affinity || len(state.Probes) != 2 || state.Probes[0].Family != 4 {
 		t.Errorf("single-stack: %+v", s)
 	}
-	if s, ok = r.Scenario(without(spec.ProxyExternalIPReachable)); !ok || len(s.States[0].Probes) != 1 {
+	if s, ok = r.Scenario(without(spec.ProxyExternalIPReachable)); !ok || len(s.States[0].Probes) != 2 || s.States[0].Probes[0].To != scenario.ToClusterIP {
 		t.Errorf("without external IPs: %+v", s)
 	}
 	if r, err = parseRow("defaults -> spec.sessionAffinity=ClientIP | pod 0 clusterIP 0 0 4"); err != nil {

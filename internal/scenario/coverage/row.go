@@ -34,8 +34,10 @@ type draft struct {
 	slicePorts []scenario.SlicePort
 	sliceOwner int
 	split      bool
-	neighbor   bool
-	order      order
+	// likeController adds targetRefs, and the EndpointSlice without ports that the controller writes for a Service without Pods.
+	likeController bool
+	neighbor       bool
+	order          order
 }
 
 type order int
@@ -67,6 +69,14 @@ func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
 		}
 		dimension := &Dimensions[i]
 		v := &dimension.values[chosen-1]
+		if v.needsToo != nil {
+			v = new(*v)
+			v.needs = append(v.needsToo(d), v.needs...)
+		}
+		if v.fallback != "" && keep != nil && !keep(v) {
+			a[i] = dimension.index(v.fallback)
+			v = &dimension.values[a[i]-1]
+		}
 		if dimension.when != nil && !dimension.when(d) || v.when != nil && !v.when(d) || keep != nil && !keep(v) {
 			a[i] = 0
 			continue
@@ -116,6 +126,9 @@ func (d *draft) slices(family int) (all []scenario.Slice) {
 	if d.split {
 		return all
 	}
+	if whole.TargetRefs = d.likeController; d.likeController {
+		return []scenario.Slice{whole, {ID: whole.ID - 1, Service: whole.Service, Family: family}}
+	}
 	return []scenario.Slice{whole}
 }
 
@@ -146,7 +159,7 @@ func (r *Row) states(keep func(*value) bool) []scenario.State {
 }
 
 // Scenario builds the row for an implementation. supported says whether it can be given a value that needs certain
-// requirements. The other values become the default, and probes that no longer have a destination are left out.
+// requirements. The other values fall back, and so do probes whose external address is then missing.
 // It returns false if an update no longer has an effect, or no probe is left.
 func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario, bool) {
 	s := scenario.Scenario{States: r.states(func(v *value) bool { return supported(v.needs) })}
@@ -163,6 +176,11 @@ func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario,
 	for _, p := range r.probes {
 		if first.Services[0].Families == "4" && last.Services[0].Families == "4" {
 			p.Family = 4
+		}
+		if !first.Has(p) && !last.Has(p) {
+			if p.To, p.At = scenario.ToClusterIP, 0; p.From.External() {
+				p.From, p.To, p.At = scenario.FromOutside, scenario.ToNodePort, p.Node
+			}
 		}
 		if p.Former {
 			add(last, first, p)
@@ -214,4 +232,18 @@ func Plain(late bool) scenario.Scenario {
 		s.States = append([]scenario.State{{}}, s.States...)
 	}
 	return s
+}
+
+// Written returns the scenarios of rows in the syntax of plan.txt, as far as they are supported.
+func Written(supported func(needs []spec.ID) bool, rows ...string) (scenarios []scenario.Scenario, err error) {
+	for _, line := range rows {
+		r, err := parseRow(line)
+		if err != nil {
+			return nil, err
+		}
+		if s, ok := r.Scenario(supported); ok && supported(r.Needs()) {
+			scenarios = append(scenarios, s)
+		}
+	}
+	return scenarios, nil
 }

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -48,7 +49,7 @@ func Resolve(state *scenario.State, q scenario.Question) (Records, bool) {
 
 // readyBackends returns those of a headless Service, or only the ones with a hostname.
 func readyBackends(state *scenario.State, v *scenario.Service, family int, hostname string) (set Set) {
-	for b := range scenario.Backends {
+	for b := range scenario.AllPods {
 		if hostname == "" && v.Selector.Selects(b) && (b != scenario.UnreadyBackend || v.PublishNotReady) {
 			set |= 1 << b
 		}
@@ -61,4 +62,21 @@ func readyBackends(state *scenario.State, v *scenario.Service, family int, hostn
 		}
 	}
 	return set
+}
+
+// Answers yields the questions of the last state with their records. It leaves out those that had no record in any state,
+// because asking them would only fill a negative cache.
+func Answers(states []scenario.State) iter.Seq2[scenario.Question, Records] {
+	return func(yield func(scenario.Question, Records) bool) {
+		last := &states[len(states)-1]
+		for _, q := range last.Questions {
+			answered := func(state scenario.State) bool {
+				records, known := Resolve(&state, q)
+				return known && records != Records{}
+			}
+			if records, known := Resolve(last, q); known && slices.ContainsFunc(states, answered) && !yield(q, records) {
+				return
+			}
+		}
+	}
 }

@@ -24,6 +24,8 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 	switch {
 	case minimal && hinted && slices.Contains(local, broken):
 		return spec.ProxyTrafficDistributionLocalFirst
+	case minimal && v.Type == "" && v.ExternalLocal && p.To == scenario.ToExternal && slices.Contains(local, broken):
+		return spec.ProxyExternalLocalClusterIPType
 	case minimal && v.AffinityTimeout != 0 && broken == spec.ProxyAffinityClientIP:
 		return spec.ProxyAffinityTimeout
 	case !slices.Contains([]spec.ID{reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected}, broken):
@@ -45,6 +47,8 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		{v.Affinity, spec.ProxyAffinityClientIP},
 		{p.To == scenario.ToHealth && v.Families != "4", spec.ProxyDualStackAddresses},
 		{p.To == scenario.ToHealth, broken},
+		{v.Mirrored, spec.ProxySelectorlessEndpointsMirrored},
+		{port.TargetByName, spec.ProxyTargetPortName},
 		{len(last.Slices) > 1 && len(last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
 		{port.AppProtocol != "", spec.ProxyAppProtocolForwarded},
 		{v.NoBalancerPorts, spec.ProxyLoadBalancerWithoutNodePorts},

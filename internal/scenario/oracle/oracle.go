@@ -22,6 +22,8 @@ import (
 type Cluster struct {
 	// Zones has the zone of each node.
 	Zones [scenario.Nodes]string
+	// TwoNodes says that the nodes 1 and 2 are the same.
+	TwoNodes bool
 	// NodelessEndpoints and UDPFlows are the implementation's declarations, or empty.
 	NodelessEndpoints, UDPFlows string
 }
@@ -53,6 +55,8 @@ type Outcome struct {
 	Behavior
 	// SameBackend means that the backend must be the one that answered this probe in the previous state.
 	SameBackend bool
+	// Expires means that a client who is idle for longer than scenario.ShortTimeout gets a backend at random again.
+	Expires bool
 	// Premise is a requirement that the whole outcome rests on, if there is one. It takes the blame for a violation.
 	Premise spec.ID
 
@@ -63,7 +67,7 @@ type Outcome struct {
 	// needs is a requirement that must apply too, but that no violation names.
 	needs spec.ID
 	// excluded has, for each backend that may not answer, the requirement that rules it out.
-	excluded [scenario.Backends]spec.ID
+	excluded [scenario.AllPods]spec.ID
 }
 
 // Expect returns the outcome of a probe in the state with an index, or false if it is unspecified.

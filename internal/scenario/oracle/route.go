@@ -18,7 +18,7 @@ type route struct {
 	service *scenario.Service
 	probe   scenario.Probe
 	// endpoints has an entry for each backend in Outcome.Backends.
-	endpoints [scenario.Backends]scenario.Endpoint
+	endpoints [scenario.AllPods]scenario.Endpoint
 }
 
 var reachable = map[scenario.To]spec.ID{
@@ -88,7 +88,7 @@ func (r *route) collect(state *scenario.State, port scenario.Port) bool {
 		i := slices.IndexFunc(slice.Ports, func(p scenario.SlicePort) bool {
 			return p.Name == nil && port.Name == "" || p.Name != nil && *p.Name == port.Name
 		})
-		if i < 0 && r.probe.To == scenario.ToHealth {
+		if i < 0 && r.probe.To == scenario.ToHealth && len(slice.Endpoints) > 0 {
 			return false
 		}
 		for _, e := range slice.Endpoints {
@@ -114,7 +114,7 @@ func (r *route) collectSelected(port scenario.Port) {
 	v := r.service
 	r.excludeAll(spec.ProxySelectorAllLabels)
 	r.Port = cmp.Or(port.Target, scenario.BackendPort)
-	for b := range scenario.Backends {
+	for b := range scenario.AllPods {
 		if !v.Selector.Selects(b) {
 			continue
 		}
@@ -166,7 +166,7 @@ func (r *route) keepLocal() bool {
 	if r.probe.To != scenario.ToClusterIP {
 		others, drops = spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops
 		// Without source NAT, a backend that is really on another node has no route back through this one.
-		if local&r.where(func(e *scenario.Endpoint) bool { return e.Pod%scenario.Nodes != r.probe.Node }) != 0 {
+		if local&r.where(func(e *scenario.Endpoint) bool { return !r.onClientNode(e.Pod) }) != 0 {
 			return false
 		}
 	}
@@ -177,12 +177,17 @@ func (r *route) keepLocal() bool {
 	return true
 }
 
+func (r *route) onClientNode(backend int) bool {
+	node := backend % scenario.Nodes
+	return node == r.probe.Node || r.TwoNodes && node > 0 && r.probe.Node > 0
+}
+
 func (r *route) isLocal(e *scenario.Endpoint) bool {
 	switch e.Node {
 	case scenario.OwnNode:
-		return e.Pod%scenario.Nodes == r.probe.Node
+		return r.onClientNode(e.Pod)
 	case scenario.OtherNode:
-		return (e.Pod+1)%scenario.Nodes == r.probe.Node
+		return r.onClientNode(e.Pod + 1)
 	}
 	return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
 }
@@ -293,8 +298,12 @@ func (r *route) finish(local bool) {
 	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP
 	}
+	if r.Affinity && r.service.AffinityTimeout == scenario.ShortTimeout {
+		r.Affinity, r.Expires = false, r.Each && r.preferred.Len() != 1
+	}
 	r.Each = r.Each && several && !r.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
 	switch {
+	case !p.From.External() && r.Backends>>scenario.Backends != 0: // the pod network may masquerade traffic to a node
 	case p.From == scenario.FromPod && p.To == scenario.ToClusterIP:
 		r.KeepsSource, r.source = true, spec.ProxyClientAddressKept
 	case local && p.From.External():

@@ -1,0 +1,59 @@
+package proxy
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/rulebook"
+)
+
+// shapeFaults affect only Services or EndpointSlices of a certain form.
+var shapeFaults = []wrong{
+	{rulebook.Fault("first-16-endpoints", "Only the first 16 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(16)},
+	{rulebook.Fault("first-100-endpoints", "Only the first 100 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(100)},
+	{rulebook.Fault("local-ignored-on-cluster-ip-type", "externalTrafficPolicy Local is ignored for a Service of type ClusterIP.", spec.ProxyExternalLocalClusterIPType),
+		localIgnored(func(c *connection) bool { return c.serviceSpec().Type == corev1.ServiceTypeClusterIP })},
+	{rulebook.Fault("local-ignored-with-named-udp-target", "externalTrafficPolicy Local is ignored if targetPort is a name and the protocol is UDP.", spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops),
+		localIgnored(func(c *connection) bool {
+			return c.dest.port.port.TargetPort.StrVal != "" && c.Protocol == corev1.ProtocolUDP
+		})},
+	{rulebook.Fault("placeholder-slice-clears", "An EndpointSlice without ports and endpoints hides the Service's other EndpointSlices.", spec.ProxyEndpointSlicesJoined),
+		unservedWith(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool { return len(s.Ports)+len(s.Endpoints) == 0 })},
+	{rulebook.Fault("mirrored-slices-not-for-node-ports", "Mirrored EndpointSlices are not used for a port that has a node port.", spec.ProxySelectorlessEndpointsMirrored),
+		unservedWith(func(sp *servicePort, s *discoveryv1.EndpointSlice) bool {
+			return sp.port.NodePort != 0 && strings.Contains(s.Labels[discoveryv1.LabelManagedBy], "mirroring")
+		})},
+}
+
+func firstEndpoints(n int) func(*book) {
+	type choosing = func(*connection, []*Endpoint) ([]*Endpoint, Answer)
+	return func(b *book) {
+		clusterPolicy.In(b).Wrap(func(right choosing) choosing {
+			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
+		})
+	}
+}
+
+func localIgnored(where func(*connection) bool) func(*book) {
+	return func(b *book) {
+		externalLocal.In(b).Replace(func(c *connection) bool { return local(c.serviceSpec(), NodePort) && !where(c) })
+	}
+}
+
+// unservedWith leaves a port without endpoints if one of its EndpointSlices matches.
+func unservedWith(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
+	type joining = func(*Objects, *servicePort, []*discoveryv1.EndpointSlice)
+	return func(b *book) {
+		joined.In(b).Wrap(func(right joining) joining {
+			return func(o *Objects, sp *servicePort, all []*discoveryv1.EndpointSlice) {
+				if !slices.ContainsFunc(all, func(s *discoveryv1.EndpointSlice) bool { return match(sp, s) }) {
+					right(o, sp, all)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,125 @@
+package apischema
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+
+	. "github.com/onsi/gomega"
+)
+
+// sliceCase is the content of an EndpointSlice, as JSON members, and whether it is valid.
+type sliceCase struct {
+	valid   bool
+	content string
+}
+
+func sliceWithAddress(valid bool, addressType, address string) sliceCase {
+	return sliceCase{valid, fmt.Sprintf(`"addressType":%q,"endpoints":[{"addresses":[%q]}]`, addressType, address)}
+}
+
+func sliceWithEndpoints(valid bool, endpoints string) sliceCase {
+	return sliceCase{valid, `"addressType":"IPv4","endpoints":[` + endpoints + `]`}
+}
+
+func sliceWithPorts(valid bool, ports string) sliceCase {
+	return sliceCase{valid, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
+}
+
+// numbered returns a list of n entries. The format gets two numbers that fit into an IPv4 address.
+func numbered(n int, format string) string {
+	entries := make([]string, n)
+	for i := range entries {
+		entries[i] = fmt.Sprintf(format, i/250, i%250+1)
+	}
+	return strings.Join(entries, ",")
+}
+
+// sendSlice writes an EndpointSlice that belongs to no Service, so that no proxy uses it.
+func sendSlice(ctx context.Context, cp *check.ControlPlane, method, name, content string) check.Response {
+	ginkgo.GinkgoHelper()
+	path := "/apis/discovery.k8s.io/v1/namespaces/" + cp.Namespace() + "/endpointslices"
+	if method == http.MethodPut {
+		path += "/" + name
+	}
+	body := fmt.Appendf(nil, `{"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","metadata":{"name":%q},%s}`, name, content)
+	a := cp.Do(ctx, method, path, "application/json", body)
+	if a.Code == http.StatusCreated {
+		ginkgo.DeferCleanup(func(ctx context.Context) { // the namespace may serve another check
+			check.Must(candidate.Delete(ctx, cp.Client().DiscoveryV1().EndpointSlices(cp.Namespace()), name, metav1.DeleteOptions{}))
+		})
+	}
+	return a
+}
+
+const oneAddress = `{"addresses":["198.18.0.1"],`
+
+var sliceRules = []struct {
+	requirement spec.ID
+	title       string
+	cases       []sliceCase
+}{
+	{spec.APISliceAddressType, "accepts only EndpointSlice addresses that match a valid addressType", []sliceCase{
+		sliceWithAddress(true, "IPv4", "198.18.0.1"), sliceWithAddress(true, "IPv6", "2001:db8::1"), sliceWithAddress(true, "FQDN", "a.example.com"),
+		sliceWithAddress(false, "", "198.18.0.1"), sliceWithAddress(false, "IP", "198.18.0.1"), sliceWithAddress(false, "IPv4", "2001:db8::1"),
+		sliceWithAddress(false, "IPv6", "198.18.0.1"), sliceWithAddress(false, "IPv4", "a.example.com"), sliceWithAddress(false, "IPv4", "198.18.0.0/24"),
+	}},
+	{spec.APISliceSpecialAddresses, "rejects an EndpointSlice with a loopback or link-local address", []sliceCase{
+		sliceWithAddress(true, "IPv4", "198.18.0.1"), sliceWithAddress(false, "IPv4", "127.0.0.1"), sliceWithAddress(false, "IPv4", "127.8.9.10"),
+		sliceWithAddress(false, "IPv4", "169.254.0.7"), sliceWithAddress(false, "IPv4", "224.0.0.7"), sliceWithAddress(false, "IPv6", "::1"), sliceWithAddress(false, "IPv6", "fe80::7"),
+		sliceWithEndpoints(false, `{"addresses":["198.18.0.1"]},{"addresses":["198.18.0.2","127.0.0.1"]}`),
+	}},
+	{spec.APISliceEndpoints, "enforces the limits on the endpoints, addresses, hints and hostnames of an EndpointSlice", []sliceCase{
+		sliceWithEndpoints(true, numbered(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceWithEndpoints(false, numbered(1001, `{"addresses":["198.18.%d.%d"]}`)),
+		sliceWithEndpoints(true, `{"addresses":[`+numbered(100, `"198.18.%d.%d"`)+`]}`), sliceWithEndpoints(false, `{"addresses":[`+numbered(101, `"198.18.%d.%d"`)+`]}`),
+		sliceWithEndpoints(false, `{"addresses":[]}`), sliceWithEndpoints(true, oneAddress+`"hostname":"0-a"}`),
+		sliceWithEndpoints(false, oneAddress+`"hostname":"A"}`), sliceWithEndpoints(false, oneAddress+`"hostname":"a.b"}`),
+		sliceWithEndpoints(true, oneAddress+`"hints":{"forZones":[`+numbered(8, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceWithEndpoints(false, oneAddress+`"hints":{"forZones":[`+numbered(9, `{"name":"z%d-%d"}`)+`]}}`),
+	}},
+	{spec.APISlicePorts, "validates the names, protocols and appProtocols of an EndpointSlice's ports", []sliceCase{
+		sliceWithPorts(true, ""), sliceWithPorts(true, numbered(100, `{"name":"p%d-%d","port":80}`)), sliceWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
+		sliceWithPorts(true, `{"name":"`+strings.Repeat("a", 63)+`","appProtocol":"example.com/a","port":80}`), sliceWithPorts(false, `{"name":"`+strings.Repeat("a", 64)+`"}`),
+		sliceWithPorts(false, `{"name":"a"},{"name":"a"}`), sliceWithPorts(false, `{"port":80},{"port":81}`), sliceWithPorts(false, `{"name":"A"}`), sliceWithPorts(false, `{"name":"a-"}`),
+		sliceWithPorts(false, `{"protocol":"HTTP"}`), sliceWithPorts(false, `{"appProtocol":"a b"}`),
+	}},
+}
+
+var _ = ginkgo.Describe("an EndpointSlice", func() {
+	for _, rule := range sliceRules {
+		check.It(rule.requirement, rule.title, func(ctx context.Context, cp *check.ControlPlane) {
+			for _, c := range rule.cases {
+				want := check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid)
+				if c.valid {
+					want = check.BeAccepted()
+				}
+				Expect(sendSlice(ctx, cp, http.MethodPost, cp.Name("slice"), c.content)).To(want, "%.200s", c.content)
+			}
+		})
+	}
+
+	check.It(spec.APISliceAddressType, "defaults the ports of an EndpointSlice and rejects an update of its addressType", check.Also(spec.APISlicePorts), func(ctx context.Context, cp *check.ControlPlane) {
+		name := cp.Name("slice")
+		a := sendSlice(ctx, cp, http.MethodPost, name, sliceWithPorts(true, `{"port":80}`).content)
+		check.Deciding(func() {
+			var stored discoveryv1.EndpointSlice
+			Expect(a).To(check.BeAccepted())
+			Expect(json.Unmarshal(a.Body, &stored)).To(Succeed())
+			Expect(stored.Ports).To(Equal([]discoveryv1.EndpointPort{{Name: new(""), Protocol: new(corev1.ProtocolTCP), Port: new(int32(80))}}))
+		}, spec.APISlicePorts)
+		check.Deciding(func() {
+			Expect(sendSlice(ctx, cp, http.MethodPut, name, `"addressType":"IPv6","endpoints":[]`)).To(check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid))
+		}, spec.APISliceAddressType)
+	})
+})

@@ -1,0 +1,138 @@
+package apischema
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// quota is a namespace whose ResourceQuota allows one of a resource.
+type quota struct {
+	cp        *check.ControlPlane
+	namespace string
+}
+
+// newQuota starts with a limit of zero and raises it once that rejects a Service. Until then, usage might not be counted.
+func newQuota(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceName, limited *corev1.Service) quota {
+	ginkgo.GinkgoHelper()
+	q := quota{cp, cp.NewNamespace(ctx)}
+	q.write(ctx, cp.Client().CoreV1().RESTClient().Post(), name, "0")
+	q.expect(ctx, "a Service under a quota of zero", false, q.create(ctx, limited, metav1.DryRunAll))
+	q.write(ctx, cp.Client().CoreV1().RESTClient().Put().Name(quotaName), name, "1")
+	q.expect(ctx, "a Service under a quota of one", true, q.create(ctx, limited, metav1.DryRunAll))
+	return q
+}
+
+const quotaName = "conformance"
+
+// write also sets the status, which admission control reads, because a bare API server has no quota controller.
+func (q quota) write(ctx context.Context, request *rest.Request, name corev1.ResourceName, limit string) {
+	ginkgo.GinkgoHelper()
+	hard := corev1.ResourceList{name: resource.MustParse(limit)}
+	object := &corev1.ResourceQuota{
+		ObjectMeta: metav1.ObjectMeta{Name: quotaName}, Spec: corev1.ResourceQuotaSpec{Hard: hard}, Status: corev1.ResourceQuotaStatus{Hard: hard, Used: corev1.ResourceList{name: {}}},
+	}
+	err := request.Namespace(q.namespace).Resource("resourcequotas").Body(object).Do(ctx).Error()
+	if err == nil {
+		err = q.cp.Client().CoreV1().RESTClient().Put().Namespace(q.namespace).Resource("resourcequotas").Name(quotaName).SubResource("status").Body(object).Do(ctx).Error()
+	}
+	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
+		check.LeaveUnjudged("the permissions of fixtures/rbac.yaml", "cannot create a ResourceQuota: %v", err)
+	}
+	check.Must(err)
+}
+
+// expect repeats a request until it is admitted or exceeds the quota, as wanted. Admission control reads quotas from a cache.
+func (q quota) expect(ctx context.Context, what string, admitted bool, request func() error) {
+	ginkgo.GinkgoHelper()
+	bound, want := check.Bounded(check.ConvergenceBound), "403 Forbidden"
+	if q.cp.Simulated() {
+		bound = 0
+	}
+	if admitted {
+		want = "admitted"
+	}
+	Eventually(ctx, func() string {
+		switch err := request(); {
+		case err == nil:
+			return "admitted"
+		case apierrors.IsForbidden(err) && !strings.Contains(err.Error(), "status unknown"):
+			return "403 Forbidden"
+		case apierrors.IsForbidden(err), apierrors.IsConflict(err):
+			return err.Error()
+		default:
+			check.Must(err)
+			return ""
+		}
+	}).WithTimeout(bound).WithPolling(100*time.Millisecond).Should(Equal(want), what)
+}
+
+func (q quota) create(ctx context.Context, svc *corev1.Service, dryRun ...string) func() error {
+	return func() error {
+		_, err := q.cp.Client().CoreV1().Services(q.namespace).Create(ctx, svc, metav1.CreateOptions{DryRun: dryRun})
+		return err
+	}
+}
+
+func ofQuotaType(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
+	svc := check.Service("limited", nodePortsOf(nodePorts...))
+	if svc.Spec.Type = t; t == corev1.ServiceTypeLoadBalancer {
+		svc.Spec.LoadBalancerClass = new(check.NoLoadBalancerClass)
+	}
+	return svc
+}
+
+var _ = ginkgo.Describe("a ResourceQuota", func() {
+	for _, c := range []struct {
+		resource corev1.ResourceName
+		of       corev1.ServiceType
+		features []string
+	}{
+		{corev1.ResourceServices, corev1.ServiceTypeClusterIP, nil},
+		{"count/services", corev1.ServiceTypeClusterIP, nil},
+		{corev1.ResourceServicesNodePorts, corev1.ServiceTypeNodePort, []string{spec.FeatureNodePort}},
+		{corev1.ResourceServicesLoadBalancers, corev1.ServiceTypeLoadBalancer, []string{spec.FeatureLoadBalancer}},
+	} {
+		check.It(spec.APIQuota, fmt.Sprintf("admits one Service of type %s and no second with a quota of one on %s", c.of, c.resource), check.Claiming(append(c.features, spec.FeatureDryRun)...),
+			func(ctx context.Context, cp *check.ControlPlane) {
+				q, second := newQuota(ctx, cp, c.resource, ofQuotaType(c.of, 0)), ofQuotaType(c.of, 0)
+				second.Name = "second"
+				q.expect(ctx, "the first Service", true, q.create(ctx, ofQuotaType(c.of, 0)))
+				q.expect(ctx, "the second Service", false, q.create(ctx, second, metav1.DryRunAll))
+				if c.of == corev1.ServiceTypeClusterIP {
+					return
+				}
+				q.expect(ctx, "a ClusterIP Service", true, q.create(ctx, check.Service("plain")))
+				q.expect(ctx, "an update of its type", false, func() error {
+					_, err := cp.Client().CoreV1().Services(q.namespace).Patch(ctx, "plain", types.MergePatchType, fmt.Appendf(nil, `{"spec":{"type":%q}}`, c.of), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}})
+					return err
+				})
+			})
+	}
+
+	check.It(spec.APIQuota, "rejects a Service with two node ports under a quota of one, and leaves both ports free", check.Claiming(spec.FeatureNodePort, spec.FeatureDryRun),
+		func(ctx context.Context, cp *check.ControlPlane) {
+			q, svc := newQuota(ctx, cp, corev1.ResourceServicesNodePorts, ofQuotaType(corev1.ServiceTypeNodePort, 0)), ofQuotaType(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
+			q.expect(ctx, "a dry run with two node ports", false, q.create(ctx, svc, metav1.DryRunAll))
+			q.expect(ctx, "a Service with two node ports", false, q.create(ctx, svc))
+			Expect(cp.Create(ctx, svc)).To(check.BeAccepted(), "the same node ports in a namespace without a quota")
+			if balancer := ofQuotaType(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
+				q.expect(ctx, "a LoadBalancer Service with two node ports", false, q.create(ctx, balancer, metav1.DryRunAll))
+				balancer.Spec.AllocateLoadBalancerNodePorts = new(false)
+				q.expect(ctx, "a LoadBalancer Service without node ports", true, q.create(ctx, balancer, metav1.DryRunAll))
+			}
+		})
+})
