@@ -42,6 +42,9 @@ kube-apiserver/*/etcd)
   claim "allocation, apischema"
   certify --tier lab --kubernetes-version "$version" "$@" || code=$?
   ;;
+kind/*/distribution)
+  hack/live-cluster/run.sh quiet || code=$?
+  ;;
 kind/*/*)
   # Without those of which tier kind cannot judge every MUST: EndpointControllers, which needs Pods that a test writes, and SCTP, which not every kernel has.
   claimed="core, kubernetes-api, kube-proxy, kube-proxy-$mode, DryRun, DualStack, ExternalIPs, ExternalName, FieldValidation, HeadlessService, HealthCheckNodePort, LoadBalancer, LoadBalancerSourceRanges,

@@ -72,8 +72,8 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	case says.Submitter == nil:
 		return usage("%s: add organization, project, version, url and contact to identify the submitter", f.declared)
 	}
-	if _, err := os.Stat(dir); err == nil {
-		return usage("--out %s exists; specify a new directory", dir)
+	if _, err := os.Stat(dir); err == nil && !f.resume {
+		return usage("--out %s exists; specify a new directory, or continue an unfinished run with --resume", dir)
 	}
 	var key *bundle.Key
 	if sign != "" {
@@ -91,12 +91,18 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err != nil {
 		return harness("%w", err)
 	}
-	if err := owned.Bundle.SetAside(filepath.Clean(dir) + ".tar.gz"); err != nil {
+	var log strings.Builder
+	makeRoom := owned.Bundle.SetAside
+	if f.resume {
+		earlier, _ := os.ReadFile(filepath.Join(dir, bundle.LogFile)) // a killed run has none
+		log.Write(earlier)
+		makeRoom = owned.Bundle.Check
+	}
+	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
 		return usage("--out: %w", err)
 	}
-	var log strings.Builder
 	judging := f.run(ctx, io.MultiWriter(out, &log))
-	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) {
+	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reported {
 		return judging // nothing was judged, and the error says why; or the process in namespaces of its own has made the bundle
 	}
 	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {

@@ -27,7 +27,8 @@ func newExplain() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r := spec.Default().Get(spec.ID(args[0]))
+			id, _, _ := strings.Cut(spec.DefaultCheckNames().Resolve(args[0]), ": ")
+			r := spec.Default().Get(spec.ID(id))
 			if i := slices.IndexFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == args[0] }); r == nil && i >= 0 {
 				explainFault(cmd.OutOrStdout(), fault.All()[i])
 				return nil

@@ -21,7 +21,7 @@ import (
 // notForInit are the options of run that select checks or treat their results.
 var notForInit = []string{
 	"suite", "focus", "skip", "quick", "slow", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
-	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "sonobuoy",
+	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "sonobuoy", "resume", "rerun",
 }
 
 func newInit() *cobra.Command {
@@ -62,6 +62,7 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 	if err := checkNewFile(path); err != nil {
 		return usage("--out: %w", err)
 	}
+	f.forecast = true
 	result, err := f.observe(ctx, out)
 	if err != nil {
 		return err

@@ -131,7 +131,10 @@ func (t *kindTier) fromFile(path string) (o kindcluster.Options, err error) {
 
 // readFile reads a file once, as it may be a pipe, and remembers the content for a bundle.
 func (t *kindTier) readFile(path string) (data []byte, err error) {
-	file, err := os.Open(path)
+	file := io.NopCloser(os.Stdin)
+	if path != "-" {
+		file, err = os.Open(path)
+	}
 	if err == nil {
 		defer file.Close()
 		data, err = io.ReadAll(io.LimitReader(file, yamlfile.MaxSize+1)) // the parsers reject more

@@ -36,17 +36,19 @@ type outsideFlags struct {
 func newOutside() *cobra.Command {
 	f := &outsideFlags{}
 	cmd := &cobra.Command{
-		Use:   "outside --client-cidr CIDR",
+		Use:   "outside {--listen ADDRESS:PORT | --client-cidr CIDR}",
 		Short: "make this machine the external client of a cluster, for run --outside",
-		Long: `Make this machine the external client of a cluster, until it is interrupted. Run it as root on a Linux machine that is
-on the subnet of the nodes and is not a node itself.
+		Long: `Make this Linux machine the external client of a cluster, until it is interrupted. It must not be a node. The command starts
+an agent with a new token, and writes the file for --outside, which it removes on exit. It changes nothing in the cluster.
 
-It adds 32 addresses from --client-cidr for each node, routes their traffic through that node, starts an agent with a
-new token, and writes the file for --outside. On exit it removes the addresses, the routes and the file. It only lists
-the Nodes of the cluster, and changes nothing there.`,
-		Example: `  conformance outside --kubeconfig kubeconfig --client-cidr 192.0.2.128/25 --out outside.yaml`,
-		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
+With --listen alone, it needs neither root nor a kubeconfig, and must only reach the node ports. That is enough for a certificate.
+
+With --client-cidr, it also tests external IPs and many clients. Run it as root on the subnet of the nodes. It lists the Nodes,
+adds 32 addresses for each, and routes their traffic through that node. On exit it removes the addresses and the routes.`,
+		Example: `  conformance outside --listen 127.0.0.1:9599   # and reach it with ssh -L 9599:127.0.0.1:9599
+  conformance outside --kubeconfig kubeconfig --client-cidr 192.0.2.128/25 --out outside.yaml`,
+		Args: noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	cmd.Flags().StringVar(&f.source.Files, "kubeconfig", "", "kubeconfig file (default: $KUBECONFIG or ~/.kube/config)")
 	cmd.Flags().StringVar(&f.source.Context, "context", "", "kubeconfig context (default: the current context)")
@@ -67,15 +69,13 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	if err := checkNewFile(f.out); err != nil {
 		return usage("--out: %w", err)
 	}
+	if listen.IsValid() && len(f.cidrs) == 0 {
+		return f.serve(ctx, out, listen, nil)
+	}
 	plan, err := f.plan(ctx)
 	if err != nil {
 		return err
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", cmp.Or(listen, netip.AddrPortFrom(plan.Address(), 0)).String())
-	if err != nil {
-		return &exitError{report.ExitUnknown, fmt.Errorf("--listen: %w", err)}
-	}
-	defer listener.Close()
 	ending.mayLeave("addresses and routes on " + plan.Name)
 	undo, err := plan.Apply()
 	if err != nil {
@@ -86,13 +86,23 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 			err = harness("%w", errors.Join(err, left))
 		}
 	}()
-	clients := plan.Clients()
-	file := cluster.Outside{URL: "http://" + listener.Addr().String(), Token: rand.Text(), Gateways: slices.Sorted(maps.Keys(clients))}
+	fmt.Fprintf(out, "external client for %d nodes on %s\n", len(plan.Clients()), plan.Name)
+	return f.serve(ctx, out, cmp.Or(listen, netip.AddrPortFrom(plan.Address(), 0)), plan.Clients())
+}
+
+// serve runs the agent. Without clients, it sends from the machine's own address.
+func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listen netip.AddrPort, clients map[string][]netip.Addr) error {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listen.String())
+	if err != nil {
+		return &exitError{report.ExitUnknown, fmt.Errorf("--listen: %w", err)}
+	}
+	defer listener.Close()
+	file := cluster.Outside{URL: "http://" + listener.Addr().String(), Token: rand.Text(), Gateways: slices.Sorted(maps.Keys(clients)), Direct: clients == nil}
 	if err := writeOutside(f.out, &file); err != nil {
 		return usage("--out: %w", err)
 	}
 	defer os.Remove(f.out)
-	fmt.Fprintf(out, "external client for %d nodes on %s, with its agent at %s\npass --outside %s to run or certify; press Ctrl-C to stop\n", len(clients), plan.Name, file.URL, f.out)
+	fmt.Fprintf(out, "the agent is at %s\npass --outside %s to run or certify; press Ctrl-C to stop\n", file.URL, f.out)
 	config := agent.Config{TokenDigest: agent.TokenDigest(file.Token), Pod: candidate.PodName{Namespace: "outside", Name: "client"}, Outside: clients}
 	if err := agent.Serve(ctx, config, listener); err != nil {
 		return harness("%w", err)

@@ -23,7 +23,7 @@ func newReport() *cobra.Command {
 			return usage("specify a subcommand; see `conformance report --help`")
 		},
 	}
-	cmd.AddCommand(newReportRender(), newReportMerge(), newReportDiff(), newReportCoverage(), newReportDefect(), newReportVerify(), newReportBadge(), newReportIndex(), newReportMatrix(), newReportSite())
+	cmd.AddCommand(newReportRender(), newReportMerge(), newReportDiff(), newReportBaseline(), newReportCoverage(), newReportDefect(), newReportVerify(), newReportBadge(), newReportIndex(), newReportMatrix(), newReportSite())
 	return cmd
 }
 

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
@@ -62,7 +65,8 @@ Exit codes:
 
 // rejected returns a usage error after setting older results aside, so that CI does not publish them as this run's.
 func (f *runFlags) rejected(err error) error {
-	if err != nil {
+	buildsOnThem := f.resume || f.rerunOf != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
+	if err != nil && !buildsOnThem {
 		_ = f.SetAside() // the usage error is the one to report
 		if f.Metrics != "" {
 			_ = owned.Metrics.SetAside(f.Metrics)
@@ -72,6 +76,14 @@ func (f *runFlags) rejected(err error) error {
 }
 
 func (f *runFlags) run(ctx context.Context, out io.Writer) error {
+	if f.KeepsEarlier = f.resume || f.rerunOf != ""; f.rerunOf != "" {
+		if left, err := f.focusOnUnsettled(); err != nil {
+			return err
+		} else if !left {
+			fmt.Fprintf(out, "nothing to rerun: %s has no failed or undecided check\n", f.rerunOf)
+			return nil
+		}
+	}
 	p, err := f.plan(out)
 	if err != nil {
 		return f.rejected(err)
@@ -90,8 +102,10 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 		}
 		return f.chosen().provision(ctx, f, p)
 	})
-	if result == nil {
+	if f.reported = result != nil; !f.reported {
 		err = f.rejected(err)
+	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
+		fmt.Fprintln(out, "to continue, repeat the command with --resume")
 	}
 	return exitOf(ctx, &p.Config, result, err)
 }
@@ -109,6 +123,8 @@ func exitOf(ctx context.Context, c *pipeline.Config, result *report.Report, err 
 		return interrupted(ctx, err)
 	case errors.As(err, &exit):
 		return err
+	case errors.Is(err, pipeline.ErrAnotherRun):
+		return usage("%w", err)
 	case errors.As(err, &environment):
 		return &exitError{report.ExitUnknown, err}
 	}
@@ -126,6 +142,9 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	}
 	f.table.TrimLists()
 	if err := f.validate(); err != nil {
+		return nil, err
+	}
+	if err := f.readEarlier(); err != nil {
 		return nil, err
 	}
 	c := f.Config

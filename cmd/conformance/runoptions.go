@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/service-conformance/conformance/internal/kindconfig"
 	"github.com/service-conformance/conformance/internal/lab/programs"
 	"github.com/service-conformance/conformance/internal/lab/standing"
 	"github.com/service-conformance/conformance/internal/options"
@@ -35,7 +37,11 @@ type runFlags struct {
 	config, declared, shard        string
 	version, proxyMode, agentImage string
 	profiles                       []string
-	strict, keep, quick            bool
+	rerunOf                        string
+	strict, keep, quick, resume    bool
+
+	reported bool // the run has written its report
+	forecast bool // say what a certificate would lack
 
 	table options.Table
 	given *pflag.FlagSet
@@ -66,6 +72,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "suite", Value: &f.Suites, Traits: once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
 			{Name: "focus", Value: &f.Focus, Traits: once | uncertified | repeated, Help: "run only these requirement IDs, or checks as 'ID: title'; globs such as 'alloc-*' are allowed"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement IDs, or checks as 'ID: title'; globs are allowed"},
+			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, stayed undecided or did not run in this `report`"},
 			{Name: "quick", Value: &f.quick, Traits: uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "report-dir", Value: &f.ReportDir, Traits: local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
@@ -88,6 +95,9 @@ func (f *runFlags) optionTable() options.Table {
 		f.kindOptions(),
 		proxyModeOption(&f.proxyMode).For(local, onKind, onLab),
 		f.clusterOptions(),
+		options.Table{
+			{Name: "resume", Value: &f.resume, Hint: "other tiers start new clusters, so use --rerun", Help: "continue the interrupted or inconclusive run in the report or bundle directory; its passes and failures stand"},
+		}.For(local|once, onCluster),
 		options.Table{
 			{Name: "sonobuoy", Value: &f.sonobuoy.on, Help: "run as a Sonobuoy plugin, and send it progress and results"},
 		}.For(local|once|uncertified, onCluster, onReference),
@@ -121,7 +131,9 @@ func (f *runFlags) readConfig() error {
 	var fromFile []string
 	if f.config != "" {
 		data, err := os.ReadFile(f.config)
-		if err == nil {
+		if err == nil && kindconfig.Is(data) {
+			err = errors.New(f.config + " is a kind configuration; pass it with --kind-config")
+		} else if err == nil {
 			fromFile, err = options.ApplyFile(f.given, f.config, data)
 		}
 		if err != nil {
@@ -154,7 +166,11 @@ func (f *runFlags) pin(name string, value any) {
 
 // rerun returns the command that tests the given requirements as this run did.
 func (f *runFlags) rerun(ids []string) string {
-	return commandLine(slices.Concat([]string{"run"}, f.table.Arguments(f.given, options.NoRerun), []string{"--focus", strings.Join(ids, ",")}))
+	arguments := append([]string{"run"}, f.table.Arguments(f.given, options.NoRerun)...)
+	if len(ids) == 0 {
+		return commandLine(append(arguments, "--rerun", f.ReportDir))
+	}
+	return commandLine(append(arguments, "--focus", strings.Join(ids, ",")))
 }
 
 func commandLine(arguments []string) string {

@@ -16,13 +16,13 @@ import (
 // splitFocus takes lists apart: IDs may be joined by commas, names of checks have commas of their own.
 func splitFocus(given []string) (patterns []string) {
 	for _, g := range given {
-		if strings.Contains(g, ": ") {
+		if g = spec.DefaultCheckNames().Resolve(g); strings.Contains(g, ": ") {
 			patterns = append(patterns, g)
 			continue
 		}
 		for p := range strings.SplitSeq(g, ",") {
 			if p = strings.TrimSpace(p); p != "" {
-				patterns = append(patterns, p)
+				patterns = append(patterns, spec.DefaultCheckNames().Resolve(p))
 			}
 		}
 	}

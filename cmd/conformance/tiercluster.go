@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/kubeconfig"
 	"github.com/service-conformance/conformance/internal/pipeline"
@@ -78,11 +81,17 @@ func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 // open connects to the cluster, and narrows the plan to its Service CIDR.
 func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (c *cluster.Cluster, err error) {
+	// The leftovers of a resumed run are removed only once it is known to be on this cluster.
+	var resumes string
+	if p.Earlier != nil && len(p.Earlier.Parts) > 0 {
+		resumes = p.Earlier.Parts[0].Cluster
+	}
 	o := cluster.Options{
 		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
 		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
+	o.Alone, o.Resumes, o.Log = !p.Part, resumes, os.Stderr
 	t.policy.apply(&o, p)
 	if t.outside != "" {
 		o.Outside, err = cluster.ReadOutside(t.outside)
@@ -125,6 +134,9 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	}
 	defer pipeline.Close(c)
 	findings := preflight.Cluster(ctx, c, p.Traffic) // it may find that no traffic can be tested
+	if p.Traffic {
+		findings = preflight.ForCertificate(findings, p.Gaps(c), false)
+	}
 	what := c.Describe()
 	server := finding("API server", "Kubernetes "+what.Version, nil)
 	if warning := spec.VersionWarning(what.Version); warning != "" {
@@ -146,8 +158,14 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		sweep(ctx, p.Out, c.Client())
 	}
 	if t.ofKind == "" {
-		if err := heed(p.Out, preflight.Cluster(ctx, c, p.Traffic)); err != nil {
-			pipeline.Close(c)
+		findings := preflight.Cluster(ctx, c, p.Traffic)
+		if (p.Certificate || f.forecast) && preflight.Err(findings) == nil {
+			findings = preflight.ForCertificate(findings, p.Gaps(c), p.Certificate)
+		}
+		if err := heed(p.Out, findings); err != nil {
+			if pipeline.Close(c); p.Certificate { // without a bundle, which would be in the way of the next try
+				return nil, &exitError{report.ExitUnknown, fmt.Errorf("the claim cannot be completed from here:\n%w", err)}
+			}
 			return nil, &pipeline.EnvironmentError{Err: err}
 		}
 	}
@@ -162,6 +180,11 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if stays {
 		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }
 	}
+	if !p.Part {
+		program, _ := digestOfProgram() // the suite's version stands in for a binary that cannot be read
+		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
+	}
+	target.Annotate = func(run *report.Run) { c.NoteDrains(&run.Candidate) }
 	t.watch(ctx, c, p, target)
 	return target, nil
 }
@@ -169,7 +192,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 // watch has the run recover from a crash in a disposable cluster, and stop at the first sign of harm in any other.
 func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
 	if t.ofKind == "" {
-		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: "authentication", Watch: c.WatchCredentials()})
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: pipeline.Access, Watch: c.WatchCredentials()})
 	}
 	switch components, err := c.WatchComponents(ctx); {
 	case err != nil:

@@ -121,31 +121,6 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// withoutAdditions takes from a Service what the admission of the candidate adds to all Services. What is left can be
-// compared with what was sent. What admission takes away stays away. Services that the request methods return have come
-// through here.
-func withoutAdditions(svc *corev1.Service) *corev1.Service {
-	a := admission()
-	if a == nil || svc == nil {
-		return svc
-	}
-	svc.Labels = withoutKeys(svc.Labels, a.Labels)
-	svc.Annotations = withoutKeys(svc.Annotations, a.Annotations)
-	if svc.Finalizers = slices.DeleteFunc(svc.Finalizers, func(f string) bool { return slices.Contains(a.Finalizers, f) }); len(svc.Finalizers) == 0 {
-		svc.Finalizers = nil
-	}
-	return svc
-}
-
-func withoutKeys(m map[string]string, keys []string) map[string]string {
-	for _, key := range keys {
-		if delete(m, key); len(m) == 0 {
-			return nil
-		}
-	}
-	return m
-}
-
 // refusedByAdmission reports whether a 403 is that of an admission plugin: one of authorization names the user and says what he cannot do.
 func refusedByAdmission(a Response) bool {
 	return a.Code == http.StatusForbidden && a.Status != nil && a.Status.Reason == metav1.StatusReasonForbidden &&

@@ -131,20 +131,6 @@ func TestWhatAdmissionRefusesIsFoundAndRightsThatAreMissingAreNot(t *testing.T) 
 	}
 }
 
-func TestAdditionsAreAllowedForAndNothingElse(t *testing.T) {
-	setup.admission = &candidate.Admission{Labels: []string{"team"}, Annotations: []string{"owner"}, Finalizers: []string{"guard"}}
-	defer func() { setup.admission = nil }()
-	svc := withoutAdditions(&corev1.Service{ObjectMeta: metav1.ObjectMeta{
-		Labels: map[string]string{"team": "platform", "ours": "1"}, Annotations: map[string]string{"owner": "platform"}, Finalizers: []string{"guard", "other"},
-	}})
-	if len(svc.Labels) != 1 || svc.Labels["ours"] != "1" || svc.Annotations != nil || !slices.Equal(svc.Finalizers, []string{"other"}) {
-		t.Errorf("left is %+v", svc.ObjectMeta)
-	}
-	if svc := withoutAdditions(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"alien": "1"}}}); len(svc.Labels) != 1 {
-		t.Error("a label that admission does not add to every Service was allowed")
-	}
-}
-
 func TestARefusedFeatureIsNotClaimed(t *testing.T) {
 	setup.admission = &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
 	defer func() { setup.admission = nil }()

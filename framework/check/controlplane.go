@@ -55,6 +55,8 @@ type ControlPlane struct {
 	lent      string // that of them which others have had before; empty if none
 
 	safeNodePorts *spec.PortRange // see candidate.Description
+	others        *foreignMetadata
+	exposure      exposure
 }
 
 func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, what *candidate.Description) (*ControlPlane, error) {
@@ -70,6 +72,12 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
 		journal: &journal{}, serial: &atomic.Int64{},
+	}
+	cp.others = newForeignMetadata(admission(), cp.owns)
+	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !admission().Nothing() { // a real cluster
+		config.Wrap(func(t http.RoundTripper) http.RoundTripper {
+			return otherWriters{exposureTransport{&cp.exposure, t}, cp.others}
+		})
 	}
 	if !d.Traffic {
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} })
@@ -257,10 +265,16 @@ func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 	defer cancel()
 	var err error
 	if cp.serial.Load() <= worthDeleting || !cp.Discardable() {
-		err = cp.removeNamespaces(ctx)
+		if err = cp.removeNamespaces(ctx); err != nil && cp.disturbance(candidate.Use{Outage: true}) != "" {
+			err = cp.removeNamespaces(ctx)
+		}
 	}
 	if cp.exclusive {
 		disconnect(cp.lease.Access())
+	}
+	if err != nil && ginkgo.CurrentSpecReport().Failed() { // which this must not hide
+		Record("cleanup", "%v", err)
+		return
 	}
 	Must(err)
 }
@@ -368,3 +382,12 @@ func (cp *ControlPlane) deletePageOfServices(ctx context.Context, ns string, pag
 }
 
 const retryPause = 200 * time.Millisecond
+
+// AddedAnnotationBytes is the size of the annotations that admission control adds to a new Service.
+func (cp *ControlPlane) AddedAnnotationBytes(ctx context.Context) int {
+	ginkgo.GinkgoHelper()
+	if a := admission(); a != nil && len(a.Annotations) > 0 {
+		cp.Arrange(ctx, Service(cp.Name("trial")))
+	}
+	return int(cp.others.annotationBytes.Load())
+}

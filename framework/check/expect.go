@@ -187,6 +187,7 @@ func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes 
 	}
 	n.controlClients(ctx, unanswered)
 	n.controlWay(ctx, unanswered)
+	n.controlFirewall(ctx, cases, outcomes)
 }
 
 // controlWay looks at each client outside of the cluster that met no answer at an external address. It proves that a

@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
@@ -26,7 +27,7 @@ func (n *Network) PodsLive(ctx context.Context) {
 	pods := slices.Clone(n.pods)
 	n.mu.Unlock()
 	if p, ended := firstEnded(list.Items, pods, n.Namespace()); ended {
-		Abort("pod %s stopped unexpectedly; check the kubelet on node %s", p.Name, p.Node)
+		Must(fmt.Errorf("pod %s stopped unexpectedly; check the kubelet on node %s", p.Name, p.Node))
 	}
 }
 

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 // What decides a check that a run could not decide (Result.JudgedBy).
@@ -52,7 +54,7 @@ var byCapability = map[spec.Capability]string{
 	spec.SCTP:                  "--tier lab, on a kernel with SCTP",
 	spec.LoadBalancer:          ByOutside,
 	spec.TwoNodes:              "a cluster with two schedulable nodes",
-	spec.ExternalClient:        "a machine that can reach the node ports, or " + ByOutside,
+	spec.ExternalClient:        "a Linux machine that reaches the node ports, or --outside with `conformance outside` on one",
 	spec.RoutedClient:          ByOutside,
 	spec.DNSSearchList:         "a cluster with DNS",
 	spec.ClusterDNS:            "a cluster with DNS",
@@ -97,30 +99,44 @@ func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
 }
 
-// needed ends the check if the candidate lacks a capability that it needs.
-func needed(what *candidate.Description, d *Declaration) {
-	ginkgo.GinkgoHelper()
+// lacking returns the outcome of a check that needs a capability which the candidate lacks, and that capability. Otherwise the state is Held.
+func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
 	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
-	// A check is lost to a failed setup only if nothing else would have kept it from running.
-	if others := slices.DeleteFunc(slices.Clone(missing), func(n spec.Capability) bool { return what.SetupErrors[n] != "" }); len(others) > 0 {
-		missing = others
-	} else if len(missing) > 0 {
-		Abort("%s%s", candidate.SetupFailed, what.SetupErrors[missing[0]])
+	if len(missing) == 0 {
+		return Outcome{State: verdict.Held}, ""
 	}
-	unbound := func(n spec.Capability) bool { return NotApplicableWithout(what, n) }
+	// A check is lost to a failed setup only if nothing else would have kept it from running.
+	n := missing[0]
+	if missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" }); len(missing) == 0 {
+		return Outcome{State: verdict.Inconclusive, Evidence: candidate.SetupFailed + what.SetupErrors[n]}, n
+	}
 	// What does not bind the candidate is no matter of the tier. But without nodes nobody knows what their proxies are.
 	if slices.Contains(missing, spec.DataPlane) {
 		missing = []spec.Capability{spec.DataPlane}
 	}
-	if i := slices.IndexFunc(missing, unbound); i >= 0 {
-		DoesNotBind("%s does not offer the capability %s", what.Implementation, missing[i])
+	unbound := slices.IndexFunc(missing, func(n spec.Capability) bool { return NotApplicableWithout(what, n) })
+	n = missing[max(0, unbound)]
+	reason := fmt.Sprintf("%s does not offer the capability %s", what.Implementation, n)
+	if unbound >= 0 {
+		return Outcome{State: verdict.Inapplicable, Evidence: reason}, n
 	}
-	for _, n := range missing {
-		if o, ok := omissionOf[n]; ok {
-			omit(o)
-			LeaveUnjudged(o.TestedBy, "%s", o.Reason)
+	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionOf[n].Reason, reason), TestedBy: cmp.Or(omissionOf[n].TestedBy, byCapability[n])}, n
+}
+
+// needed ends the check if the candidate lacks a capability that it needs.
+func needed(what *candidate.Description, d *Declaration) {
+	ginkgo.GinkgoHelper()
+	switch o, missing := lacking(what, d); o.State {
+	case verdict.Inconclusive:
+		Abort("%s", o.Evidence)
+	case verdict.Inapplicable:
+		DoesNotBind("%s", o.Evidence)
+	case verdict.LeftOut:
+		if path, ok := omissionOf[missing]; ok {
+			omit(path)
 		}
-		LeaveUnjudged(byCapability[n], "%s does not offer the capability %s", what.Implementation, n)
+		LeaveUnjudged(o.TestedBy, "%s", o.Evidence)
+	default:
 	}
 	if len(d.ServiceCIDRs) > 0 && len(setup.ServiceCIDRs) == 0 && !what.Has(spec.ChosenServiceCIDR) {
 		LeaveUnjudged("--service-cidr "+strings.Join(d.ServiceCIDRs, " or "), "%s does not offer the capability %s", what.Implementation, spec.ChosenServiceCIDR)

@@ -27,6 +27,11 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
 	}
 	switch {
+	case r.disturbed != "":
+		if r.findings = nil; message != "" {
+			return unknown("%s; the check then saw: %.300s", r.disturbed, strings.Join(strings.Fields(message), " "))
+		}
+		return unknown("%s", r.disturbed)
 	case r.withheld.Load() != nil:
 		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(*r.withheld.Load()), TestedBy: byDisposable}
 	case report.State == types.SpecStatePassed:

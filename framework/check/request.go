@@ -163,9 +163,6 @@ func (cp *ControlPlane) List(ctx context.Context, options ...RequestOption) []co
 	if err := json.Unmarshal(a.Body, &list); err != nil || !a.Accepted() {
 		Abort("%s: the response is not a list: %v", a, err)
 	}
-	for i := range list.Items {
-		withoutAdditions(&list.Items[i])
-	}
 	return list.Items
 }
 
@@ -334,7 +331,6 @@ func (a *Response) decodeAs(kind string) (err error) {
 	case "Service":
 		a.Service = &corev1.Service{}
 		err = json.Unmarshal(a.Body, a.Service)
-		withoutAdditions(a.Service)
 	case "Status":
 		a.Status = &metav1.Status{}
 		err = json.Unmarshal(a.Body, a.Status)

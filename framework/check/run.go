@@ -89,6 +89,7 @@ type running struct {
 	result    Result
 	unknown   string // set when the environment failed
 	transient bool   // what set unknown may pass
+	disturbed string // the evidence that voids the result
 	unjudged  bool   // set when the check ends as not judged, and not as not applicable
 	ctx       context.Context
 	ledger
@@ -172,10 +173,15 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	}
 	ginkgo.DeferCleanup(release)
 	ginkgo.DeferCleanup(aliveStill, lease)
+	if d.Traffic {
+		what = limitNodes(plane)
+		needed(&what, d)
+	}
 	cp, err := newControlPlane(lease, d, cidr, &what)
 	if err == nil {
 		current.cp = cp
 		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(cleanTimeout))
+		ginkgo.DeferCleanup(cp.noteDisturbance)
 		if lender, ok := lease.(candidate.NamespaceLender); ok && lender.LentNamespace() != "" {
 			cp.live(lender.LentNamespace())
 		} else {
@@ -350,9 +356,13 @@ func judge(report ginkgo.SpecReport) {
 	if setup.Requests > 0 && current.cp != nil {
 		r.Requests = current.cp.journal.commands(setup.Requests)
 	}
-	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: r.Verdict == Unknown && r.Reason != Interrupted && current.transient})
+	open := r.Verdict == Unknown && r.Reason != Interrupted
+	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed != ""})
 	current = nil
 }
+
+// EarlierAttempt names the evidence that says why a check was repeated.
+const EarlierAttempt = "first attempt"
 
 // Interrupted is the reason of a verdict that an interruption left unknown.
 const Interrupted = verdict.Interrupted

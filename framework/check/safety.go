@@ -40,11 +40,7 @@ func (cp *ControlPlane) guard(next http.RoundTripper) http.RoundTripper {
 	}
 	return &hazard.Guard{
 		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: claimed(spec.FeatureDryRun),
-		Owns: func(namespace string) bool {
-			cp.mu.Lock()
-			defer cp.mu.Unlock()
-			return slices.Contains(cp.spaces, namespace)
-		},
+		Owns: cp.owns,
 		Blocked: func(reason string) {
 			if r != nil && r.withheld.CompareAndSwap(nil, &reason) && r.stop != nil {
 				r.stop()
@@ -71,3 +67,9 @@ func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Servi
 
 // RunLabels returns the labels by which `conformance cleanup` finds an object that is in no namespace.
 func RunLabels() map[string]string { return map[string]string{candidate.RunLabel: setup.RunID} }
+
+func (cp *ControlPlane) owns(namespace string) bool {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	return slices.Contains(cp.spaces, namespace)
+}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"time"
@@ -32,6 +33,8 @@ type Canary struct {
 	reaches func(ctx context.Context, port int32) (bool, error)
 	// move changes the number of the second port.
 	move func(ctx context.Context, port int32) error
+	// renew returns a new canary if a disturbance explains the state of this one, and otherwise nil. It may itself be nil.
+	renew func(ctx context.Context) (*Canary, error)
 }
 
 // StartCanary creates the canary and waits until it serves. Close deletes it.
@@ -39,6 +42,11 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 	if err := c.withoutDataPlane(); err != nil {
 		return nil, err
 	}
+	nodes, err := c.awaitNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
 	client, err := c.resolver(ctx)
 	if err != nil {
 		return nil, err
@@ -46,13 +54,13 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 	const name = "canary"
 	selector := map[string]string{"app": name}
 	if _, err := c.sharedAgent(ctx, "/"+name, candidate.Pod{
-		PodName: candidate.PodName{Name: name}, Node: c.nodes[min(1, len(c.nodes)-1)].Name, Labels: selector,
+		PodName: candidate.PodName{Name: name}, Node: nodes[min(1, len(nodes)-1)].Name, Labels: selector,
 		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: canaryTargetPort}},
 	}); err != nil {
 		return nil, err
 	}
 	services, target := c.client.CoreV1().Services(c.hostNamespace()), intstr.FromInt32(canaryTargetPort)
-	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
+	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(name, "-", c.leases.Add(1)), Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
 		Selector: selector, Ports: []corev1.ServicePort{{Name: "fixed", Port: canaryPort, TargetPort: target}, {Name: "changing", Port: canaryPort + 1, TargetPort: target}},
 	}})
 	if err != nil {
@@ -68,7 +76,13 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 			return len(outcomes) == 1 && len(outcomes[0]) == 1 && outcomes[0][0].Pod.Name == name, err
 		},
 		move: func(ctx context.Context, port int32) error {
-			return candidate.Patch(ctx, services, name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
+			return candidate.Patch(ctx, services, svc.Name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
+		},
+		renew: func(ctx context.Context) (*Canary, error) {
+			if c.lookForLosses(ctx); c.drains.since(began)+c.deletions.since(began) == "" {
+				return nil, nil
+			}
+			return c.StartCanary(ctx)
 		},
 	}
 	if err := wait.PollUntilContextTimeout(ctx, canaryInterval, 3*canaryOutage, true, func(ctx context.Context) (bool, error) { return canary.reaches(ctx, canaryPort) }); err != nil {
@@ -77,8 +91,29 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 	return canary, nil
 }
 
-// Watch blocks until the canary degrades and describes how, or returns nil when ctx ends.
+// Watch blocks until the canary degrades and describes how, or returns nil when ctx ends. An evicted canary is replaced.
 func (c *Canary) Watch(ctx context.Context) error {
+	for {
+		err := c.watch(ctx)
+		if err != nil && c.renew != nil {
+			switch next, lost := c.renew(ctx); {
+			case lost != nil:
+				return fmt.Errorf("the canary was evicted, and a new one does not work: %w", lost)
+			case next != nil:
+				c = next
+				continue
+			}
+		}
+		if !errors.Is(err, errCanaryUnobserved) {
+			return err
+		}
+	}
+}
+
+// errCanaryUnobserved says that the API server or the client pod failed, which says nothing about Services.
+var errCanaryUnobserved = errors.New("the canary cannot be observed")
+
+func (c *Canary) watch(ctx context.Context) error {
 	served, changed, port := time.Now(), time.Now(), int32(canaryPort+1)
 	ticker := time.NewTicker(canaryInterval)
 	defer ticker.Stop()
@@ -89,8 +124,8 @@ func (c *Canary) Watch(ctx context.Context) error {
 		case <-ticker.C:
 		}
 		switch ok, err := c.reaches(ctx, canaryPort); {
-		case err != nil: // the API server or the client pod failed, which says nothing about Services
-			served, changed = time.Now(), time.Now()
+		case err != nil:
+			return errCanaryUnobserved
 		case ok:
 			served = time.Now()
 		case time.Since(served) > canaryOutage:

@@ -11,9 +11,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/internal/kubeconfig"
 )
 
 // NoRunLasts is the age from which a namespace of a run is taken for one that a killed run has left.
@@ -34,6 +36,15 @@ func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
 		return nil, fmt.Errorf("%s: %w", source(kubeconfig), err)
 	}
 	return client, nil
+}
+
+// newClient returns a client that outlasts the refresh of its credentials.
+func newClient(config *rest.Config) (apiclient.Interface, error) {
+	client, err := kubeconfig.HTTPClient(config)
+	if err != nil {
+		return nil, err
+	}
+	return apiclient.NewFor(config, client)
 }
 
 // Cleanup removes what killed runs have left in the cluster. It removes every older namespace with their label, and all
@@ -147,7 +158,8 @@ func releaseService(ctx context.Context, client apiclient.Interface, s *corev1.S
 	if !candidate.FreeOfChecks(s) {
 		return nil
 	}
-	if _, err := client.CoreV1().Services(s.Namespace).Update(ctx, s, metav1.UpdateOptions{}); err != nil && !apierrors.IsNotFound(err) {
+	// After a conflict with a controller, the caller's next look tries again.
+	if _, err := client.CoreV1().Services(s.Namespace).Update(ctx, s, metav1.UpdateOptions{}); ignoreNotFound(err) != nil && !apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 		return fmt.Errorf("remove the finalizers from its Service %s: %w", s.Name, err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	mathrand "math/rand/v2"
 	"net/netip"
@@ -60,6 +61,12 @@ type Options struct {
 	Shard candidate.Shard
 	// Disposable says that nobody else uses the cluster: a check may have its ranges for itself, and fill them.
 	Disposable bool
+	// Alone makes Open fail with ErrAnotherRun if one is at work, and keeps others out until Close. It also removes what a killed
+	// run has left, if the cluster is Disposable or has the Identity in Resumes.
+	Alone   bool
+	Resumes string
+	// Log, if set, gets a line for each disturbance.
+	Log io.Writer
 	// NoLoadBalancers says that nothing makes load balancers in the cluster: it was made for the run, of parts that do not.
 	NoLoadBalancers bool
 	// Servers start API servers for checks that need ranges, or a server, of their own; nil where nothing does.
@@ -104,7 +111,15 @@ type Cluster struct {
 	hostNetworkError error // why no pod can use the host network, see TryAgent
 	noTestPods       error // why no test pod runs at all
 
-	credentials    *credentialWatch // nil unless they are watched
+	server                     *serverWatch // nil unless it is watched
+	outages, drains, deletions lastEvent
+	looking                    sync.Mutex // for losses
+	drained                    sync.Map   // names of nodes
+	nodeCounts                 sync.Map   // that leases have had
+	presence                   presence
+
+	config         *rest.Config
+	forwarded      sync.Map // whether a route needs port forwarding
 	trialNamespace sharedNamespace
 	apiOnly        *candidate.Description // the description before the data plane was looked for
 	selection      nodeSelection
@@ -133,7 +148,7 @@ const patience = 2
 // reachTimeout bounds the first contact with the server.
 const reachTimeout = 10 * time.Second
 
-// Open reads the kubeconfig and asks the server for its version, Service ranges and node ports. It leaves no object behind.
+// Open reads the kubeconfig and asks the server for its version, Service ranges and node ports. Only Options.Alone creates an object.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
 	config, access, err := load(o.Kubeconfig, o.Context)
 	if err != nil {
@@ -158,38 +173,51 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		Implementation: "kubernetes", Version: server.GitVersion, Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
 		Admission: &candidate.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
 	}
-	if err := c.discoverRanges(ctx, client); err != nil {
+	c.config = rest.CopyConfig(config)
+	c.config.Timeout, c.config.QPS, c.config.UserAgent = 0, -1, "conformance"
+	c.config.WarningHandler = rest.NoWarnings{} // such as that Endpoints are deprecated
+	if c.client, err = newClient(c.config); err != nil {
+		return nil, fmt.Errorf("%s: %w", source(o.Kubeconfig), err)
+	}
+	if o.Alone { // first, because other runs add ServiceCIDRs
+		err = c.claimCluster(ctx)
+	}
+	if err == nil {
+		err = c.discover(ctx, client)
+	}
+	if err != nil {
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout)
+		defer cancel()
+		_ = c.endPresence(closing) // the first error matters
 		return nil, err
+	}
+	return c, nil
+}
+
+// discover describes the cluster. The client has a timeout.
+func (c *Cluster) discover(ctx context.Context, client apiclient.Interface) (err error) {
+	if err := c.discoverRanges(ctx, client); err != nil {
+		return err
 	}
 	stack := spec.SingleStack
 	if len(c.cidrs) == 2 {
 		stack = spec.DualStack
 	}
 	c.description.Capabilities = append(c.description.Capabilities, stack)
-	unhurried := rest.CopyConfig(config)
-	unhurried.Timeout, unhurried.QPS, unhurried.UserAgent = 0, -1, "conformance"
-	unhurried.WarningHandler = rest.NoWarnings{} // such as that Endpoints are deprecated
-	if c.client, err = newClient(unhurried); err != nil {
-		return nil, fmt.Errorf("%s: %w", source(o.Kubeconfig), err)
-	}
 	if err := c.discoverNodePorts(ctx, client); err != nil {
-		return nil, err
+		return err
 	}
 	c.describeOwn()
-	if o.Disposable {
-		if err := c.putBack(ctx); err != nil {
-			return nil, err
-		}
+	if c.options.Disposable {
+		err = c.putBack(ctx)
 	}
-	if c.image() != "" {
-		if err := c.readPullSecrets(ctx); err != nil {
-			return nil, err
-		}
-		if err := c.findDataPlane(ctx); err != nil {
-			return nil, err
-		}
+	if err != nil || c.image() == "" {
+		return err
 	}
-	return c, nil
+	if err := c.readPullSecrets(ctx); err != nil {
+		return err
+	}
+	return c.findDataPlane(ctx)
 }
 
 // versionOf asks the API server for its version.
@@ -231,7 +259,7 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 		c.description.Capabilities = append(c.description.Capabilities, spec.RestartControllers)
 	}
 	c.describePaths(list)
-	if c.options.Outside != nil {
+	if c.options.Outside.routed() {
 		c.description.Capabilities = append(c.description.Capabilities, spec.OutsideBackends)
 		if c.options.Links != nil {
 			c.description.Capabilities = append(c.description.Capabilities, spec.NarrowLinks)
@@ -300,7 +328,7 @@ func (c *Cluster) Describe() candidate.Description { return c.description }
 // Close implements candidate.Candidate: it removes the agents that leases shared, and ends the servers of checks.
 func (c *Cluster) Close(ctx context.Context) error {
 	err := errors.Join(c.backends.namespaces.remove(ctx, c), c.apiNamespaces.remove(ctx, c),
-		c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c), c.trialNamespace.remove(ctx, c))
+		c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c), c.trialNamespace.remove(ctx, c), c.endPresence(ctx))
 	if c.options.Servers != nil {
 		err = errors.Join(err, c.options.Servers.Close(ctx))
 	}
@@ -309,10 +337,15 @@ func (c *Cluster) Close(ctx context.Context) error {
 
 // ControlPlane implements candidate.Candidate: the range that all share, to which a check may have the right alone on a cluster that nobody else uses. What has other
 // ranges, or a server that may end, is one of the Servers.
-func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
-	if err := c.authenticated(ctx); err != nil {
+func (c *Cluster) ControlPlane(ctx context.Context, request candidate.Request) (lease candidate.ControlPlane, err error) {
+	if err := c.awaitServer(ctx); err != nil {
 		return nil, err
 	}
+	err = c.throughOutages(ctx, func() error { lease, err = c.lease(ctx, request); return err })
+	return lease, err
+}
+
+func (c *Cluster) lease(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
 	ranges := (len(request.ServiceCIDRs) == 0 || slices.Equal(request.ServiceCIDRs, c.cidrs)) && (!request.DualStack || len(c.cidrs) == 2) && (!request.SingleStack || len(request.ServiceCIDRs) > 0 || len(c.cidrs) == 1)
 	ports := request.NodePorts == "" || request.NodePorts == c.nodePorts.String()
 	switch {
@@ -343,6 +376,10 @@ type controlPlane struct {
 	cluster   *Cluster
 	release   func()
 	namespace string // that was lent; empty if none was
+
+	began      time.Time
+	withoutDNS bool // its Service was set aside
+	disturbed  atomic.Bool
 }
 
 // LentNamespace implements candidate.NamespaceLender.

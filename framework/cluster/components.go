@@ -105,7 +105,9 @@ func (w *Components) observe(old, p *corev1.Pod) {
 		if exit == nil || was.State.Running == nil || s.State.Running != nil && s.RestartCount == was.RestartCount {
 			continue
 		}
-		if w.cluster.options.Disposable && stoppedOnPurpose(s.Name, exit.ExitCode) {
+		// A controller exits when it cannot renew its lease, and a drained node may reboot.
+		_, drained := w.cluster.drained.Load(p.Spec.NodeName)
+		if drained || w.cluster.outages.since(exit.FinishedAt.Add(-recovery)) != "" || w.cluster.options.Disposable && stoppedOnPurpose(s.Name, exit.ExitCode) {
 			continue
 		}
 		w.mu.Lock()

@@ -48,9 +48,14 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	if why := c.options.SetupErrors[spec.OwnNodes]; why != "" && request.OwnNodes > 0 {
 		return nil, errors.New(candidate.SetupFailed + why)
 	}
-	if err := c.authenticated(ctx); err != nil {
+	if err := c.awaitServer(ctx); err != nil {
 		return nil, err
 	}
+	nodes, err := c.awaitNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
 	lent, err := c.spares.lend(ctx, request.OwnNodes)
 	if err != nil {
 		return nil, err
@@ -66,7 +71,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		share()
 		lent.back()
 	}
-	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock}, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
+	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock, began: began}, nodes: nodes, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
 	if request.LendNamespace && c.reusesBackends() {
 		if d.namespace, err = c.backends.namespaces.take(ctx, c, "lent", c.trafficNamespace); err != nil {
 			unlock()
@@ -84,6 +89,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 type dataPlane struct {
 	controlPlane
 	id        string
+	nodes     []candidate.Node
 	addresses []netip.Addr
 	pods      candidate.LeasedPods[*pod]
 	stopped   stoppedProxies
@@ -96,20 +102,13 @@ type dataPlane struct {
 var _ candidate.DataPlane = (*dataPlane)(nil)
 
 // Nodes implements candidate.DataPlane.
-func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.cluster.nodes) }
+func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.nodes) }
 
 // ExternalAddresses implements candidate.DataPlane: none if the cluster uses their networks itself.
 func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
 
 // Pass implements candidate.DataPlane.
-func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error {
-	select {
-	case <-time.After(t):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pause(ctx, t) }
 
 // Send implements candidate.DataPlane: one request to each agent carries all the probes of its client.
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
@@ -148,7 +147,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 }
 
 func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch []candidate.Probe) ([][]candidate.Outcome, error) {
-	if (from.Gateway != "" || from.Balanced) && d.cluster.options.Outside == nil {
+	if (from.Gateway != "" || from.Balanced) && !d.cluster.options.Outside.routed() {
 		return d.sendDirect(ctx, batch)
 	}
 	client, err := d.client(ctx, from)
@@ -256,8 +255,8 @@ func (d *dataPlane) Release() {
 	gone.Go(func() { d.cluster.endLease(ctx, d.id) })
 	gone.Wait()
 	if d.namespace != "" {
-		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, func(ctx context.Context) error {
+		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.unlessDisturbed(func(ctx context.Context) error {
 			return d.cluster.cleanNamespace(ctx, d.namespace, back)
-		})
+		}))
 	}
 }

@@ -63,7 +63,7 @@ func TestSendAsksEachClientOnce(t *testing.T) {
 	var probes []candidate.Probe
 	for i, name := range []string{"a", "b", "a", "b", "a"} {
 		pn := candidate.PodName{Namespace: "ns", Name: name}
-		if err := d.pods.AddOwn(pn, &pod{Pod: candidate.Pod{PodName: pn}, cluster: c, agent: c.agentOf(pn, controlPort)}); err != nil {
+		if err := d.pods.AddOwn(pn, &pod{Pod: candidate.Pod{PodName: pn}, cluster: c, agent: c.proxyTo(pn, controlPort)}); err != nil {
 			t.Fatal(err)
 		}
 		probes = append(probes, candidate.Probe{From: candidate.Client{Pod: pn}, To: netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(i+1)), Protocol: corev1.ProtocolTCP})
@@ -155,7 +155,7 @@ func TestAPodThatDoesNotAnswerIsNotLentAgain(t *testing.T) {
 	c := &Cluster{client: client}
 	for _, name := range []string{"ended", "runs"} {
 		pn := candidate.PodName{Namespace: "hosts", Name: name}
-		c.hosts.idle.Return("node", &pod{Pod: candidate.Pod{PodName: pn, Node: "node"}, cluster: c, agent: c.agentOf(pn, controlPort)})
+		c.hosts.idle.Return("node", &pod{Pod: candidate.Pod{PodName: pn, Node: "node"}, cluster: c, agent: c.proxyTo(pn, controlPort)})
 	}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c}, id: "1"}
 	lent, err := d.LendPod(t.Context(), "node", nil)

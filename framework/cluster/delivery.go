@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -36,6 +37,7 @@ var errNoAgent = errors.New("the agent was not delivered")
 type sources struct {
 	namespace sharedNamespace
 	nodes     sync.Map // of *nodeSource, by node
+	started   atomic.Int64
 
 	packing  sync.Mutex
 	payloads map[string]packed // by architecture
@@ -49,9 +51,8 @@ type packed struct {
 
 // nodeSource holds the source pod of a node.
 type nodeSource struct {
-	busy    chan struct{} // a lock that a canceled check does not wait for
-	pod     *pod          // nil if there is none
-	started int
+	busy chan struct{} // a lock that a canceled check does not wait for
+	pod  *pod          // nil if there is none
 }
 
 // delivers reports whether the agent is delivered into test pods.
@@ -69,7 +70,7 @@ func (c *Cluster) image() string {
 
 // sourceNamespace is separate from that of any test pod, so that the first pod already shows whether a network policy
 // isolates the namespaces of the run.
-func (c *Cluster) sourceNamespace() string { return "conformance-" + c.runID + "-sources" }
+func (c *Cluster) sourceNamespace() string { return c.sources.namespace.nameFor(c, "sources") }
 
 // payloadFor returns the agent for a node. The first call for an architecture may compile it.
 func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payload, error) {
@@ -117,8 +118,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 	if err := c.sources.namespace.ensure(ctx, c, c.trafficNamespace(c.sourceNamespace())); err != nil {
 		return nil, err
 	}
-	s.started++
-	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", node, s.started)}
+	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", node, c.sources.started.Add(1))}
 	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readyBy: readyAtStart, serves: payload}
 	if err = p.start(ctx); err == nil {
 		err = p.upload(ctx, payload.Compressed)

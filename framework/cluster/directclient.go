@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/traffic"
 )
 
-// directClient is this machine as the external client. It sends only to the addresses of the nodes, and to those that
+// directClient is this machine, or an agent without routes, as the external client. It sends only to the addresses of the nodes, and to those that
 // the implementation has assigned to load balancers.
 type directClient struct {
 	// sources are the addresses that the nodes see it at, one per IP family; empty if it does not reach them.
@@ -40,7 +40,7 @@ func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	d := &c.description
 	d.Lacks = nil
 	for capability, has := range map[spec.Capability]bool{
-		spec.TwoNodes: len(c.nodes) >= 2, spec.ThreeNodes: len(c.nodes) >= 3, spec.ExternalClient: c.options.Outside != nil, spec.RoutedClient: c.options.Outside != nil,
+		spec.TwoNodes: len(c.nodes) >= 2, spec.ThreeNodes: len(c.nodes) >= 3, spec.ExternalClient: c.options.Outside.routed(), spec.RoutedClient: c.options.Outside.routed(),
 		spec.LargeServiceCIDR: c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() >= largeHostBits,
 	} {
 		if !has {
@@ -49,7 +49,7 @@ func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	}
 	slices.Sort(d.Lacks)
 	// Without an external client that routes them, pods and nodes still reach external IPs.
-	if c.offersExternalIPs = c.options.Outside != nil || !c.usesExternalRanges(nodes); c.offersExternalIPs {
+	if c.offersExternalIPs = c.options.Outside.routed() || !c.usesExternalRanges(nodes); c.offersExternalIPs {
 		d.Capabilities = append(d.Capabilities, spec.LoadBalancer)
 	}
 }
@@ -76,10 +76,10 @@ func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 // nodes by TCP and UDP. It returns the addresses that the nodes see it at, or why it cannot be that client. The test does
 // not depend on the service proxy. Call it after TryAgent, and before any check runs.
 func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) {
-	if err := c.withoutDataPlane(); err != nil || c.options.Outside != nil {
+	if err := c.withoutDataPlane(); err != nil || c.options.Outside.routed() {
 		return nil, err
 	}
-	if c.options.Kubeconfig == "" {
+	if c.options.Kubeconfig == "" && c.options.Outside == nil {
 		return nil, errors.New("the program runs inside the cluster")
 	}
 	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
@@ -118,9 +118,13 @@ func (c *Cluster) reachesNodePorts(ctx context.Context, prober *traffic.Prober, 
 		return fmt.Errorf("node %s lacks an InternalIP that another machine could reach", node.Name)
 	}
 	for _, a := range addresses {
-		outcomes := slices.Concat(sendAll(ctx, prober, candidate.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directTimeout))...)
+		each, err := c.sendAll(ctx, prober, c.runID, candidate.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directTimeout)...)
+		if err != nil {
+			return err
+		}
+		outcomes := slices.Concat(each...)
 		if !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Refused }) {
-			return fmt.Errorf("connections from this machine to the node ports of %s (%s) are %s", node.Name, a, resultText(outcomes[0]))
+			return fmt.Errorf("connections from the client to the node ports of %s (%s) are %s", node.Name, a, resultText(outcomes[0]))
 		}
 	}
 	return nil
@@ -156,31 +160,31 @@ func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]
 		return nil, err
 	}
 	if slices.ContainsFunc(seen, func(other []netip.Addr) bool { return !slices.Equal(other, seen[0]) }) {
-		return nil, fmt.Errorf("the nodes see this machine at different addresses, %v", seen)
+		return nil, fmt.Errorf("the nodes see the client at different addresses, %v", seen)
 	}
 	return seen[0], c.outsideOfCluster(ctx, seen[0])
 }
 
 func (c *Cluster) seenAt(ctx context.Context, prober *traffic.Prober, node candidate.Node, port int) (sources []netip.Addr, err error) {
-	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{
-		PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "reach-" + node.Name}, Node: node.Name, HostNetwork: true,
-		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: port}, {Protocol: corev1.ProtocolUDP, Number: port}},
-	}}
-	defer func() { _ = p.remove(ctx) }() // otherwise it goes with its namespace
+	p := c.listener("reach-", node.Name, true, port)
+	defer p.discard(ctx)
 	if err := p.start(ctx); err != nil {
 		return nil, fmt.Errorf("a test pod in the host network does not start: %w", err)
 	}
-	defer func() { _ = p.kill(ctx) }() // which frees the port at once
 	for _, a := range c.testedAddresses(node) {
 		var source netip.Addr
 		for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 			probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: protocol, Timeout: directTimeout, Repeats: 2}
-			o := prober.Send(ctx, nil, probe, netip.Addr{})[0]
+			outcomes, err := c.sendAll(ctx, prober, c.runID, probe)
+			if err != nil {
+				return nil, err
+			}
+			o := outcomes[0][0]
 			if o.Result != candidate.Answered || o.Pod != p.PodName {
-				return nil, fmt.Errorf("%s from this machine to %s on node %s does not reach a listener there: %s", protocol, probe.To, node.Name, resultText(o))
+				return nil, fmt.Errorf("%s from the client to %s on node %s does not reach a listener there: %s", protocol, probe.To, node.Name, resultText(o))
 			}
 			if source.IsValid() && source != o.Source.Addr().Unmap() {
-				return nil, fmt.Errorf("node %s sees this machine at changing addresses, %s and %s", node.Name, source, o.Source.Addr())
+				return nil, fmt.Errorf("node %s sees the client at changing addresses, %s and %s", node.Name, source, o.Source.Addr())
 			}
 			source = o.Source.Addr().Unmap()
 		}
@@ -200,12 +204,12 @@ func (c *Cluster) outsideOfCluster(ctx context.Context, addresses []netip.Addr) 
 			node := &nodes.Items[i]
 			inPodCIDR := func(text string) bool { p, err := netip.ParsePrefix(text); return err == nil && p.Contains(a) }
 			if slices.Contains(addressesOf(node), a) || slices.ContainsFunc(node.Spec.PodCIDRs, inPodCIDR) {
-				return fmt.Errorf("the nodes see this machine at %s, an address of node %s or its pods", a, node.Name)
+				return fmt.Errorf("the nodes see the client at %s, an address of node %s or its pods", a, node.Name)
 			}
 		}
 		pods, err := c.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.podIP=" + a.String(), Limit: 1})
 		if err == nil && len(pods.Items) > 0 {
-			return fmt.Errorf("the nodes see this machine at %s, the address of pod %s", a, pods.Items[0].Name)
+			return fmt.Errorf("the nodes see the client at %s, the address of pod %s", a, pods.Items[0].Name)
 		}
 	}
 	return nil
@@ -237,7 +241,7 @@ func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([
 			return nil, candidate.UnavailableHere("--outside", "no external client can send to %s", p.To.Addr())
 		}
 	}
-	return sendAll(ctx, &d.direct, probes), nil
+	return d.cluster.sendAll(ctx, &d.direct, d.id, probes...)
 }
 
 func (c *Cluster) allowsDirect(ctx context.Context, p *candidate.Probe) (bool, error) {
@@ -246,7 +250,7 @@ func (c *Cluster) allowsDirect(ctx context.Context, p *candidate.Probe) (bool, e
 		ofNode := slices.ContainsFunc(c.nodes, func(n candidate.Node) bool { return slices.Contains(n.Addresses, to) })
 		return ofNode && p.From.Address == 0 && len(c.direct.sources) > 0, nil
 	}
-	if candidate.IsExternal(to) || c.options.Kubeconfig == "" {
+	if candidate.IsExternal(to) || c.options.Kubeconfig == "" && c.options.Outside == nil {
 		return false, nil
 	}
 	if _, known := c.direct.assigned.Load(to); !known {
@@ -266,12 +270,32 @@ func (c *Cluster) allowsDirect(ctx context.Context, p *candidate.Probe) (bool, e
 	return assigned, nil
 }
 
-func sendAll(ctx context.Context, prober *traffic.Prober, probes []candidate.Probe) [][]candidate.Outcome {
+// sendAll sends from the agent if there is one, and otherwise with the prober.
+func (c *Cluster) sendAll(ctx context.Context, prober *traffic.Prober, lease string, probes ...candidate.Probe) ([][]candidate.Outcome, error) {
+	if o := c.options.Outside; o != nil {
+		probes = slices.Clone(probes)
+		for i := range probes {
+			probes[i].From = candidate.Client{Balanced: true} // which sends from the machine's own address
+		}
+		outcomes, err := o.agent().Probe(ctx, lease, probes)
+		if err == nil && (len(outcomes) != len(probes) || slices.ContainsFunc(outcomes, func(of []candidate.Outcome) bool { return len(of) == 0 })) {
+			err = errors.New("the agent of --outside returned too few results")
+		}
+		return outcomes, err
+	}
 	outcomes := make([][]candidate.Outcome, len(probes))
 	var sent sync.WaitGroup
 	for i, probe := range probes {
 		sent.Go(func() { outcomes[i] = prober.Send(ctx, nil, probe, netip.Addr{}) })
 	}
 	sent.Wait()
-	return outcomes
+	return outcomes, nil
+}
+
+// ExternalClientName says which machine FindExternalClient tries.
+func (c *Cluster) ExternalClientName() string {
+	if c.options.Outside != nil {
+		return "the agent of --outside"
+	}
+	return "this machine"
 }

@@ -36,12 +36,16 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	if !try("Namespace", func() error { return c.trialNamespace.ensure(ctx, c, c.plainNamespace(namespace)) }) {
 		return refusals
 	}
-	meta := metav1.ObjectMeta{Name: "trial", Labels: c.options.Metadata.ObjectLabels}
+	meta, family := metav1.ObjectMeta{Name: "trial", Labels: c.options.Metadata.ObjectLabels}, discoveryv1.AddressTypeIPv4
+	if c.cidrs[0].Addr().Is6() {
+		family = discoveryv1.AddressTypeIPv6
+	}
 	try("Service", dryRun(ctx, c.client.CoreV1().Services(namespace).Create, &corev1.Service{
 		ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "trial"}, Ports: []corev1.ServicePort{{Port: 80}}},
 	}))
 	try("EndpointSlice", dryRun(ctx, c.client.DiscoveryV1().EndpointSlices(namespace).Create, &discoveryv1.EndpointSlice{
-		ObjectMeta: meta, AddressType: discoveryv1.AddressTypeIPv4, Endpoints: []discoveryv1.Endpoint{},
+		// OpenShift restricts addresses of the pod and Service networks alike.
+		ObjectMeta: meta, AddressType: family, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{c.cidrs[0].Addr().Next().String()}}},
 	}))
 	try("Endpoints", dryRun(ctx, c.client.CoreV1().Endpoints(namespace).Create, &corev1.Endpoints{ObjectMeta: meta}))
 	return refusals
@@ -75,8 +79,8 @@ func remedy(kind string, refusal error) string {
 	}
 	exempt := "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
 	switch {
-	case mentions(`forbidden: user "`):
-		return "grant the permissions in fixtures/rbac.yaml"
+	case mentions(`forbidden: user "`, "endpoint address"):
+		return "grant the permissions in fixtures/rbac.yaml, and on OpenShift those in rbac-openshift.yaml"
 	case kind == "Namespace" && mentions("annotation"):
 		return "add the annotation with --namespace-annotation KEY=VALUE"
 	case kind == "Namespace" && mentions("pod-security"):

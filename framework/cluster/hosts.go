@@ -3,7 +3,11 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/agent"
@@ -21,12 +25,13 @@ type hosts struct {
 // started is an agent, or why there is none.
 type started struct {
 	once  sync.Once
+	pod   *pod
 	agent *agent.Client
 	err   error
 }
 
 // hostNamespace is where they are.
-func (c *Cluster) hostNamespace() string { return "conformance-" + c.runID + "-hosts" }
+func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "hosts") }
 
 // host returns the agent in the host network of a node.
 func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) {
@@ -35,7 +40,7 @@ func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) 
 
 // resolver returns the agent that asks the DNS.
 func (c *Cluster) resolver(ctx context.Context) (*agent.Client, error) {
-	return c.sharedAgent(ctx, "", candidate.Pod{PodName: candidate.PodName{Name: "resolver"}, Node: c.nodes[0].Name})
+	return c.sharedAgent(ctx, "", candidate.Pod{PodName: candidate.PodName{Name: "resolver"}, Node: append(c.nodesLeft(), c.nodes[0])[0].Name})
 }
 
 func (c *Cluster) sharedAgent(ctx context.Context, key string, as candidate.Pod) (*agent.Client, error) {
@@ -58,7 +63,7 @@ func (c *Cluster) sharedAgent(ctx context.Context, key string, as candidate.Pod)
 		}
 		c.hosts.mu.Lock()
 		defer c.hosts.mu.Unlock()
-		if s.agent, s.err = p.agent, err; err != nil {
+		if s.pod, s.agent, s.err = p, p.agent, err; err != nil {
 			_ = p.remove(ctx) // the next one tries again
 			delete(c.hosts.agents, key)
 		}
@@ -92,4 +97,24 @@ func (c *Cluster) endLease(ctx context.Context, lease string) {
 		ended.Go(func() { _ = a.End(ctx, lease) }) // connections that stay open harm nobody
 	}
 	ended.Wait()
+}
+
+// forgetEvictedAgents drops the shared agents whose pods are gone or going, so that the next use starts others. It returns their names.
+func (c *Cluster) forgetEvictedAgents(ctx context.Context) (evicted []candidate.PodName) {
+	c.hosts.mu.Lock()
+	defer c.hosts.mu.Unlock()
+	list, err := c.client.CoreV1().Pods(c.hostNamespace()).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil
+	}
+	for key, s := range c.hosts.agents {
+		if s.pod != nil && !slices.ContainsFunc(list.Items, func(o corev1.Pod) bool {
+			return o.Name == s.pod.Name && o.DeletionTimestamp == nil && o.Status.Phase != corev1.PodFailed
+		}) {
+			_ = s.pod.remove(ctx) // which frees its name
+			delete(c.hosts.agents, key)
+			evicted = append(evicted, s.pod.PodName)
+		}
+	}
+	return evicted
 }

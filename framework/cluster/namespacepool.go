@@ -125,7 +125,7 @@ func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error 
 	}
 	release := lease.release
 	lease.namespace, lease.release = name, sync.OnceFunc(func() {
-		c.apiNamespaces.giveBack(c, name, func(ctx context.Context) error { return c.asNew(ctx, name) })
+		c.apiNamespaces.giveBack(c, name, lease.unlessDisturbed(func(ctx context.Context) error { return c.asNew(ctx, name) }))
 		release()
 	})
 	return nil
@@ -144,4 +144,12 @@ func (c *Cluster) asNew(ctx context.Context, name string) error {
 		}
 	}
 	return nil
+}
+
+// unlessDisturbed keeps the namespace of a disturbed lease from being lent again.
+func (cp *controlPlane) unlessDisturbed(clean func(context.Context) error) func(context.Context) error {
+	if cp.disturbed.Load() {
+		return func(context.Context) error { return errors.New("the lease was disturbed") }
+	}
+	return clean
 }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -41,15 +43,33 @@ func (c *Cluster) objectLabels() map[string]string {
 
 // sharedNamespace is a namespace that is created when it is first needed, and lasts until the run ends.
 type sharedNamespace struct {
-	mu      sync.Mutex
-	name    string // set once it may exist
-	created bool
+	mu       sync.Mutex
+	name     string // set once it may exist
+	created  bool
+	renewals atomic.Int64
+}
+
+// nameFor returns the current name.
+func (n *sharedNamespace) nameFor(c *Cluster, purpose string) string {
+	return strings.TrimSuffix(fmt.Sprintf("conformance-%s-%s-%d", c.runID, purpose, n.renewals.Load()), "-0")
+}
+
+// renewIfDeleted moves on to another name if someone has deleted the namespace, and then returns the old one.
+func (n *sharedNamespace) renewIfDeleted(ctx context.Context, c *Cluster) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.created || !c.isDeleted(ctx, n.name) {
+		return ""
+	}
+	n.created = false
+	n.renewals.Add(1)
+	return n.name
 }
 
 func (n *sharedNamespace) ensure(ctx context.Context, c *Cluster, ns *corev1.Namespace) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.created {
+	if n.created && n.name == ns.Name {
 		return nil
 	}
 	n.name = ns.Name

@@ -164,9 +164,13 @@ func usable(n *corev1.Node) bool {
 	ready := slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
-	leaves := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })
 	_, spare := n.Labels[candidate.SpareLabel]
-	return ready && !spare && !leaves && !n.Spec.Unschedulable && n.Labels[corev1.LabelOSStable] != "windows"
+	return ready && !spare && !leaving(n) && n.Labels[corev1.LabelOSStable] != "windows"
+}
+
+// leaving reports whether a node is cordoned or about to be removed.
+func leaving(n *corev1.Node) bool {
+	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })
 }
 
 // taintToBeDeleted is what the cluster autoscaler gives a node that it is about to remove.

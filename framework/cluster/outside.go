@@ -26,7 +26,9 @@ type Outside struct {
 	// Token is what commands the agent, whose configuration has its digest (agent.TokenDigest).
 	Token string `json:"token"`
 	// Gateways are the nodes that clients have as their gateway.
-	Gateways []string `json:"gateways"`
+	Gateways []string `json:"gateways,omitempty"`
+	// Direct says that the agent has no routes and no gateways. It sends only to node ports and load balancers, from its own address.
+	Direct bool `json:"direct,omitempty"`
 	// Failed says why there is no such agent although one was to be started. What needs it is then unknown, whatever
 	// the cluster offers.
 	Failed string `json:"failed,omitempty"`
@@ -48,7 +50,7 @@ func ReadOutside(file string) (*Outside, error) {
 	if u, err := url.Parse(o.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("%s: invalid agent url %q; use the form http://192.0.2.1:9599", file, o.URL)
 	}
-	if o.Token == "" || len(o.Gateways) == 0 {
+	if o.Token == "" || len(o.Gateways) == 0 && !o.Direct {
 		return nil, fmt.Errorf("%s: the agent's token and at least one gateway node are required", file)
 	}
 	return &o, nil
@@ -77,16 +79,21 @@ func (c *Cluster) withoutAgentOutside() error {
 }
 
 // agent returns the client of the agent.
-func (o *Outside) agent() *agent.Client {
+func (o *Outside) agent() *agent.Client { return httpAgent(http.DefaultClient, o.URL, o.Token) }
+
+// routed reports whether there is to be an agent with routes through the nodes.
+func (o *Outside) routed() bool { return o != nil && !o.Direct }
+
+func httpAgent(client *http.Client, base, token string) *agent.Client {
 	return &agent.Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
-		request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(o.URL, "/")+path+"?"+query.Encode(), bytes.NewReader(body))
+		request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(base, "/")+path+"?"+query.Encode(), bytes.NewReader(body))
 		if err != nil {
 			return nil, err
 		}
-		request.Header.Set(agent.TokenHeader, o.Token)
-		response, err := http.DefaultClient.Do(request)
+		request.Header.Set(agent.TokenHeader, token)
+		response, err := client.Do(request)
 		if err != nil {
-			return nil, fmt.Errorf("external agent: %w", err)
+			return nil, fmt.Errorf("call the agent: %w", err)
 		}
 		defer response.Body.Close()
 		answer, err := io.ReadAll(response.Body)

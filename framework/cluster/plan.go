@@ -54,7 +54,7 @@ func (c *Cluster) Plan(traffic bool) string {
 
 // notKubeProxy says why only the behavior that all proxies share is tested.
 func (c *Cluster) notKubeProxy() string {
-	return "not detected (" + cmp.Or(c.otherProxy, "unknown mode") + "), so only the behavior that all proxies share is tested"
+	return "not detected (" + cmp.Or(c.otherProxy, "unknown mode") + "), so only the behavior that all proxies share is tested; `conformance init` finds the rest"
 }
 
 // families names ranges and, of two, the family that is primary.

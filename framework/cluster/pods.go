@@ -41,6 +41,7 @@ type pod struct {
 	candidate.Pod
 	cluster *Cluster
 	agent   *agent.Client
+	tunnel  *tunnel
 	// readyBy is what decides whether it is ready.
 	readyBy readyBy
 	// lent pods go on when the lease ends, unless they have ended; touched ones may be unready then.
@@ -136,7 +137,7 @@ func (p *pod) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.agent = p.cluster.agentOf(p.PodName, port)
+	p.agent = p.cluster.agentOf(p, port)
 	if err := p.cluster.copyPullSecrets(ctx, p.Namespace); err != nil {
 		return err
 	}
@@ -297,8 +298,8 @@ func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
 	return object
 }
 
-// agentOf returns the client of the agent in a pod, which is reached through the API server.
-func (c *Cluster) agentOf(name candidate.PodName, port int) *agent.Client {
+// proxyTo returns the client of an agent that goes through the API server's proxy.
+func (c *Cluster) proxyTo(name candidate.PodName, port int) *agent.Client {
 	return &agent.Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 		request := c.client.CoreV1().RESTClient().Verb(method).Namespace(name.Namespace).Resource("pods").
 			Name(utilnet.JoinSchemeNamePort("http", name.Name, fmt.Sprint(port))).SubResource("proxy").Suffix(path).SetHeader(agent.TokenHeader, c.token)
@@ -375,6 +376,7 @@ func (p *pod) remove(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
+	p.tunnel.close()
 	zero := int64(0)
 	err := candidate.Delete(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
 	if err != nil && !apierrors.IsNotFound(err) {

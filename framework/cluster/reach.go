@@ -90,7 +90,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	defer cancel()
 	client, err := start(ctx)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout+2*routeTimeout)
 		defer cancel()
 		if err = client.Ready(ctx, true); err == nil {
 			return nil
@@ -99,7 +99,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	}
 	switch {
 	case errors.Is(err, errUnreachable):
-		return fmt.Errorf("%w; allow connections from the control plane to %s", err, ports)
+		return fmt.Errorf("%w; grant pods/portforward, or allow connections from the control plane to %s", err, ports)
 	case errors.Is(err, errNoAgent):
 		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
 	case candidate.IsUnavailable(err):

@@ -27,6 +27,9 @@ const stalledAfter = time.Minute
 // CloseAndAccount implements candidate.Accountable: it looks for objects of the run. The Service of the DNS that was set aside counts as one.
 func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	err := c.Close(ctx)
+	if err != nil && c.server != nil && c.outlast(ctx) == nil { // an outage at the very end
+		err = c.Close(ctx)
+	}
 	r, looked := residueIn(ctx, c.client, run, []string{run, c.runID}, c.description.Has(spec.ServiceCIDRAPI))
 	return r, errors.Join(err, looked)
 }

@@ -56,7 +56,7 @@ func (c *Cluster) share(ctx context.Context, withNamespace bool) (candidate.Cont
 	if err != nil {
 		return nil, err
 	}
-	lease := &controlPlane{cluster: c, release: back}
+	lease := &controlPlane{cluster: c, release: back, began: time.Now()}
 	if withNamespace {
 		if err := c.lendNamespace(ctx, lease); err != nil {
 			back()
@@ -93,13 +93,20 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 		back()
 		return nil, err
 	}
-	return &controlPlane{cluster: c, release: func() {
+	lease := &controlPlane{cluster: c, began: time.Now(), withoutDNS: !keepDNS}
+	lease.release = func() {
 		// What fails here is kept aside, and the next lease or run tries again.
-		ctx, cancel := context.WithTimeout(context.Background(), putBackWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+putBackWithin)
 		defer cancel()
-		_ = c.putBack(ctx)
+		_ = c.throughOutages(ctx, func() error {
+			if lease.disturbed.Load() && c.options.Alone { // the check's own cleanup may have failed
+				return leftovers{client: c.client}.remove(ctx)
+			}
+			return c.putBack(ctx)
+		})
 		back()
-	}}, nil
+	}
+	return lease, nil
 }
 
 // setAside keeps the Service of the DNS in a ConfigMap, and deletes it.

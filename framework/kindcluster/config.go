@@ -118,7 +118,7 @@ etcd:
 // kubeadmPatches are our patches for c. They come first, so that those of c prevail.
 func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
 	patches := []string{fewKubeletStats}
-	if o.Base == nil { // what users install in their own clusters may depend on the keys
+	if o.Base == nil && o.SetUp == "" { // what users install may depend on the keys
 		patches = append(patches, cheapControlPlane)
 	}
 	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {

@@ -27,7 +27,7 @@ func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 func (c *CheckVerdict) record(deviations []*Expectation) verdict.Record {
 	record := verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), OutOfScope: c.OutOfScope != ""}
 	for _, x := range deviations {
-		d := verdict.Deviation{Requirement: x.Requirement, Own: x.Own}
+		d := verdict.Deviation{Requirement: x.Requirement, Own: x.Own, Inconclusive: x.Inconclusive}
 		if x.Symptom != "" {
 			var err error
 			if d.Symptom, err = regexp.Compile(x.Symptom); err != nil {
@@ -74,7 +74,7 @@ func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expecta
 	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy = *c.found(), nil, nil, nil
 	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
 	for k, o := range c.Recorded() {
-		if o.State == verdict.Violated {
+		if o.State == verdict.Violated || decisions[k].Verdict == verdict.Excused {
 			failures++
 		}
 		switch d := decisions[k]; d.Verdict {
@@ -174,7 +174,7 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
 	for i := range run.Expectations.Deviations {
 		x := &run.Expectations.Deviations[i]
-		if result.Verdict == check.NonConformant && x.names(result.Requirements, result.Check, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
+		if (result.Verdict == check.NonConformant || x.Inconclusive) && x.names(result.Requirements, result.Check, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
 			all = append(all, x)
 		}
 	}

@@ -21,7 +21,7 @@ var ErrNoDefect = errors.New("none of its checks failed in this report")
 const shownDefects = 2
 
 // runNamespace is the name of a namespace of a check, and defectNamespace what it is called where a person repeats its requests.
-var runNamespace = regexp.MustCompile(`conformance-[a-z0-9]{6}-(lent|[0-9]+)-[0-9]+(-again)?`)
+var runNamespace = regexp.MustCompile(`conformance-[a-z0-9]{6}-(lent|api|[0-9]+)-[0-9]+(-again)?(-[0-9]+)?`)
 
 const defectNamespace = "defect"
 

@@ -29,6 +29,9 @@ type Expectation struct {
 	Check string `json:"check,omitempty"`
 	// Symptom is a regular expression that every failed case must match (the cases of an outcome in report.json); empty matches any failure.
 	Symptom string `json:"symptom,omitempty"`
+	// Inconclusive makes the entry cover an unknown result in place of a failure: that of a check which another known failure keeps from
+	// reaching a verdict. The requirement then counts as an expected failure, never as a pass.
+	Inconclusive bool `json:"inconclusive,omitempty"`
 	// Versions is the constraint on the candidate's version (spec.ParseVersions); empty means all.
 	Versions string `json:"versions,omitempty"`
 	// ProxyMode is the mode of kube-proxy that deviates (candidate.Description); empty means all.
@@ -66,6 +69,8 @@ func (x *Expectation) Excuses(other *Expectation) bool {
 // Expectations is the list for one implementation.
 type Expectations struct {
 	Deviations []Expectation `json:"deviations"`
+	// Extends is "built-in" in a file that adds to the built-in known deviations, and empty in one that replaces them.
+	Extends string `json:"extends,omitempty"`
 	// BuiltIn is set by PublishedExpectations. Users cannot edit a built-in list, so its entries never expire, and one
 	// that passes (for example after a backport) is only a note. Entries marked Own get neither exception.
 	BuiltIn bool `json:"builtIn,omitempty"`
@@ -208,8 +213,11 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 	if err := yamlfile.Unmarshal(name, data, &e); err != nil {
 		return e, err
 	}
-	e = Expectations{Deviations: e.Deviations} // a file is never built in, even if it is a copy of a built-in list
+	e = Expectations{Deviations: e.Deviations, Extends: e.Extends} // a file is never built in, even if it is a copy of a built-in list
 	var problems []error
+	if e.Extends != "" && e.Extends != extendsBuiltIn {
+		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q, or omit it", name, e.Extends, extendsBuiltIn))
+	}
 	for i, x := range e.Deviations {
 		bad := func(format string, args ...any) {
 			problems = append(problems, fmt.Errorf("%s: deviation %d (%s): %w", name, i+1, x.Requirement, fmt.Errorf(format, args...)))
@@ -225,6 +233,9 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		}
 		if _, err := regexp.Compile(x.Symptom); err != nil {
 			bad("symptom: %w; use Go's regular expression syntax", err)
+		}
+		if x.Inconclusive && x.Symptom == "" {
+			bad("inconclusive needs a symptom, or it would cover a broken environment")
 		}
 		if x.Reason == "" {
 			bad("a reason is required")

@@ -144,7 +144,7 @@ func (r *Report) focus(id spec.ID) []string {
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Failure != nil && c.Failure.Diagnosed && c.Requirements[0] != id && c.Violates(id) {
 			// One is enough to reproduce it. A list of patterns is split at commas only if it has no ": ".
-			return append(patterns, strings.ReplaceAll(c.Check, ": ", ":?"))
+			return append(patterns, strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.TitledCheck(c.Check)))
 		}
 	}
 	return patterns

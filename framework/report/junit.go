@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"strings"
@@ -100,6 +101,9 @@ func (r *Report) JUnit() ([]byte, error) {
 	return append([]byte(xml.Header), append(data, '\n')...), err
 }
 
+// releasedClasses keeps the class of the requirements that have moved to another feature, because dashboards key on it.
+var releasedClasses = map[spec.ID]string{spec.ProxyRestartKeepsTraffic: "KubeProxy"}
+
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	j := junitCase{Classname: "conformance." + c.Suite, Time: seconds(c.Seconds)}
@@ -107,7 +111,7 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 		j.Output = c.aboutText() + evidenceText(&c.Result)
 	}
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
-		j.Classname += "." + first.Feature
+		j.Classname += "." + cmp.Or(releasedClasses[first.ID], first.Feature)
 	}
 	skipped := func(why, text string) { j.Skipped = &junitMessage{Message: printable(why), Text: printable(text)} }
 	switch must := c.onMusts(isMust); {
@@ -115,7 +119,7 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(c.junitBody())}
 	case must == check.Unknown:
 		j.Error = &junitMessage{Message: printable(c.Line()), Type: string(check.Unknown), Text: printable(c.junitBody())}
-	case c.Verdict == check.NonConformant && c.KnownDeviation != nil:
+	case c.KnownDeviation != nil:
 		skipped("known deviation: "+oneLine(c.KnownDeviation.Reason), c.junitBody())
 	case c.Verdict == check.NonConformant:
 		skipped(c.Line()+" (only a SHOULD)", c.junitBody())
@@ -161,7 +165,7 @@ func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 	worst := check.NotApplicable
 	for _, id := range c.Requirements {
 		on := c.VerdictOn(id)
-		if isMust(id) && (c.For(id).KnownDeviation == nil || on != check.NonConformant) {
+		if isMust(id) && (c.For(id).KnownDeviation == nil || on != check.NonConformant && !c.For(id).KnownDeviation.Inconclusive) {
 			worst = check.Worse(worst, on)
 		}
 	}

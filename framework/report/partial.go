@@ -21,11 +21,13 @@ type beginning struct {
 	Selection     *Selection            `json:"selection,omitempty"`
 	Submitter     *Submitter            `json:"submitter,omitempty"`
 	Expectations  Expectations          `json:"expectations"`
+	Parts         []Invocation          `json:"parts,omitempty"`
+	Ended         []EndedProgram        `json:"endedPrograms,omitempty"`
 }
 
 // Begin keeps what the run is, so that a report can be made of its results if it does not come to make it.
 func (f *Folder) Begin(run *Run) error {
-	return f.keep(beginning{SchemaVersion, run.SuiteVersion, run.Candidate, run.Started, run.Seed, run.Planned, run.Selection, run.Submitter, run.Expectations})
+	return f.keep(beginning{SchemaVersion, run.SuiteVersion, run.Candidate, run.Started, run.Seed, run.Planned, run.Selection, run.Submitter, run.Expectations, run.Parts, run.Ended})
 }
 
 // openPartial makes a report of the results that a run had when it ended without one. A last line that is cut off is left out.
@@ -44,7 +46,7 @@ func openPartial(path string) (*Report, error) {
 	}
 	run := Run{
 		SuiteVersion: begun.SuiteVersion, Candidate: begun.Candidate, Started: begun.Started, Seed: begun.Seed, Planned: begun.Planned, Interrupted: true,
-		Expectations: begun.Expectations, Selection: begun.Selection, Submitter: begun.Submitter,
+		Expectations: begun.Expectations, Selection: begun.Selection, Submitter: begun.Submitter, Parts: begun.Parts, Ended: begun.Ended,
 	}
 	var results []check.Result
 	for i, line := range lines[1:] {

@@ -63,6 +63,8 @@ type Report struct {
 	// Interrupted is set when the run ended before every check had run; NotRun counts the missing ones.
 	Interrupted bool `json:"interrupted,omitempty"`
 	NotRun      int  `json:"notRun,omitempty"`
+	// Parts are the invocations that gave the results on an existing cluster. Each resumption adds one.
+	Parts []Invocation `json:"parts,omitempty"`
 	// Missing are the claimed requirements with a check that has no result, other than those of Selection.Unasked.
 	Missing []spec.ID `json:"missing,omitempty"`
 	// Ended are programs of what was judged that ended by themselves. What was seen after that says nothing, so the verdict is unknown at best.
@@ -206,6 +208,7 @@ type Run struct {
 	Expectations Expectations
 	Selection    *Selection
 	Submitter    *Submitter
+	Parts        []Invocation
 }
 
 // Build makes the report of a run. The order of results does not matter.
@@ -216,6 +219,7 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 		SchemaVersion: SchemaVersion, Revision: decidedOnce, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
+	r.Parts = countResults(run.Parts, len(results))
 	covered := make([][]check.Verdict, len(run.Expectations.Deviations))
 	for _, result := range results {
 		for i := range covered {

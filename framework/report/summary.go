@@ -59,6 +59,7 @@ func (r *Report) summary() []summaryRow {
 		{"not-judged", "unjudged", r.untestedItems()},
 		{"left-out", "unjudged", r.omittedItems()},
 		{"out-of-scope", "na", r.outOfScopeItems()},
+		r.repeatsRow(),
 	}, func(row summaryRow) bool { return len(row.Items) == 0 })
 }
 

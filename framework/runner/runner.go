@@ -33,6 +33,8 @@ type Selection struct {
 	Focus []string `json:"focus,omitempty"`
 	// Skip are requirement IDs or check names, or globs on them, that are left out of what Focus selects.
 	Skip []string `json:"skip,omitempty"`
+	// Done are results that another part of the run has, by check.DisplayName. They are left out.
+	Done map[string]bool `json:"done,omitempty"`
 	// MaxWait bounds the time that the candidate has to follow a change, where a demand gives it more; 0 does not.
 	MaxWait time.Duration `json:"maxWait,omitempty"`
 	// Features are the features that the candidate claims; empty claims all.
@@ -210,9 +212,9 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms,
 	}
-	if len(s.Sharing) > 0 || len(s.Elsewhere) > 0 {
+	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
-			if slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {
+			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {
 				return false
 			}
 			return len(s.Sharing) == 0 || slices.Contains(s.Sharing, d.SharingOn(serviceCIDR, strings.Join(s.ServiceCIDRs, "")))
@@ -232,6 +234,12 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 func (s *Selection) Plan() check.Plan {
 	setup := s.setup(nil, nil, "", "")
 	return setup.Plan()
+}
+
+// Forecast is check.Setup.Forecast for this selection.
+func (s *Selection) Forecast(what *candidate.Description) []check.Result {
+	setup := s.setup(nil, nil, "", "")
+	return setup.Forecast(what)
 }
 
 // Runnable returns the selected checks whose declared needs a candidate meets.
@@ -257,7 +265,7 @@ func Run(ctx context.Context, o Options) error {
 	open := &gate{sink: o.Sink}
 	o.Sink = open.pass
 	defer open.close()
-	first := &firstAttempt{sink: open.pass}
+	first := &attempts{sink: open.pass}
 	if o.SecondAttempt {
 		o.Sink = first.pass
 		defer first.settle()
@@ -265,11 +273,14 @@ func Run(ctx context.Context, o Options) error {
 	ended := make(chan error, 1)
 	go func() {
 		err := runSupervised(ctx, o)
-		if again := first.leave(); len(again) > 0 && err == nil && ctx.Err() == nil {
-			o.Sink, o.Parallel = first.replace, min(o.Parallel, len(again))
-			err = runParallel(ctx, o, again)
-			if o.Supervisor != nil && o.Supervisor.Crashed() != nil {
+		for o.round = repeatRound; err == nil && ctx.Err() == nil; {
+			if o.batch.Only = first.next(); len(o.batch.Only) == 0 {
+				break
+			}
+			o.round, o.Parallel = o.round+1, min(o.Parallel, len(o.batch.Only))
+			if err = runParallel(ctx, o, nil); o.Supervisor != nil && o.Supervisor.Crashed() != nil {
 				o.Unexplained(o.Supervisor.Crashed())
+				break
 			}
 		}
 		ended <- err

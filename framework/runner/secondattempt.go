@@ -1,86 +1,80 @@
 package runner
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// mostSecondAttempts bounds the results that get a second attempt. More of them are no accident of a few requests: the environment is broken, and stays so.
-const mostSecondAttempts = 10
+const (
+	// mostSecondAttempts bounds the results that are repeated without evidence of a disturbance. More of them mean that the environment is broken.
+	mostSecondAttempts = 10
+	// mostRepeats is how often a check is repeated that is disturbed each time.
+	mostRepeats = 3
+)
 
-// FirstAttempt names the evidence that a result has of the attempt before it.
-const FirstAttempt = "first attempt"
+// FirstAttempt names the evidence that a result has of each attempt before it.
+const FirstAttempt = check.EarlierAttempt
 
-// firstAttempt keeps results back that the environment left unknown by what may pass, and passes on everything else. A second attempt replaces what was kept.
-// It never has a say on what was decided: a result that is conformant or not is final. It is safe for concurrent use.
-type firstAttempt struct {
+// attempts holds back the unknown results that another attempt may decide, and passes on everything else. A pass or a failure is
+// final. It is safe for concurrent use.
+type attempts struct {
 	sink check.Sink
 
-	mu      sync.Mutex
-	kept    []check.Event
-	tooMany bool
-	over    bool // the first attempt is
+	mu          sync.Mutex
+	kept        map[string]check.Event // by display name
+	round       int
+	unexplained int
 }
 
-// pass takes the events of the first attempt.
-func (f *firstAttempt) pass(e check.Event) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !e.Transient || e.Result == nil || f.tooMany || f.over {
-		f.sink(e)
-		return
-	}
-	if len(f.kept) == mostSecondAttempts {
-		f.tooMany = true
-		f.release()
-		f.sink(e)
-		return
-	}
-	f.kept = append(f.kept, e)
-	f.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: e.Result.Reason})
-}
-
-// leave ends the first attempt, and returns the names of the checks that run a second time.
-func (f *firstAttempt) leave() (names []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.over = true
-	for _, e := range f.kept {
-		if !slices.Contains(names, e.Check) {
-			names = append(names, e.Check)
-		}
-	}
-	return names
-}
-
-// replace takes the events of the second attempt. A check runs on all of its ranges again: a result that nothing was kept of is dropped.
-func (f *firstAttempt) replace(e check.Event) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	i := slices.IndexFunc(f.kept, func(k check.Event) bool { return k.Check == e.Check && k.ServiceCIDR == e.ServiceCIDR })
+func (a *attempts) pass(e check.Event) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	before, repeated := a.kept[e.DisplayName()]
 	switch {
-	case i < 0 || e.Result != nil && e.Result.Reason == check.Interrupted: // what the first attempt says is more
+	case e.Result == nil:
+		a.sink(e)
 		return
-	case e.Result != nil:
-		before := check.Evidence{Name: FirstAttempt, Value: "unknown: " + f.kept[i].Result.Reason}
-		e.Result.Evidence = append([]check.Evidence{before}, e.Result.Evidence...)
-		f.kept = slices.Delete(f.kept, i, i+1)
+	case repeated && e.Result.Reason == check.Interrupted: // the earlier attempt says more
+		return
+	case repeated:
+		earlier := slices.DeleteFunc(before.Result.Evidence, func(x check.Evidence) bool { return x.Name != FirstAttempt })
+		e.Result.Evidence = slices.Concat(earlier, []check.Evidence{{Name: FirstAttempt, Value: "unknown: " + before.Result.Reason}}, e.Result.Evidence)
+		delete(a.kept, e.DisplayName())
 	}
-	f.sink(e)
+	switch {
+	case e.Disturbed && a.round < mostRepeats:
+	case e.Transient && a.round == 0 && a.unexplained < mostSecondAttempts:
+		a.unexplained++
+	default:
+		a.sink(e)
+		return
+	}
+	if a.kept == nil {
+		a.kept = map[string]check.Event{}
+	}
+	a.kept[e.DisplayName()] = e
+	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: e.Result.Reason})
 }
 
-// settle passes on what no second attempt has replaced.
-func (f *firstAttempt) settle() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.release()
+// next begins another round, and returns the display names of its checks. There are none after the last round.
+func (a *attempts) next() []string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.round++; a.round > mostRepeats {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(a.kept))
 }
 
-func (f *firstAttempt) release() {
-	for _, e := range f.kept {
-		f.sink(e)
+// settle passes on what no later attempt has replaced.
+func (a *attempts) settle() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(a.kept)) {
+		a.sink(a.kept[name])
 	}
-	f.kept = nil
+	a.kept, a.round = nil, mostRepeats
 }

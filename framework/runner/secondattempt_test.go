@@ -2,6 +2,7 @@ package runner
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -18,7 +19,7 @@ func ends(name string, verdict check.Verdict, transient bool) check.Event {
 func TestEveryCheckHasOneResult(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		results := map[string][]check.Result{}
-		f := &firstAttempt{sink: func(e check.Event) {
+		f := &attempts{sink: func(e check.Event) {
 			if e.Result != nil {
 				results[e.Check] = append(results[e.Check], *e.Result)
 			}
@@ -34,10 +35,10 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 			}
 			f.pass(ends(name, first[name], passing))
 		}
-		again := f.leave()
+		again := f.next()
 		want := transient
 		if transient > mostSecondAttempts {
-			want = 0
+			want = mostSecondAttempts
 		}
 		if len(again) != want {
 			t.Fatalf("%d of %d transient results get a second attempt, want %d", len(again), transient, want)
@@ -49,10 +50,9 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 			}
 			if rapid.Bool().Draw(t, "runs") {
 				second[name] = rapid.SampledFrom([]check.Verdict{check.Conformant, check.NonConformant, check.Unknown}).Draw(t, "second")
-				f.replace(ends(name, second[name], true))
+				f.pass(ends(name, second[name], true))
 			}
 		}
-		f.replace(ends("nobody asked for it", check.Conformant, false))
 		f.settle()
 		f.pass(ends("too late", check.Conformant, true))
 		if len(results) != len(first)+1 {
@@ -75,18 +75,41 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 // TestAnInterruptedSecondAttemptIsNone demands that what the first attempt said stays.
 func TestAnInterruptedSecondAttemptIsNone(t *testing.T) {
 	var got []check.Result
-	f := &firstAttempt{sink: func(e check.Event) {
+	f := &attempts{sink: func(e check.Event) {
 		if e.Result != nil {
 			got = append(got, *e.Result)
 		}
 	}}
 	f.pass(ends("a", check.Unknown, true))
-	f.leave()
+	f.next()
 	e := ends("a", check.Unknown, false)
 	e.Result.Reason = check.Interrupted
-	f.replace(e)
+	f.pass(e)
 	f.settle()
 	if len(got) != 1 || got[0].Reason != "of a" {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestDisturbedChecksAreRepeatedWithinALimit(t *testing.T) {
+	var got []check.Result
+	a := &attempts{sink: func(e check.Event) {
+		if e.Result != nil {
+			got = append(got, *e.Result)
+		}
+	}}
+	var names []string
+	for i := range 3 * mostSecondAttempts {
+		names = append(names, fmt.Sprint(i))
+	}
+	for ; len(names) > 0; names = a.next() {
+		for _, name := range names {
+			e := ends(name, check.Unknown, false)
+			e.Disturbed = true
+			a.pass(e)
+		}
+	}
+	if len(got) != 3*mostSecondAttempts || slices.ContainsFunc(got, func(r check.Result) bool { return r.Verdict != check.Unknown || len(r.Evidence) != mostRepeats }) {
 		t.Errorf("got %v", got)
 	}
 }

@@ -3,6 +3,7 @@ package spec
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -80,4 +81,21 @@ const checkNamesHead = `# The titles of the checks of each requirement. Dashboar
 func (n CheckNames) YAML() ([]byte, error) {
 	data, err := yaml.Marshal(n)
 	return append([]byte(checkNamesHead), data...), err
+}
+
+// printedCIDR is what follows the name of a check that ran on a Service CIDR.
+var printedCIDR = regexp.MustCompile(` \[[0-9a-f.:/,]+\]$`)
+
+// Resolve returns the check that a printed name stands for, such as a Stable one, with or without a Service CIDR. Anything else,
+// such as a requirement or a glob, stays as it is.
+func (n CheckNames) Resolve(printed string) string {
+	name := printedCIDR.ReplaceAllString(printed, "")
+	if dash := strings.LastIndex(name, "-"); dash > 0 && Default().Get(ID(name)) == nil {
+		for _, title := range n[ID(name[:dash])] {
+			if check := name[:dash] + ": " + title; n.Stable(check) == name {
+				return check
+			}
+		}
+	}
+	return name
 }

@@ -2,8 +2,10 @@ package kindconfig
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/kind/pkg/apis/config/defaults"
@@ -45,18 +47,49 @@ func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 			if i > 0 {
 				_, text, _ = strings.Cut(text, "\n")
 			}
-			var patch map[string]any
-			if err := yaml.Unmarshal([]byte(text), &patch); err != nil {
+			patch, err := parsePatch(text)
+			if err != nil {
 				return p, fmt.Errorf("kubeadmConfigPatches: a patch is not a YAML mapping: %w", err)
 			}
 			if api, _ := patch["apiVersion"].(string); strings.HasPrefix(api, group) && api != current {
 				p.Ignored = append(p.Ignored, fmt.Sprintf("the %v patch for %s, because the node uses %s", patch["kind"], api, current))
+			} else if api == group+"v1beta4" {
+				p.applied = append(p.applied, withoutArgumentMaps(patch, func(key string) {
+					p.Ignored = append(p.Ignored, fmt.Sprintf("%s in the %v patch, because %s takes a list of names and values", key, patch["kind"], api))
+				}))
 			} else {
 				p.applied = append(p.applied, patch)
 			}
 		}
 	}
 	return p, nil
+}
+
+// parsed has the patches by their text, because every node has those of the cluster. They are read only.
+var parsed sync.Map
+
+func parsePatch(text string) (patch map[string]any, err error) {
+	if known, ok := parsed.Load(text); ok {
+		return known.(map[string]any), nil
+	}
+	if err = yaml.Unmarshal([]byte(text), &patch); err == nil {
+		parsed.Store(text, patch)
+	}
+	return patch, err
+}
+
+// withoutArgumentMaps returns a v1beta4 patch as kind applies it: it drops extraArgs that are a map, not a list (mergeExtraArgs).
+func withoutArgumentMaps(patch map[string]any, dropped func(key string)) map[string]any {
+	patch = maps.Clone(patch)
+	for _, key := range slices.Sorted(maps.Keys(patch)) {
+		if inner, ok := patch[key].(map[string]any); ok && (key == "extraArgs" || key == "kubeletExtraArgs") {
+			delete(patch, key)
+			dropped(key)
+		} else if ok {
+			patch[key] = withoutArgumentMaps(inner, dropped)
+		}
+	}
+	return patch
 }
 
 // Version is the Kubernetes version that the tag of a node image names, or else that of kind's default image.

@@ -41,7 +41,11 @@ type execution struct {
 func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *report.Folder) (*report.Report, error) {
 	p.announce(&run)
 	if folder != nil {
-		if err := folder.Begin(&run); err != nil {
+		err := folder.Begin(&run)
+		for i := range p.kept {
+			err = cmp.Or(err, folder.Add(&p.kept[i]))
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -70,7 +74,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	run.Duration, run.Ended = time.Since(run.Started), e.ended
+	run.Duration, run.Ended = time.Since(run.Started), append(run.Ended, e.ended...)
 	if t.Annotate != nil {
 		t.Annotate(&run)
 	}
@@ -88,7 +92,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	} else if run.Residue = t.close(o.RunID); run.Residue != nil && t.Replica != nil {
 		*run.Residue = run.Residue.And(e.leaked)
 	}
-	result := report.Build(run, e.results)
+	result := report.Build(run, append(p.kept, e.results...))
 	if err == nil && result.NotRun > 0 && !run.Interrupted {
 		err = fmt.Errorf("%d of %d checks gave no result: a worker died", result.NotRun, p.Checks)
 	}

@@ -12,12 +12,13 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/plaintext"
 )
 
 // SetAside moves the results of an earlier run out of the way, so that they do not look current however this run ends.
 // It fails if a file that this program did not write is in the way of the reports.
 func (o *Output) SetAside() error {
-	if info, err := os.Stat(o.ReportDir); err != nil || !info.IsDir() {
+	if info, err := os.Stat(o.ReportDir); err != nil || !info.IsDir() || o.KeepsEarlier {
 		return nil //nolint:nilerr // then it holds no results
 	}
 	folder, err := report.OpenFolder(o.ReportDir)
@@ -49,7 +50,12 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		return err
 	}
 	r.WriteReasons(o.Out, o.Palette)
-	r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
+	if o.Rerun != nil && (r.NotRun > 0 || r.Summary.Requirements.Undecided() > 0) {
+		r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, nil)
+		fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(o.Rerun(nil)))
+	} else {
+		r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
+	}
 	r.WriteSummary(o.Out, o.Palette)
 	if len(paths) > 0 {
 		dir := filepath.Dir(paths[0])

@@ -3,6 +3,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -36,6 +37,8 @@ type Config struct {
 	// Submitter and Declare come from the implementation file. Both may be nil.
 	Submitter *report.Submitter
 	Declare   func(candidate.Candidate) candidate.Candidate
+	// Earlier is the report of a run that this one continues, or nil.
+	Earlier *report.Report
 	// Arguments is the command line, for the report.
 	Arguments []string
 
@@ -51,9 +54,11 @@ type Output struct {
 	ShowKnown          bool
 	ReportDir, Metrics string
 	PrintReport        bool
+	// KeepsEarlier leaves the results in ReportDir alone until checks begin, because this run builds on them.
+	KeepsEarlier bool
 	// Part says that a parent process merges this report with others.
 	Part bool
-	// Rerun returns the command that tests the given requirements again.
+	// Rerun returns the command that tests the given requirements again, or without any, all that the report leaves unsettled.
 	Rerun func(ids []string) string
 	// OnStart receives the number of checks, and OnVerdict each result.
 	OnStart   func(checks int)
@@ -86,6 +91,9 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 		if err := p.probe(ctx, target, &run); err != nil || ctx.Err() != nil {
 			return p.abandon(ctx, err)
 		}
+		if err := p.resume(target, &run); err != nil {
+			return nil, err
+		}
 	}
 
 	// Execute.
@@ -116,6 +124,8 @@ func (p *Plan) abandon(ctx context.Context, cause error) (*report.Report, error)
 	run, environment := p.newRun(), (*EnvironmentError)(nil)
 	var result *report.Report
 	switch {
+	case p.KeepsEarlier:
+		return nil, cmp.Or(cause, ctx.Err())
 	case ctx.Err() != nil:
 		run.Interrupted = true
 		result = report.Build(run, nil)

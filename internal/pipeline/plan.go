@@ -24,6 +24,7 @@ type Plan struct {
 	// Traffic says that a check sends traffic, in this shard or another: all shards need the same environment.
 	Traffic bool
 
+	kept         []check.Result // of Earlier
 	expectations report.Expectations
 	skipped      []string  // the user's own patterns; Skip also has the checks that Quick leaves out
 	otherRanges  []spec.ID // requirements with checks that need another Service CIDR
@@ -105,7 +106,9 @@ func (p *Plan) newRun() report.Run {
 func (p *Plan) ExpectationsFor(what *candidate.Description) (list report.Expectations, err error) {
 	switch list = p.expectations; {
 	case p.Expectations != "" || len(what.Faults) > 0:
-		err = list.MarkOwn(what)
+		builtIn, unreadable := report.RunExpectations(what)
+		err = errors.Join(unreadable, list.MarkOwn(what))
+		list.Extend(builtIn)
 	case p.Certificate:
 		list, err = report.CertificateExpectations(what)
 	default:

@@ -30,6 +30,8 @@ type Target struct {
 	// ProbeAdmission and ProbeNetwork ask for those probes before the first check.
 	ProbeAdmission, ProbeNetwork bool
 
+	// Invocation identifies the binary and the cluster of a run that can be resumed.
+	Invocation *report.Invocation
 	// Supervisor restarts components that crash.
 	Supervisor runner.Supervisor
 	// Monitors run beside the checks until their context ends. One that returns an error stops the run.

@@ -25,7 +25,11 @@ import (
 // Cluster checks the permissions of a run on a cluster, and the admission of its objects. If the run sends traffic, it also starts an agent on each node and
 // calls it, which tests admission, the image and the firewall. Closing the cluster deletes the pods.
 func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
-	findings := []Finding{permissions(ctx, c.Client())}
+	role, file := fixtures.RBAC, "fixtures/rbac.yaml"
+	if c.Describe().Disposable {
+		role, file = slices.Concat(role, []byte("\n---\n"), fixtures.DisposableRBAC), file+" and rbac-disposable.yaml"
+	}
+	findings := []Finding{permissions(ctx, c.Client(), role, file)}
 	if Err(findings) == nil {
 		findings = append(findings, admission(ctx, c)...)
 	}
@@ -33,7 +37,7 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 		return findings
 	}
 	pods := Finding{Name: "test pods", Detail: "admitted, started and reachable through the API server"}
-	host := Finding{Name: "host network", Detail: pods.Detail}
+	host := Finding{Name: hostNetwork, Detail: pods.Detail}
 	known := c.NodesLeftOut()
 	switch err := c.TryAgent(ctx, false); {
 	case candidate.IsUnavailable(err):
@@ -51,7 +55,20 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	if err := c.TryAgent(ctx, true); err != nil {
 		host.Severity, host.Detail = Warning, "checks that use it will be unknown: "+err.Error()
 	}
-	return append(append(findings, pods, host), paths(ctx, c)...)
+	if c.ForwardsPorts() {
+		pods.Detail += ", by port forwarding where it cannot connect to them"
+	}
+	return append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
+}
+
+func firewall(ctx context.Context, c *cluster.Cluster) Finding {
+	switch blocked, err := c.TryPaths(ctx); {
+	case err != nil:
+		return Finding{Name: "paths between nodes", Severity: Warning, Detail: "not tried: " + err.Error()}
+	case len(blocked) > 0:
+		return Finding{Name: network, Severity: Warning, Detail: "checks will be unknown, because it blocks " + strings.Join(blocked, "; "), Fix: "allow that in the firewall"}
+	}
+	return Finding{Name: network, Detail: "no path between nodes was found blocked"}
 }
 
 // paths looks for an external client, and lists the paths that the traffic checks will leave out.
@@ -61,7 +78,7 @@ func paths(ctx context.Context, c *cluster.Cluster) []Finding {
 	case err != nil:
 		client.Severity, client.Detail = Warning, fmt.Sprintf("none, because %v; the host network of another node stands in where that is sound", err)
 	case len(sources) > 0:
-		client.Detail = fmt.Sprintf("this machine, which the nodes see at %v", sources)
+		client.Detail = fmt.Sprintf("%s, which the nodes see at %v", c.ExternalClientName(), sources)
 	}
 	findings, what := []Finding{client}, c.Describe()
 	for _, o := range check.Omissions(&what) {
@@ -75,22 +92,22 @@ func admission(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for _, r := range c.TryObjects(ctx) {
-		f := Finding{Name: "admission", Severity: Warning, Detail: "checks that create " + r.Kind + " objects will be unknown: " + r.Err.Error(), Fix: r.Fix}
+		f := Finding{Name: admitted, Severity: Warning, Detail: "checks that create " + r.Kind + " objects will be unknown: " + r.Err.Error(), Fix: r.Fix}
 		if r.Kind == "Namespace" || r.Kind == "Service" {
 			f.Severity, f.Detail = Problem, "the cluster refuses a "+r.Kind+": "+r.Err.Error()
 		}
 		findings = append(findings, f)
 	}
 	if len(findings) == 0 {
-		return []Finding{{Name: "admission", Detail: "no policy refuses a Namespace, Service, EndpointSlice or Endpoints object"}}
+		return []Finding{{Name: admitted, Detail: "no policy refuses a Namespace, Service, EndpointSlice or Endpoints object"}}
 	}
 	return findings
 }
 
 // permissions asks the API server about each permission of the published ClusterRole.
-func permissions(ctx context.Context, client apiclient.Interface) Finding {
+func permissions(ctx context.Context, client apiclient.Interface, roles []byte, file string) Finding {
 	f := Finding{Name: "RBAC", Detail: "all permissions are granted"}
-	needed, err := neededPermissions()
+	needed, err := neededPermissions(roles)
 	if err != nil {
 		return Finding{Name: f.Name, Severity: Warning, Detail: err.Error()}
 	}
@@ -112,7 +129,7 @@ func permissions(ctx context.Context, client apiclient.Interface) Finding {
 		return Finding{Name: f.Name, Severity: Warning, Detail: "cannot review the permissions: " + err.Error()}
 	}
 	if denied = slices.DeleteFunc(denied, func(d string) bool { return d == "" }); len(denied) > 0 {
-		f.Severity, f.Detail, f.Fix = Warning, "not allowed to "+strings.Join(denied, ", "), "grant the ClusterRole in fixtures/rbac.yaml"
+		f.Severity, f.Detail, f.Fix = Warning, "not allowed to "+strings.Join(denied, ", "), "grant the ClusterRole in "+file
 	}
 	// Without these, no check can run or clean up.
 	for _, essential := range []string{"create namespaces", "delete namespaces"} {
@@ -136,8 +153,8 @@ func allowed(ctx context.Context, client apiclient.Interface, a authorizationv1.
 	return review.Status.Allowed, err
 }
 
-func neededPermissions() (all []authorizationv1.ResourceAttributes, err error) {
-	for document := range bytes.SplitSeq(fixtures.RBAC, []byte("\n---")) {
+func neededPermissions(roles []byte) (all []authorizationv1.ResourceAttributes, err error) {
+	for document := range bytes.SplitSeq(roles, []byte("\n---")) {
 		var role struct {
 			Rules []struct{ APIGroups, Resources, ResourceNames, Verbs []string }
 		}

@@ -19,7 +19,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/containerengine"
+	"github.com/service-conformance/conformance/internal/kindconfig"
 	"github.com/service-conformance/conformance/internal/memory"
 )
 
@@ -200,7 +202,11 @@ func (h *kindHost) image(image string) Finding {
 	short, _, _ := strings.Cut(image, "@")
 	out, err := h.query("image", "inspect", "--format", "{{.Architecture}} {{.Config.Entrypoint}}", "--", image)
 	arch, entrypoint, _ := strings.Cut(out, " ")
-	switch {
+	switch warning := spec.VersionWarning("v" + kindconfig.Version(image).String()); {
+	case strings.ContainsAny(image, " {}$"):
+		return Finding{name, fmt.Sprintf("%q is no image reference", image), "render the template first", Warning}
+	case warning != "":
+		return Finding{name, short + ": " + warning, "", Warning}
 	case h.CgroupV1 && image == defaults.Image:
 		return Finding{name, "the engine uses cgroup v1, on which the kubelet of " + short + " does not start by default", "switch to cgroup v2, or pass a --node-image older than v1.35", Warning}
 	case err != nil:

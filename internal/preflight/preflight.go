@@ -4,6 +4,7 @@ package preflight
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Severity says how a finding affects a run.
@@ -19,6 +20,34 @@ const (
 )
 
 func (s Severity) String() string { return [...]string{"ok", "warning", "problem"}[s] }
+
+// The findings of Cluster whose warnings mean that MUST requirements will be unknown.
+const (
+	hostNetwork = "host network"
+	network     = "network"
+	admitted    = "admission"
+)
+
+// ForCertificate adds what a certificate lacks to the findings. If one is required, that and the warnings which rule it out are problems.
+func ForCertificate(findings []Finding, gaps []string, required bool) []Finding {
+	const name = "certificate"
+	severity, possible := Warning, len(gaps) == 0 && Err(findings) == nil
+	if required {
+		severity = Problem
+	}
+	for i, f := range findings {
+		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, admitted}, f.Name) {
+			findings[i].Severity, possible = severity, false
+		}
+	}
+	for _, gap := range gaps {
+		findings = append(findings, Finding{Name: name, Severity: severity, Detail: gap})
+	}
+	if possible {
+		findings = append(findings, Finding{Name: name, Detail: "nothing was found that keeps certify from completing the claim"})
+	}
+	return findings
+}
 
 // Finding is the result of one preflight check: what was checked, what was found and, unless Detail already says so, how to fix it.
 type Finding struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -56,6 +57,9 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 
 // covers is true of a failure of the entry's requirement, or of the set-up of its check, if every failed case shows the symptom.
 func (d Deviation) covers(o *Outcome) bool {
+	if d.Inconclusive {
+		return d.Own && o.State == Inconclusive && o.Requirement == d.Requirement && d.Symptom != nil && d.Symptom.MatchString(strings.Join(strings.Fields(o.Evidence), " "))
+	}
 	if o.State != Violated || o.Requirement != d.Requirement && !o.SetUp {
 		return false
 	}

@@ -61,6 +61,8 @@ type Deviation struct {
 	Symptom *regexp.Regexp
 	// Own marks an entry of the user's list. A run that needs one is not conformant.
 	Own bool
+	// Inconclusive makes such an entry cover an inconclusive outcome with that symptom, in place of a failure.
+	Inconclusive bool
 }
 
 // Claim is what the implementation claims, and how much of it the run set out to test and finished.

@@ -162,7 +162,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 
 	check.It(spec.APIAnnotationsSize, "limits the total size of annotations to 256 KiB",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			const limit = 256 << 10
+			limit := 256<<10 - cp.AddedAnnotationBytes(ctx)
 			annotated := func(bytes int) check.ServiceOption {
 				return check.With(func(s *corev1.Service) {
 					s.Annotations = map[string]string{"a": "1", "b": strings.Repeat("x", bytes-len("a1b"))}

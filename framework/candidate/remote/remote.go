@@ -82,6 +82,7 @@ func Serve(c candidate.Candidate, settings any, events func(json.RawMessage)) (*
 	mux.HandleFunc("POST "+secret+"/leases/{id}/restart", s.restart)
 	mux.HandleFunc("POST "+secret+"/leases/{id}/another-server", s.anotherServer)
 	mux.HandleFunc("POST "+secret+"/leases/{id}/alive", s.alive)
+	mux.HandleFunc("POST "+secret+"/leases/{id}/disturbance", s.disturbance)
 	mux.HandleFunc("DELETE "+secret+"/leases/{id}", s.release)
 	s.url = "http://" + listener.Addr().String() + secret
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
@@ -235,6 +236,20 @@ func (s *Server) alive(w http.ResponseWriter, r *http.Request) {
 	answer(w, out)
 }
 
+func (s *Server) disturbance(w http.ResponseWriter, r *http.Request) {
+	var use candidate.Use
+	var evidence string
+	err := json.NewDecoder(r.Body).Decode(&use)
+	if l, ok := s.take(r.PathValue("id"), false).(candidate.Disturbable); ok && err == nil {
+		evidence, err = l.Disturbance(r.Context(), use)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	answer(w, evidence)
+}
+
 func (s *Server) release(_ http.ResponseWriter, r *http.Request) {
 	if cp := s.take(r.PathValue("id"), true); cp != nil {
 		cp.Release()
@@ -347,6 +362,12 @@ func (l *leased) Alive(ctx context.Context) error {
 		return err
 	}
 	return out.failure()
+}
+
+// Disturbance implements candidate.Disturbable.
+func (l *leased) Disturbance(ctx context.Context, use candidate.Use) (evidence string, err error) {
+	err = l.client.call(ctx, http.MethodPost, "/leases/"+l.ID+"/disturbance", use, &evidence)
+	return evidence, err
 }
 
 // AnotherServer implements candidate.ServerOwner.

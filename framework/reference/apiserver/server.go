@@ -28,6 +28,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	controller "github.com/service-conformance/conformance/framework/reference/endpoints"
@@ -41,6 +43,8 @@ const DefaultVersion = "v1.37.1"
 
 // Options configure a Server.
 type Options struct {
+	// Admit, if set, changes each new Service outside the namespace default, as a mutating webhook does.
+	Admit func(*corev1.Service)
 	// ServiceCIDRs is one range, or two of different families with the primary first.
 	ServiceCIDRs []netip.Prefix
 	// NodePorts is the node-port range; the zero value is spec.DefaultNodePorts.

@@ -23,6 +23,9 @@ func (serviceStrategy) defaults(s *Server, obj object) {
 
 func (serviceStrategy) create(s *Server, obj object, dryRun bool) (transaction, error) {
 	svc := obj.(*corev1.Service)
+	if s.options.Admit != nil && svc.Namespace != metav1.NamespaceDefault {
+		s.options.Admit(svc)
+	}
 	if err := s.refuseAbsent(svc, nil); err != nil {
 		return nil, err
 	}

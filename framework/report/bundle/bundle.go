@@ -136,3 +136,17 @@ type Suite struct {
 	// Checks are the names of the checks that a run with the selection has results of. Verify calls it to have the checks declared.
 	Checks func(*report.Selection) []string
 }
+
+// Unseal turns an unchanged bundle into a report directory again.
+func Unseal(dir string) error {
+	files, err := openFolder(dir)
+	if err == nil {
+		_, err = files.Report()
+	}
+	for _, name := range []string{ManifestFile, SumsFile, SignatureFile} {
+		if err == nil && files[name] != nil {
+			err = os.Remove(filepath.Join(dir, name))
+		}
+	}
+	return err
+}

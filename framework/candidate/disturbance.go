@@ -1,0 +1,33 @@
+package candidate
+
+import (
+	"context"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Disturbable is a lease of a cluster on which others act too.
+type Disturbable interface {
+	// Disturbance returns evidence that something other than the implementation has interfered with the lease, or "". While the
+	// API server is down, it waits.
+	Disturbance(ctx context.Context, use Use) (string, error)
+}
+
+// Use is what a check has seen of its lease.
+type Use struct {
+	// Namespaces must still exist.
+	Namespaces []string `json:"namespaces,omitempty"`
+	// Failed says that the check did not pass, and Outage that an outage of the API server could explain that.
+	Failed bool `json:"failed,omitempty"`
+	Outage bool `json:"outage,omitempty"`
+}
+
+// LimitNodes takes away the capabilities that need more than n nodes.
+func (d *Description) LimitNodes(n int) {
+	for i, c := range []spec.Capability{spec.TwoNodes, spec.ThreeNodes} {
+		if n < i+2 && d.Has(c) {
+			d.Lacks = append(slices.Clip(d.Lacks), c)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package check
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// controlFirewall ends the check as unknown if a case lost packets on a path that also drops them without any Service: to a
+// backend's own address and port, or to unused node ports of another node. Only a real cluster has such firewalls.
+func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
+	ginkgo.GinkgoHelper()
+	if n.what.Tier != "cluster" {
+		return
+	}
+	dropped := func(o candidate.Outcome) bool { return o.Result == candidate.Dropped }
+	tried := map[candidate.Probe]bool{}
+	for i, c := range cases {
+		if c.Want.Silent || c.Want.Met(outcomes[i]) || !slices.ContainsFunc(outcomes[i], dropped) {
+			continue
+		}
+		for _, path := range n.pathsUnder(ctx, &c) {
+			if tried[path[0]] {
+				continue
+			}
+			if tried[path[0]] = true; every(slices.Concat(n.send(ctx, path...)...), dropped) {
+				Abort("positive control: the network drops %s from the client (%s) to %s, which no Service has; allow it in the firewall, or see --host-ports",
+					path[0].Protocol, path[0].From, path[0].To)
+			}
+		}
+	}
+}
+
+// pathsUnder returns the paths that a case relies on. One is open if any of its probes is answered or refused.
+func (n *Network) pathsUnder(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
+	ginkgo.GinkgoHelper()
+	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: lossRepeats}
+	if node := n.nodeWith(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {
+		_, last := n.NodePorts()
+		controls := candidate.NodePortControls(c.From, c.To.Addr(), last, direct.Timeout)
+		for i := range controls {
+			controls[i].Protocol, controls[i].Repeats = direct.Protocol, direct.Repeats
+		}
+		paths, direct.From = append(paths, controls), n.Watcher(ctx, Host(node))
+	}
+	if direct.From.Gateway != "" || direct.From.Balanced {
+		return paths
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, pod := range n.pods {
+		for _, port := range pod.Ports {
+			if a := AddressOf(pod.Addresses, familyOf(c.To.Addr())); a.IsValid() && port.Protocol == direct.Protocol && !n.ending[pod.PodName] && !n.lent[pod.PodName] {
+				direct.To = netip.AddrPortFrom(a, uint16(port.Number))
+				paths = append(paths, []candidate.Probe{direct})
+			}
+		}
+	}
+	return paths
+}

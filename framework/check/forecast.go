@@ -1,0 +1,42 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/verdict"
+)
+
+// Forecast returns the best results that a run could have on a candidate: a pass for each check whose declared needs it meets. They
+// are for planning, and never go into a stored report.
+func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
+	for _, d := range s.Plan().Selected() {
+		cidrs, _ := s.cidrsOf(&d)
+		var outcomes []Outcome
+		for _, id := range d.Requirements {
+			o := s.obstacle(what, &d)
+			if o.Requirement = id; s.unclaimed(id) != "" {
+				o.State = verdict.Inapplicable
+			}
+			outcomes = append(outcomes, o)
+		}
+		for _, cidr := range cidrs {
+			results = append(results, Result{Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr}.WithOutcomes(outcomes))
+		}
+	}
+	return results
+}
+
+// obstacle returns the outcome of a check that cannot start on a candidate, and Held for one that can.
+func (s *Setup) obstacle(what *candidate.Description, d *Declaration) Outcome {
+	if reason := s.inapplicable(what, d); reason != "" {
+		return Outcome{State: verdict.Inapplicable, Evidence: reason}
+	}
+	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
+		return Outcome{State: verdict.Inapplicable}
+	}
+	if o, _ := lacking(what, d); o.State != verdict.Held || d.disruptive == "" || !inUse(what) {
+		return o
+	}
+	return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(d.disruptive), TestedBy: byDisposable}
+}

@@ -1,0 +1,326 @@
+package check
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+// foreignMetadata separates the labels, annotations and finalizers of other writers from those of a check. A key is foreign if the
+// check never sent it, and it either appears after the Service was created or is known to come from admission control. Whatever
+// happens to spec and status stays visible.
+type foreignMetadata struct {
+	mu       sync.Mutex
+	sent     [][]byte // the requests that had such metadata
+	owns     func(namespace string) bool
+	keys     map[string]bool // that are foreign
+	late     map[string]bool // for every other key that was seen, whether that was after the creation
+	versions map[types.UID][]seenVersion
+	released map[string]time.Time // addresses and node ports, by the end of a delayed deletion
+
+	repeated        atomic.Int64
+	annotationBytes atomic.Int64 // the foreign ones of the last Service
+	stuck           atomic.Pointer[string]
+}
+
+func newForeignMetadata(a *candidate.Admission, owns func(namespace string) bool) *foreignMetadata {
+	f := &foreignMetadata{owns: owns, keys: map[string]bool{}, late: map[string]bool{}, versions: map[types.UID][]seenVersion{}, released: map[string]time.Time{}}
+	if a != nil {
+		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
+			f.keys[key] = true
+		}
+	}
+	return f
+}
+
+// seenVersion is a resourceVersion, the one that the check sees for it, and digests of the two parts of the Service.
+type seenVersion struct {
+	version, shown string
+	own, foreign   [sha256.Size]byte
+}
+
+// serviceState is a Service as the check sees it.
+type serviceState struct {
+	Metadata     metav1.ObjectMeta
+	Spec, Status json.RawMessage
+
+	version string            // the real resourceVersion
+	foreign metav1.ObjectMeta // what was taken out of Metadata
+	leaving bool              // only foreign finalizers keep it
+	handled bool              // a controller has written to it
+}
+
+var hasMetadata = regexp.MustCompile(`labels|annotations|finalizers|^k8s\x00`)
+
+func (f *foreignMetadata) noteSent(body []byte) {
+	if hasMetadata.Match(body) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.sent = append(f.sent, bytes.ReplaceAll(body, []byte("~1"), []byte("/"))) // as a JSON pointer escapes it
+	}
+}
+
+func (f *foreignMetadata) isOwn(key string) bool {
+	documented := []string{candidate.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
+	return slices.Contains(documented, key) || slices.ContainsFunc(f.sent, func(body []byte) bool { return containsWord(body, key) })
+}
+
+func (f *foreignMetadata) found() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.keys) > 0
+}
+
+// summary says what controllers have written, or is empty.
+func (f *foreignMetadata) summary() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.late)), func(key string) bool { return !f.late[key] })
+	if len(added) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("they added %s to Services; %d writes were repeated after a conflict with that", strings.Join(added, ", "), f.repeated.Load())
+}
+
+// isForeign also learns a key that it meets for the first time.
+func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
+	if f.isOwn(key) {
+		return false
+	}
+	if _, seen := f.late[key]; !seen && !f.keys[key] {
+		if f.late[key] = len(f.versions[s.Metadata.UID]) > 0; f.late[key] {
+			f.keys[key] = true
+			writerAtWork.Store(true)
+		}
+	}
+	s.handled = s.handled || f.late[key]
+	return f.keys[key]
+}
+
+// ofOthers reports whether an entry of managedFields has only metadata, with a foreign key in it.
+func (f *foreignMetadata) ofOthers(entry metav1.ManagedFieldsEntry) bool {
+	for key := range f.keys {
+		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isOwn(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
+			return true
+		}
+	}
+	return false
+}
+
+// see splits a Service of the check, and returns nil for anything else. stored is false for the result of a dry run.
+func (f *foreignMetadata) see(object []byte, stored bool) *serviceState {
+	var s serviceState
+	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.owns(s.Metadata.Namespace) {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	m := &s.Metadata
+	isForeign := func(key string) bool { return f.isForeign(&s, key) }
+	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, isForeign)
+	s.version, s.foreign.Labels, s.foreign.Annotations = m.ResourceVersion, takeKeys(m.Labels, isForeign), takeKeys(m.Annotations, isForeign)
+	m.ManagedFields, s.foreign.ManagedFields = partition(m.ManagedFields, f.ofOthers)
+	f.annotationBytes.Store(0)
+	for key, value := range s.foreign.Annotations {
+		f.annotationBytes.Add(int64(len(key) + len(value)))
+	}
+	if s.leaving = m.DeletionTimestamp != nil && len(m.Finalizers) == 0 && len(s.foreign.Finalizers) > 0; s.leaving {
+		m.DeletionTimestamp, m.DeletionGracePeriodSeconds = nil, nil
+	}
+	if m.ResourceVersion = f.shownVersion(&s, stored); stored && !s.leaving && len(f.released) > 0 {
+		for _, held := range s.allocations() {
+			delete(f.released, held)
+		}
+	}
+	return &s
+}
+
+// shownVersion keeps the previous resourceVersion if only foreign metadata has changed. A new version without any change stays visible.
+func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
+	known := f.versions[s.Metadata.UID]
+	i, found := slices.BinarySearchFunc(known, s.version, func(v seenVersion, version string) int {
+		return cmp.Or(len(v.version)-len(version), strings.Compare(v.version, version))
+	})
+	if found {
+		return known[i].shown
+	}
+	own := *s
+	own.Metadata.ResourceVersion, own.Metadata.ManagedFields = "", nil
+	v := seenVersion{s.version, s.version, sha256.Sum256(mustJSON(&own)), sha256.Sum256(mustJSON(&s.foreign))}
+	if i > 0 && known[i-1].own == v.own && known[i-1].foreign != v.foreign {
+		v.shown = known[i-1].shown
+	}
+	if stored {
+		f.versions[s.Metadata.UID] = slices.Insert(known, i, v)
+	}
+	return v.shown
+}
+
+func mustJSON(value any) []byte {
+	text, _ := json.Marshal(value) // it was decoded from JSON
+	return text
+}
+
+func partition[T any](all []T, take func(T) bool) (kept, taken []T) {
+	for _, one := range all {
+		if take(one) {
+			taken = append(taken, one)
+		} else {
+			kept = append(kept, one)
+		}
+	}
+	return kept, taken
+}
+
+func takeKeys(m map[string]string, take func(string) bool) map[string]string {
+	taken := maps.Clone(m)
+	maps.DeleteFunc(taken, func(key, _ string) bool { return !take(key) })
+	maps.DeleteFunc(m, func(key, _ string) bool { return take(key) })
+	return taken
+}
+
+// hide returns the Service with the metadata that the check sees. One that nobody else has touched keeps its bytes.
+func (s *serviceState) hide(object []byte) []byte {
+	if s == nil || s.version == s.Metadata.ResourceVersion && len(s.foreign.Labels)+len(s.foreign.Annotations)+len(s.foreign.Finalizers) == 0 {
+		return object
+	}
+	return editMember(object, "metadata", func([]byte) []byte { return mustJSON(&s.Metadata) })
+}
+
+// restore adds the foreign metadata to that of an update.
+func (s *serviceState) restore(metadata []byte) []byte {
+	for name, entries := range map[string]map[string]string{"labels": s.foreign.Labels, "annotations": s.foreign.Annotations} {
+		for key, value := range entries {
+			metadata = editMember(metadata, name, func(m []byte) []byte { return editMember(m, key, func([]byte) []byte { return mustJSON(value) }) })
+		}
+	}
+	appendTo := func(name string, entry any) {
+		metadata = editMember(metadata, name, func(list []byte) []byte {
+			var entries []json.RawMessage
+			_ = json.Unmarshal(list, &entries) // it may be absent
+			return mustJSON(append(entries, mustJSON(entry)))
+		})
+	}
+	for _, finalizer := range s.foreign.Finalizers {
+		appendTo("finalizers", finalizer)
+	}
+	for _, entry := range s.foreign.ManagedFields {
+		if bytes.Contains(metadata, []byte(`"fieldsV1"`)) { // otherwise the server keeps or clears all entries
+			appendTo("managedFields", entry)
+		}
+	}
+	return metadata
+}
+
+// hideInResponse edits a Service or a list, and also returns the Services that have only foreign finalizers.
+func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byte, leaving []*serviceState) {
+	edited := false
+	hide := func(object []byte) []byte {
+		s := f.see(object, stored)
+		if s != nil && len(s.Metadata.Finalizers) == 0 && len(s.foreign.Finalizers) > 0 {
+			leaving = append(leaving, s)
+		}
+		result := s.hide(object)
+		edited = edited || !bytes.Equal(result, object)
+		return result
+	}
+	var list struct{ Items []json.RawMessage }
+	if !bytes.Contains(text, []byte(`"items"`)) || json.Unmarshal(text, &list) != nil || list.Items == nil {
+		hidden = hide(text)
+		return hidden, leaving
+	}
+	for i := range list.Items {
+		list.Items[i] = hide(list.Items[i])
+	}
+	if !edited {
+		return text, nil
+	}
+	return editMember(text, "items", func([]byte) []byte { return mustJSON(list.Items) }), leaving
+}
+
+// hideInProtobuf edits a single Service.
+func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
+	codec := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme())
+	decoded, _, _ := codec.Decode(data, nil, nil) // the check reports what cannot be decoded
+	svc, ok := decoded.(*corev1.Service)
+	if !ok {
+		return data
+	}
+	var edited bytes.Buffer
+	if s := f.see(mustJSON(svc), true); s != nil && f.found() {
+		if svc.ObjectMeta = s.Metadata; codec.Encode(svc, &edited) == nil {
+			return edited.Bytes()
+		}
+	}
+	return data
+}
+
+// hideInEvent drops the events that only another writer has caused.
+func (f *foreignMetadata) hideInEvent(line []byte) []byte {
+	var event struct {
+		Type   string
+		Object json.RawMessage
+	}
+	if json.Unmarshal(line, &event) != nil {
+		return line
+	}
+	s := f.see(event.Object, true)
+	switch {
+	case s == nil:
+		return line
+	case event.Type == "MODIFIED" && (s.leaving || s.version != s.Metadata.ResourceVersion):
+		return nil
+	case event.Type == "DELETED":
+		s.Metadata.ResourceVersion = s.version
+	}
+	return editMember(line, "object", s.hide)
+}
+
+func (s *serviceState) allocations() []string {
+	var has corev1.ServiceSpec
+	_ = json.Unmarshal(s.Spec, &has) // the check looks at its form
+	all := append(has.ClusterIPs, fmt.Sprint(has.HealthCheckNodePort))
+	for _, p := range has.Ports {
+		all = append(all, fmt.Sprint(p.NodePort))
+	}
+	return slices.DeleteFunc(all, func(one string) bool { return one == "0" || one == corev1.ClusterIPNone })
+}
+
+func (f *foreignMetadata) noteReleased(s *serviceState) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, one := range s.allocations() {
+		f.released[one] = time.Now()
+	}
+}
+
+// stillHeld reports whether a rejection may be over something that a Service had until just now. kube-apiserver releases that in the
+// request which removes the last finalizer, after the Service has gone.
+func (f *foreignMetadata) stillHeld(request, rejection []byte) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.released, func(_ string, at time.Time) bool { return time.Since(at) > writerLag })
+	for one := range f.released {
+		if bytes.Contains(rejection, []byte("is full")) || bytes.Contains(rejection, []byte("already allocated")) && bytes.Contains(request, []byte(one)) {
+			return true
+		}
+	}
+	return false
+}

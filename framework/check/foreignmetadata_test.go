@@ -1,0 +1,63 @@
+package check
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+func storedService(version, metadata, spec string) []byte {
+	return fmt.Appendf(nil, `{"metadata":{"namespace":"conformance-a","uid":"1","resourceVersion":%q%s},"spec":{%s}}`, version, metadata, spec)
+}
+
+const annotatedByOther = `,"annotations":{"theirs":"1"},"managedFields":[{"manager":"other","fieldsV1":{"f:metadata":{"f:annotations":{".":{},"f:theirs":{}}}}}]`
+
+func TestOnlyForeignMetadataIsHidden(t *testing.T) {
+	defer writerAtWork.Store(false)
+	for name, c := range map[string]struct {
+		sent, metadata, spec string
+		hidden               bool
+	}{
+		"a controller's annotation":            {metadata: annotatedByOther, hidden: true},
+		"what admission adds":                  {metadata: `,"labels":{"team":"a"},"finalizers":["guard"]`, hidden: true},
+		"an annotation that the check sent":    {sent: `{"annotations":{"theirs":"1"}}`, metadata: annotatedByOther},
+		"a finalizer of garbage collection":    {metadata: `,"finalizers":["orphan"]`},
+		"a new version without a change":       {},
+		"a change of spec beside the metadata": {metadata: annotatedByOther, spec: `"type":"NodePort"`},
+		"the finalizer of load balancers":      {metadata: `,"finalizers":["` + candidate.BalancerCleanup + `"]`},
+	} {
+		f := newForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", candidate.BalancerCleanup}}, anyNamespace)
+		f.noteSent([]byte(c.sent))
+		first, _ := f.hideInResponse(storedService("9", "", ""), true)
+		next := storedService("10", c.metadata, c.spec)
+		event := f.hideInEvent(fmt.Appendf(nil, `{"type":"MODIFIED","object":%s}`, next))
+		if shown, _ := f.hideInResponse(next, true); bytes.Equal(shown, first) != c.hidden || (event == nil) != c.hidden {
+			t.Errorf("%s: the check sees %s, and the event %s", name, shown, event)
+		}
+	}
+}
+
+func anyNamespace(string) bool { return true }
+
+func TestALabelThatTheServerMakesUpStaysVisible(t *testing.T) {
+	f := newForeignMetadata(nil, anyNamespace)
+	for _, version := range []string{"1", "2"} {
+		if shown, _ := f.hideInResponse(storedService(version, `,"labels":{"alien":"1"}`, ""), true); !bytes.Contains(shown, []byte("alien")) {
+			t.Errorf("the check sees %s", shown)
+		}
+	}
+}
+
+func FuzzForeignMetadata(f *testing.F) {
+	f.Add(storedService("1", annotatedByOther, ""))
+	f.Add([]byte(`{"items":[null,{}]}`))
+	f.Fuzz(func(t *testing.T, response []byte) {
+		defer writerAtWork.Store(false)
+		if hidden, _ := newForeignMetadata(nil, anyNamespace).hideInResponse(response, true); json.Valid(hidden) != json.Valid(response) {
+			t.Errorf("%q became %q", response, hidden)
+		}
+	})
+}

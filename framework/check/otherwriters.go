@@ -1,0 +1,204 @@
+package check
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/wait"
+)
+
+// otherWriters lets a check work on Services as if it were their only writer. It hides what controllers and webhooks add to
+// their metadata (see foreignMetadata), keeps that in updates, repeats a write that conflicts only with it, and waits for
+// the deletions that it delays.
+type otherWriters struct {
+	next http.RoundTripper
+	*foreignMetadata
+}
+
+// servicePath matches a collection, a Service or its status. The groups are the path up to the namespace, and the Service.
+var servicePath = regexp.MustCompile(`^(.*/api/v1)(?:/services|/namespaces/[^/]+/services|(/namespaces/[^/]+/services/[^/]+)(?:/status)?)$`)
+
+var versionInBody = regexp.MustCompile(`"resourceVersion": ?"([^"]+)"`)
+
+const (
+	// mostConflicts is how often a write is repeated after conflicts with another writer.
+	mostConflicts = 8
+	// writerLag is how long another writer may take to handle a new Service, and the API server to release what a deleted one had.
+	writerLag = time.Second
+	// finalizerLag is how long another's finalizer may delay a deletion.
+	finalizerLag = time.Minute
+)
+
+func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
+	path := servicePath.FindStringSubmatch(request.URL.Path)
+	if path == nil {
+		return w.next.RoundTrip(request)
+	}
+	x := exchange{otherWriters: w, request: request.Clone(request.Context()), root: path[1], service: path[2]}
+	if accept := request.Header.Get("Accept"); strings.Contains(accept, "protobuf") && strings.Contains(accept, runtime.ContentTypeJSON) {
+		x.request.Header.Set("Accept", runtime.ContentTypeJSON)
+	}
+	var body []byte
+	if request.Body != nil {
+		var err error
+		if body, err = drain(request.Body); err != nil {
+			return nil, err
+		}
+		w.noteSent(body)
+	}
+	if query := request.URL.Query().Get("watch"); query == "true" || query == "1" {
+		response, err := w.next.RoundTrip(x.request)
+		if err == nil && hasJSON(response) {
+			response.Body = &editedLines{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: w.hideInEvent}
+		}
+		return response, err
+	}
+	response, text, err := x.send(body)
+	if err != nil {
+		return nil, err
+	}
+	if response.Header.Get("Content-Type") == runtime.ContentTypeProtobuf {
+		text = w.hideInProtobuf(text)
+	} else if hasJSON(response) && response.StatusCode < http.StatusMultipleChoices {
+		dryRun := request.URL.Query().Has("dryRun") || bytes.Contains(body, []byte(`"dryRun"`))
+		if hidden, leaving := w.hideInResponse(text, !dryRun); dryRun || request.Method == http.MethodGet || x.awaitGone(leaving) {
+			text = hidden
+		}
+	}
+	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
+	return response, nil
+}
+
+func hasJSON(r *http.Response) bool {
+	return strings.HasPrefix(r.Header.Get("Content-Type"), runtime.ContentTypeJSON)
+}
+
+func drain(body io.ReadCloser) ([]byte, error) {
+	data, err := io.ReadAll(body)
+	return data, errors.Join(err, body.Close())
+}
+
+// exchange is one request of a check, with the further ones that it takes.
+type exchange struct {
+	otherWriters
+	request       *http.Request
+	root, service string
+}
+
+func (x *exchange) do(request *http.Request, body []byte) (*http.Response, []byte, error) {
+	if request = request.Clone(request.Context()); len(body) > 0 {
+		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
+		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	}
+	response, err := x.next.RoundTrip(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	text, err := drain(response.Body)
+	return response, text, err
+}
+
+// read returns the current state of a Service, or nil, and the status code.
+func (x *exchange) read(service string) (*serviceState, int) {
+	request := x.request.Clone(x.request.Context())
+	request.Method, request.Body, request.GetBody, request.ContentLength = http.MethodGet, nil, nil, 0
+	request.URL.Path, request.URL.RawPath, request.URL.RawQuery = x.root+service, "", ""
+	request.Header.Set("Accept", runtime.ContentTypeJSON)
+	response, text, err := x.do(request, nil) //nolint:bodyclose // do closes it
+	if err != nil {
+		return nil, 0
+	}
+	return x.see(text, true), response.StatusCode
+}
+
+func (x *exchange) poll(bound time.Duration, done func() bool) bool {
+	return wait.PollUntilContextTimeout(x.request.Context(), pollInterval, bound, true, func(context.Context) (bool, error) { return done(), nil }) == nil
+}
+
+// send repeats a write as long as only another writer is in its way.
+func (x *exchange) send(body []byte) (response *http.Response, text []byte, err error) {
+	sent, updates := body, x.service != "" && x.request.Method != http.MethodGet
+	if updates && (x.found() || writerAtWork.Load()) {
+		sent = x.rebase(body, x.settled())
+	}
+	for conflicts := 0; ; conflicts++ {
+		x.poll(2*writerLag, func() bool {
+			response, text, err = x.do(x.request, sent) //nolint:bodyclose // do closes it
+			return err != nil || response.StatusCode < http.StatusBadRequest || !x.stillHeld(sent, text)
+		})
+		if err != nil || !updates || response.StatusCode != http.StatusConflict {
+			return response, text, err
+		}
+		now, _ := x.read(x.service)
+		again := x.rebase(body, now)
+		if bytes.Equal(versionInBody.Find(again), versionInBody.Find(sent)) {
+			return response, text, nil
+		}
+		if sent = again; conflicts == mostConflicts {
+			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.summary())
+		}
+		x.repeated.Add(1)
+	}
+}
+
+// writerAtWork says that a controller has written to the last new Service.
+var writerAtWork atomic.Bool
+
+// settled reads the Service, and gives such a controller its turn first. kube-apiserver can leak or release an address when two
+// updates overlap, which has checks of its own.
+func (x *exchange) settled() (now *serviceState) {
+	if !x.poll(writerLag, func() bool {
+		now, _ = x.read(x.service)
+		return now == nil || now.handled || !writerAtWork.Load() || x.request.Method == http.MethodDelete
+	}) {
+		writerAtWork.Store(false)
+	}
+	return now
+}
+
+// rebase returns the body with the current resourceVersion, if only others have written since the one that it names. An update also
+// gets their metadata.
+func (x *exchange) rebase(body []byte, now *serviceState) []byte {
+	if now == nil || !json.Valid(body) {
+		return body
+	}
+	if m := versionInBody.FindSubmatchIndex(body); m != nil && string(body[m[2]:m[3]]) == now.Metadata.ResourceVersion {
+		body = slices.Concat(body[:m[2]], []byte(now.version), body[m[3]:])
+	}
+	if x.request.Method == http.MethodPut {
+		body = editMember(body, "metadata", now.restore)
+	}
+	return body
+}
+
+// awaitGone waits until the finalizers of others have let Services go.
+func (x *exchange) awaitGone(leaving []*serviceState) bool {
+	for _, s := range leaving {
+		if !s.leaving && x.request.Method != http.MethodDelete { // a deleted collection lists them as they were before
+			continue
+		}
+		var now *serviceState
+		if !x.poll(finalizerLag, func() bool {
+			var code int
+			now, code = x.read("/namespaces/" + s.Metadata.Namespace + "/services/" + s.Metadata.Name)
+			return code == http.StatusNotFound || now != nil && (now.Metadata.UID != s.Metadata.UID || !now.leaving)
+		}) {
+			x.stuck.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, finalizerLag)))
+			return false
+		}
+		x.noteReleased(s)
+	}
+	return true
+}

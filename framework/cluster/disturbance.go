@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// recovery is how long checks that send traffic wait after an outage or a drain. Proxies reconnect within the 30 seconds of
+// client-go's longest backoff, and evicted DNS pods are replaced.
+const recovery = 30 * time.Second
+
+// lastEvent is the latest disturbance of one kind.
+type lastEvent struct{ atomic.Pointer[event] }
+
+type event struct {
+	at   time.Time
+	text string
+}
+
+// since describes the event if it came after t.
+func (l *lastEvent) since(t time.Time) string {
+	if e := l.Load(); e != nil && e.at.After(t) {
+		return e.text
+	}
+	return ""
+}
+
+func (c *Cluster) disturb(kind *lastEvent, format string, args ...any) {
+	e := &event{time.Now(), fmt.Sprintf(format, args...)}
+	if kind.Store(e); c.options.Log != nil {
+		fmt.Fprintln(c.options.Log, e.text)
+	}
+}
+
+// Disturbance implements candidate.Disturbable.
+func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evidence string, err error) {
+	c := cp.cluster
+	if c.server == nil {
+		return "", nil
+	}
+	if use.Outage {
+		if err := c.awaitServer(ctx); err != nil {
+			return err.Error(), nil //nolint:nilerr // the loss is the disturbance
+		}
+		evidence = c.outages.since(cp.began)
+	}
+	for _, name := range use.Namespaces {
+		if c.isDeleted(ctx, name) {
+			evidence = cmp.Or(evidence, "someone else deleted namespace "+name)
+		}
+	}
+	if evidence == "" && use.Failed && cp.withoutDNS {
+		if dns, _ := c.findDNS(ctx); dns != nil && dns.Namespace == metav1.NamespaceSystem {
+			evidence = "someone else recreated the DNS Service, which was set aside"
+		}
+	}
+	if evidence != "" {
+		cp.disturbed.Store(true)
+	}
+	return evidence, nil
+}
+
+// Disturbance implements candidate.Disturbable.
+func (d *dataPlane) Disturbance(ctx context.Context, use candidate.Use) (string, error) {
+	evidence, err := d.controlPlane.Disturbance(ctx, use)
+	if c := d.cluster; use.Failed && c.server != nil {
+		c.lookForLosses(ctx)
+		evidence = cmp.Or(evidence, c.drains.since(d.began), c.deletions.since(d.began))
+	}
+	return evidence, err
+}
+
+func (c *Cluster) isDeleted(ctx context.Context, namespace string) (deleted bool) {
+	_ = c.throughOutages(ctx, func() error { // any other error is no evidence
+		ns, err := c.client.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})
+		deleted = apierrors.IsNotFound(err) || err == nil && ns.DeletionTimestamp != nil
+		return ignoreNotFound(err)
+	})
+	return deleted
+}
+
+// lookForLosses notes the nodes that are drained and the shared objects that were deleted. Later leases do without or get new ones.
+func (c *Cluster) lookForLosses(ctx context.Context) {
+	c.looking.Lock()
+	defer c.looking.Unlock()
+	c.lookForDrains(ctx, false)
+	if name := c.sources.namespace.renewIfDeleted(ctx, c); name != "" {
+		c.sources.nodes.Clear()
+		c.disturb(&c.deletions, "someone else deleted namespace %s", name)
+	}
+	if name := c.hosts.namespace.renewIfDeleted(ctx, c); name != "" {
+		c.hosts.idle.TakeAll()
+		c.disturb(&c.deletions, "someone else deleted namespace %s", name)
+	}
+	for _, name := range c.forgetEvictedAgents(ctx) {
+		c.disturb(&c.deletions, "pod %s was evicted or deleted", name)
+	}
+}
+
+// lookForDrains updates the drained nodes. With cordonedOnly it asks for little, and only adds to them.
+func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
+	var options metav1.ListOptions
+	if cordonedOnly {
+		options = metav1.ListOptions{FieldSelector: "spec.unschedulable=true", ResourceVersion: "0"}
+	}
+	list, err := c.client.CoreV1().Nodes().List(ctx, options)
+	if err != nil {
+		return
+	}
+	for _, node := range c.nodes {
+		switch i := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == node.Name }); {
+		case i < 0 && !cordonedOnly, i >= 0 && leaving(&list.Items[i]):
+			if _, known := c.drained.Swap(node.Name, true); !known {
+				c.sources.nodes.Delete(node.Name)
+				c.disturb(&c.drains, "node %s is being drained; continuing without it", node.Name)
+			}
+		case i >= 0 && usable(&list.Items[i]):
+			c.drained.Delete(node.Name)
+		}
+	}
+}
+
+// nodesLeft returns the nodes of the run that are not drained.
+func (c *Cluster) nodesLeft() []candidate.Node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { _, drained := c.drained.Load(n.Name); return drained })
+}
+
+// awaitNodes returns the nodes for a new lease, once the cluster has recovered from the last disturbance.
+func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
+	if c.server == nil {
+		return c.nodes, nil
+	}
+	for waited := false; ; waited = true {
+		c.lookForDrains(ctx, len(c.nodesLeft()) >= min(2, len(c.nodes)))
+		nodes, now := c.nodesLeft(), time.Now()
+		switch {
+		case c.outages.since(now.Add(-recovery)) != "", c.drains.since(now.Add(-recovery)) != "":
+		case len(nodes) < min(2, len(c.nodes)) && c.drains.since(now.Add(-OutageLimit)) != "":
+		case len(nodes) == 0:
+			return nil, errors.New("every node of the run has been drained")
+		default:
+			if waited {
+				c.lookForLosses(ctx)
+			}
+			c.nodeCounts.Store(len(nodes), true)
+			return nodes, nil
+		}
+		if err := pause(ctx, heartbeat); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// NoteDrains limits a description to the fewest nodes that a check has had.
+func (c *Cluster) NoteDrains(what *candidate.Description) {
+	for n := range c.nodeCounts.Range {
+		what.LimitNodes(n.(int))
+	}
+}

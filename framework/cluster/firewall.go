@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// TryPaths sends TCP and UDP between the nodes without any Service: from pods and the host network to a pod, to both ends of
+// the host ports for backends, and to a node port. It returns a line for each kind of path that is blocked. Call it after TryAgent.
+func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
+	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
+	if len(nodes) < 2 || c.options.Shard.Of > 0 { // other shards use those ports
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
+	defer cancel()
+	nodePort, err := c.unusedNodePort(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, backends := c.description.SplitHostPorts()
+	hostPorts := fmt.Sprintf("the host ports %s (--host-ports moves them)", backends)
+	names := map[int]string{canaryTargetPort: "pods", backends.First: hostPorts, backends.Last: hostPorts, nodePort: "the node ports " + c.nodePorts.String()}
+	var pods []*pod
+	for _, node := range nodes {
+		if pods = append(pods, c.listener("path-", node.Name, false, canaryTargetPort)); c.hostNetworkError == nil {
+			pods = append(pods, c.listener("host-path-", node.Name, true, backends.First, backends.Last, nodePort))
+		}
+	}
+	var work errgroup.Group
+	for _, p := range pods {
+		defer p.discard(ctx)
+		work.Go(func() error { return p.start(ctx) })
+	}
+	if err := work.Wait(); err != nil {
+		return nil, err
+	}
+	found := make([][]string, len(pods))
+	for i, from := range pods {
+		work.Go(func() error {
+			probes := from.probesTo(pods)
+			outcomes, err := from.agent.Probe(ctx, "paths", probes)
+			for k := range min(len(outcomes), len(probes)) {
+				if p := &probes[k]; len(outcomes[k]) > 0 && outcomes[k][0].Result != candidate.Answered {
+					found[i] = append(found[i], fmt.Sprintf("%s between nodes to %s", p.Protocol, names[int(p.To.Port())]))
+				}
+			}
+			return err
+		})
+	}
+	err = work.Wait()
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(found...)))), err
+}
+
+// listener returns a pod that answers TCP and UDP on some ports.
+func (c *Cluster) listener(prefix, node string, hostNetwork bool, ports ...int) *pod {
+	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: prefix + node}, Node: node, HostNetwork: hostNetwork}}
+	for _, port := range slices.Compact(ports) {
+		p.Ports = append(p.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: port}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: port})
+	}
+	return p
+}
+
+// discard frees the ports of a pod at once. If it cannot be deleted, it goes with its namespace.
+func (p *pod) discard(ctx context.Context) {
+	if len(p.Addresses) > 0 {
+		_ = p.kill(ctx)
+	}
+	_ = p.remove(ctx)
+}
+
+func (p *pod) probesTo(others []*pod) (probes []candidate.Probe) {
+	for _, to := range others {
+		for _, a := range p.cluster.testedAddresses(candidate.Node{Addresses: to.Addresses}) {
+			for _, port := range to.Ports {
+				if to.Node != p.Node {
+					probes = append(probes, candidate.Probe{To: netip.AddrPortFrom(a, uint16(port.Number)), Protocol: port.Protocol, Timeout: answerTimeout, Repeats: 5})
+				}
+			}
+		}
+	}
+	return probes
+}

@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
+const OutageLimit = 5 * time.Minute
+
+// heartbeat is the interval at which the API server is asked whether it is up.
+const heartbeat = time.Second
+
+// serverWatch pauses a run while the API server is down, and ends it when that is lost for good.
+type serverWatch struct {
+	asking singleflight.Group
+	lost   chan struct{}
+	err    atomic.Pointer[error]
+	// stopped ends with the run.
+	stopped context.Context
+}
+
+// WatchCredentials returns a function that blocks until the API server no longer accepts the credentials, or has been down for
+// OutageLimit, and says so. It returns nil when its context ends. From then on leases wait for the server, and report
+// disturbances. Call it before any check runs.
+func (c *Cluster) WatchCredentials() func(context.Context) error {
+	stopped, stop := context.WithCancel(context.Background())
+	c.server = &serverWatch{lost: make(chan struct{}), stopped: stopped}
+	return func(ctx context.Context) error {
+		defer stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-c.server.lost:
+				return *c.server.err.Load()
+			case <-time.After(heartbeat):
+				c.server.asking.DoChan("", c.askServer)
+			}
+		}
+	}
+}
+
+// awaitServer returns once the API server is up. If it is lost, the caller first gets time to stop the run: otherwise every remaining
+// check would be unknown in turn.
+func (c *Cluster) awaitServer(ctx context.Context) error {
+	w := c.server
+	if w == nil {
+		return nil
+	}
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-w.asking.DoChan("", c.askServer):
+	}
+	if w.err.Load() == nil {
+		return nil
+	}
+	_ = pause(ctx, reachTimeout)
+	return *w.err.Load()
+}
+
+// throughOutages repeats a request that an outage has made fail.
+func (c *Cluster) throughOutages(ctx context.Context, request func() error) error {
+	for {
+		began := time.Now()
+		if err := request(); err == nil || c.awaitServer(ctx) != nil || c.outages.since(began) == "" {
+			return err
+		}
+	}
+}
+
+func (c *Cluster) askServer() (any, error) {
+	w := c.server
+	if w.err.Load() == nil {
+		if err := c.outlast(w.stopped); err != nil && w.stopped.Err() == nil && w.err.CompareAndSwap(nil, &err) {
+			close(w.lost)
+		}
+	}
+	return nil, nil
+}
+
+// outlast returns when the API server answers, and records the outage if it did not at first.
+func (c *Cluster) outlast(ctx context.Context) error {
+	// An authenticator behind the API server may fail for a moment.
+	const authenticatorLag = 1500 * time.Millisecond
+	began, path := time.Now(), "/version"
+	for down := false; ; {
+		asking, cancel := context.WithTimeout(ctx, reachTimeout)
+		err := c.client.CoreV1().RESTClient().Get().AbsPath(path).MaxRetries(0).Do(asking).Error()
+		cancel()
+		status := apierrors.APIStatus(nil)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case unauthenticated(err) && !down && time.Since(began) > authenticatorLag:
+			return fmt.Errorf("the credentials have expired or were revoked (%s): %w; renew them, and repeat the command with --resume", source(c.options.Kubeconfig), err)
+		case unauthenticated(err) && !down:
+		case err == nil, errors.As(err, &status) && !candidate.GaveUp(err) && (!down || apierrors.IsNotFound(err) || time.Since(began) > time.Minute):
+			if down {
+				c.disturb(&c.outages, "the API server was down for %s", time.Since(began).Round(100*time.Millisecond))
+			}
+			return nil
+		case time.Since(began) > OutageLimit:
+			return fmt.Errorf("it has been down for %s: %w; when it is back, repeat the command with --resume", OutageLimit, err)
+		case !down:
+			down, path = true, "/readyz" // a server that starts answers before it can authorize or allocate
+			c.disturb(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
+		}
+		_ = pause(ctx, heartbeat/4)
+	}
+}
+
+// unauthenticated reports whether the server refused the credentials, or their exec plugin failed.
+func unauthenticated(err error) bool {
+	return apierrors.IsUnauthorized(err) || err != nil && strings.Contains(err.Error(), "getting credentials: ")
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

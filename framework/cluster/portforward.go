@@ -1,0 +1,156 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/streaming/pkg/httpstream"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/agent/delivery"
+)
+
+// The API server's proxy connects to a pod itself, which many firewalls forbid. Port forwarding goes through the kubelet instead, but
+// costs more. So it is used only for the nodes and networks where it works and the proxy does not.
+
+// route is a way to the agents in one network of a node.
+type route struct {
+	node        string
+	hostNetwork bool
+}
+
+// routeTimeout is how long the first request on a route may take.
+const routeTimeout = 5 * time.Second
+
+// agentOf returns the client of the agent in a pod.
+func (c *Cluster) agentOf(p *pod, port int) *agent.Client {
+	p.tunnel.close()
+	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}
+	p.tunnel = t
+	proxied, forwarded := c.proxyTo(p.PodName, port), httpAgent(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
+	key, probe := route{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
+		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+		defer cancel()
+		if p.serves == nil {
+			return a.End(ctx, "none")
+		}
+		_, err := a.Do(ctx, http.MethodPost, delivery.UploadPath, nil, nil)
+		return err
+	}
+	return &agent.Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
+		if _, known := c.forwarded.Load(key); !known && !c.options.Fenced {
+			if probe(ctx, proxied) == nil {
+				c.forwarded.Store(key, false)
+			} else if probe(ctx, forwarded) == nil {
+				c.forwarded.Store(key, probe(ctx, proxied) != nil) // the agent may only have been late
+			}
+		}
+		if forwards, _ := c.forwarded.Load(key); forwards != true {
+			return proxied.Do(ctx, method, path, query, body)
+		}
+		answer, err := forwarded.Do(ctx, method, path, query, body)
+		if err != nil {
+			return nil, fmt.Errorf("agent of pod %s, by port forwarding: %w (%.200s)", t.pod, err, answer)
+		}
+		return answer, nil
+	}}
+}
+
+// ForwardsPorts reports whether some agents are reached by port forwarding.
+func (c *Cluster) ForwardsPorts() bool {
+	for _, forwards := range c.forwarded.Range {
+		if forwards == true {
+			return true
+		}
+	}
+	return false
+}
+
+// tunnel is a port-forwarding session with one pod. It opens when it is needed, and again after it has broken.
+type tunnel struct {
+	cluster *Cluster
+	pod     candidate.PodName
+	port    string
+
+	mu       sync.Mutex
+	session  httpstream.Connection
+	requests int
+}
+
+func (t *tunnel) open(ctx context.Context) error {
+	if t.session != nil {
+		select {
+		case <-t.session.CloseChan():
+		default:
+			return nil
+		}
+	}
+	transport, upgrader, err := spdy.RoundTripperFor(t.cluster.config)
+	if err != nil {
+		return err
+	}
+	at := t.cluster.client.CoreV1().RESTClient().Post().Namespace(t.pod.Namespace).Resource("pods").Name(t.pod.Name).SubResource("portforward").URL()
+	ctx, cancel := context.WithTimeout(ctx, 3*reachTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, at.String(), nil)
+	if err == nil {
+		t.session, _, err = spdy.NegotiateStreaming(upgrader, &http.Client{Transport: transport}, request, "portforward.k8s.io")
+	}
+	return err
+}
+
+// dial opens a connection to the port. The protocol takes a stream for errors and one for data.
+func (t *tunnel) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := t.open(ctx); err != nil {
+		return nil, err
+	}
+	t.requests++
+	session, streams := t.session, []httpstream.Stream{}
+	for _, kind := range []string{corev1.StreamTypeError, corev1.StreamTypeData} {
+		headers := http.Header{}
+		headers.Set(corev1.StreamType, kind)
+		headers.Set(corev1.PortHeader, t.port)
+		headers.Set(corev1.PortForwardRequestIDHeader, strconv.Itoa(t.requests))
+		stream, err := session.CreateStream(headers)
+		if err != nil {
+			t.session = nil
+			return nil, errors.Join(err, session.Close())
+		}
+		streams = append(streams, stream)
+	}
+	// Any error ends the connection, which the HTTP client then reports.
+	near, far := net.Pipe()
+	go func() { _, _ = io.Copy(io.Discard, streams[0]) }()
+	go func() { _, _ = io.Copy(streams[1], far); _ = streams[1].Close() }()
+	go func() {
+		_, _ = io.Copy(far, streams[1])
+		_ = far.Close()
+		_, _ = io.Copy(io.Discard, streams[1]) // unread data would block the other streams
+		session.RemoveStreams(streams...)
+	}()
+	return near, nil
+}
+
+func (t *tunnel) close() {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.session != nil {
+		_ = t.session.Close() // the pod is going
+	}
+}

@@ -1,0 +1,149 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// Two runs on one cluster would request the same node ports and addresses. So each keeps changing an annotation of a headless
+// Service, by which another tells it from the remains of a killed run without comparing clocks.
+const (
+	presenceLabel = "service-conformance/presence"
+	presenceBeat  = 2 * time.Second
+	// presenceLapse is how long the annotation must stay the same for the run to count as killed.
+	presenceLapse = 3 * presenceBeat
+)
+
+// ErrAnotherRun says that the cluster is being tested already.
+var ErrAnotherRun = errors.New("another run is testing this cluster")
+
+// beat is the value of the annotation.
+type beat struct {
+	Time     time.Time       `json:"time"`
+	Shard    candidate.Shard `json:"shard,omitzero"`
+	Starting bool            `json:"starting,omitempty"`
+}
+
+type presence struct {
+	namespace sharedNamespace
+	running   atomic.Bool
+	stop      func()
+}
+
+// claimCluster announces the run, and fails if another one is at work. It does nothing if the cluster refuses the Service.
+func (c *Cluster) claimCluster(ctx context.Context) error {
+	first, killed := c.otherRuns(ctx, nil)
+	if o := &c.options; first == "" && o.Shard.Of == 0 && (o.Resumes != "" && o.Resumes == c.Identity(ctx) || o.Disposable && len(killed) > 0) {
+		cleaning, cancel := context.WithTimeout(ctx, OutageLimit)
+		defer cancel()
+		if _, err := Cleanup(cleaning, c.client, 0); err != nil {
+			return fmt.Errorf("remove what the last run left: %w", err)
+		}
+	}
+	if first == "" && c.announce(ctx) == nil {
+		beating, stop := context.WithCancel(context.WithoutCancel(ctx))
+		var done sync.WaitGroup
+		done.Go(func() {
+			for pause(beating, presenceBeat) == nil {
+				_ = c.announce(beating) // the next beat tries again
+			}
+		})
+		c.presence.stop = func() { stop(); done.Wait() }
+		first, _ = c.otherRuns(ctx, killed) // that have started at the same time
+		c.presence.running.Store(first == "")
+	}
+	if first != "" {
+		return fmt.Errorf("%w, from namespace %s; wait until it has ended, or divide the checks with --shard", ErrAnotherRun, first)
+	}
+	return nil
+}
+
+func (c *Cluster) presenceNamespace() string { return c.presence.namespace.nameFor(c, "run") }
+
+func (c *Cluster) announce(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	if err := c.presence.namespace.ensure(ctx, c, c.plainNamespace(c.presenceNamespace())); err != nil {
+		return err
+	}
+	value, _ := json.Marshal(beat{time.Now(), c.options.Shard, !c.presence.running.Load()}) // it always encodes
+	meta := metav1.ObjectMeta{Name: "presence", Labels: c.objectLabels(), Annotations: map[string]string{presenceLabel: string(value)}}
+	meta.Labels[presenceLabel] = "true"
+	services := c.client.CoreV1().Services(c.presenceNamespace())
+	_, err := services.Patch(ctx, meta.Name, types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, presenceLabel, value), metav1.PatchOptions{})
+	if apierrors.IsNotFound(err) && c.presence.namespace.renewIfDeleted(ctx, c) == "" {
+		_, err = services.Create(ctx, &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}}, metav1.CreateOptions{})
+	}
+	if err == nil && c.holdsAddress(ctx, meta.Name) { // a server that gets headless Services wrong must not fail other checks for it
+		return errors.Join(errors.New("the headless Service has a cluster IP"), services.Delete(ctx, meta.Name, metav1.DeleteOptions{}))
+	}
+	return err
+}
+
+func (c *Cluster) holdsAddress(ctx context.Context, name string) bool {
+	if c.presence.running.Load() {
+		return false
+	}
+	svc, err := c.client.CoreV1().Services(c.presenceNamespace()).Get(ctx, name, metav1.GetOptions{})
+	return err == nil && svc.Spec.ClusterIP != corev1.ClusterIPNone
+}
+
+// otherRuns returns the namespace of a run that goes before this one, and those of killed runs. Of two that are starting, the
+// lower name goes first.
+func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string, killed []string) {
+	before, mine := map[string]time.Time{}, c.options.Shard
+	_ = wait.PollUntilContextTimeout(ctx, presenceBeat/4, presenceLapse, true, func(ctx context.Context) (bool, error) {
+		list, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: presenceLabel})
+		if err != nil {
+			return false, err
+		}
+		killed = nil
+		decided := true
+		for _, svc := range list.Items {
+			var b beat
+			if json.Unmarshal([]byte(svc.Annotations[presenceLabel]), &b) != nil || svc.Namespace == c.presenceNamespace() || slices.Contains(ignored, svc.Namespace) ||
+				b.Shard.Of == mine.Of && b.Shard.Index != mine.Index {
+				continue
+			}
+			if before[svc.Namespace] = cmp.Or(before[svc.Namespace], b.Time); before[svc.Namespace].Equal(b.Time) {
+				killed, decided = append(killed, svc.Namespace), decided && time.Since(b.Time) > time.Hour
+			} else if !b.Starting || c.presence.stop == nil || svc.Namespace < c.presenceNamespace() {
+				first = svc.Namespace
+			}
+		}
+		return decided || first != "", nil
+	})
+	return first, killed
+}
+
+func (c *Cluster) endPresence(ctx context.Context) error {
+	if c.presence.stop != nil {
+		c.presence.stop()
+		_ = c.client.CoreV1().Services(c.presenceNamespace()).Delete(ctx, "presence", metav1.DeleteOptions{}) // otherwise it goes with its namespace
+	}
+	return c.presence.namespace.remove(ctx, c)
+}
+
+// Identity tells this cluster from any other. It is empty if the namespace default cannot be read.
+func (c *Cluster) Identity(ctx context.Context) string {
+	ns, err := c.client.CoreV1().Namespaces().Get(ctx, metav1.NamespaceDefault, metav1.GetOptions{})
+	if err != nil {
+		return ""
+	}
+	return string(ns.UID)
+}

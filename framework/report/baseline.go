@@ -1,0 +1,78 @@
+package report
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
+)
+
+// extendsBuiltIn is the only value of Expectations.Extends.
+const extendsBuiltIn = "built-in"
+
+// Extend puts the built-in list before the entries of a file that extends it.
+func (e *Expectations) Extend(builtIn Expectations) {
+	if e.Extends != "" {
+		e.BuiltIn, e.Deviations = true, slices.Concat(e.Deviations, builtIn.Deviations) // of two that cover a failure, the later one counts
+	}
+}
+
+// Baseline returns an expectations file under which this run would exit 0, and which covers as little else as it can. It has an
+// entry for each failure, and for each check that a failure kept from reaching a verdict.
+func (r *Report) Baseline() ([]byte, error) {
+	if r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0 {
+		return nil, errors.New("the run did not finish, so it may lack failures; resume or repeat it first")
+	}
+	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
+	symptoms := map[Expectation][]string{}
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		for _, o := range c.found().Recorded() {
+			known := c.For(o.Requirement).KnownDeviation
+			x := Expectation{Requirement: o.Requirement, Check: spec.TitledCheck(c.Check), Intermittent: true, Reason: "It failed in the baseline run."}
+			switch {
+			case known != nil && !known.Own:
+				continue
+			case o.State == verdict.Inconclusive && (known != nil || len(c.BlockedBy) > 0):
+				x.Inconclusive, x.Reason, o.Cases = true, "Another failure kept it from reaching a verdict in the baseline run.", []string{o.Evidence}
+			case o.State != verdict.Violated:
+				continue
+			}
+			if _, listed := symptoms[x]; !listed {
+				file.Deviations, symptoms[x] = append(file.Deviations, x), nil
+			}
+			for _, text := range o.Cases {
+				symptoms[x] = append(symptoms[x], symptomOf(text))
+			}
+		}
+	}
+	for i, x := range file.Deviations {
+		file.Deviations[i].Symptom = strings.Join(slices.Compact(slices.Sorted(slices.Values(symptoms[x]))), "|")
+	}
+	text, err := yaml.Marshal(file)
+	return append([]byte("# Expected failures, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err
+}
+
+// varying matches the words that differ from run to run: names, addresses, counts and times.
+var varying = regexp.MustCompile(`[0-9]|::|conformance-`)
+
+// symptomWords is how much of a message identifies the assertion. Later words list what was observed, which varies.
+const symptomWords = 8
+
+// symptomOf returns a pattern for the beginning of a failure message.
+func symptomOf(text string) string {
+	text, _, _ = strings.Cut(text, " not met ")
+	words := strings.Fields(text)
+	words = words[:min(len(words), symptomWords)]
+	for i, word := range words {
+		if words[i] = regexp.QuoteMeta(word); varying.MatchString(word) {
+			words[i] = `\S+`
+		}
+	}
+	return "^" + strings.Join(words, " ")
+}

@@ -1,0 +1,95 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+// Invocation is one part of a run that can be resumed.
+type Invocation struct {
+	Started time.Time `json:"started"`
+	// Results is how many of the report's results it gave.
+	Results int `json:"results"`
+	// Program is the digest of the binary, and Cluster the identity of the cluster.
+	Program string `json:"program"`
+	Cluster string `json:"cluster"`
+}
+
+// countResults gives the last part the results that the earlier ones do not have.
+func countResults(parts []Invocation, results int) []Invocation {
+	parts = slices.Clone(parts)
+	for i := range parts {
+		if i == len(parts)-1 {
+			parts[i].Results = results
+		}
+		results -= parts[i].Results
+	}
+	return parts
+}
+
+// Resume makes a run the next part of this one, and returns the results that stand: every pass and every failure. The error says
+// why it is another run.
+func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
+	if len(r.Parts) == 0 || len(run.Parts) == 0 || r.Selection == nil {
+		return nil, errors.New("it did not start on an existing cluster with this binary")
+	}
+	then, now := *r.Selection, *run.Selection
+	then.Arguments, now.Arguments = nil, nil
+	was, is := &r.Candidate, &run.Candidate
+	for _, same := range []struct {
+		what      string
+		then, now any
+	}{
+		{"binary", r.Parts[0].Program, run.Parts[0].Program}, {"cluster", r.Parts[0].Cluster, cmp.Or(run.Parts[0].Cluster, "unidentified")},
+		{"version or proxy", []any{was.Version, was.DataPlane, was.ProxyMode}, []any{is.Version, is.DataPlane, is.ProxyMode}},
+		{"claim or selection of checks", then, now}, {"seed", r.Seed, run.Seed}, {"submitter", r.Submitter, run.Submitter},
+		{"declaration", fmt.Sprint(was.Declarations), fmt.Sprint(is.Declarations)},
+	} {
+		a, _ := json.Marshal(same.then) // they are parts of a report
+		if b, _ := json.Marshal(same.now); !bytes.Equal(a, b) {
+			return nil, fmt.Errorf("it had another %s", same.what)
+		}
+	}
+	for i := range r.Checks {
+		if c := r.Checks[i].found(); c.Verdict == check.NonConformant || c.Verdict == check.Conformant && len(c.Untested) == 0 {
+			kept = append(kept, *c)
+		}
+	}
+	run.Parts = append(countResults(r.Parts, len(kept)), run.Parts...)
+	return kept, nil
+}
+
+// Unsettled returns the names of the checks that failed without an excuse, or are blocked or unknown.
+func (r *Report) Unsettled() (names []string) {
+	for i := range r.Checks {
+		if c := &r.Checks[i]; c.KnownDeviation == nil && slices.Contains([]check.Verdict{check.NonConformant, check.Blocked, check.Unknown}, c.Verdict) {
+			names = append(names, c.Check)
+		}
+	}
+	return slices.Compact(names)
+}
+
+// repeatsRow says what was not done in one go.
+func (r *Report) repeatsRow() summaryRow {
+	var g grouping
+	repeated := 0
+	for i := range r.Checks {
+		if slices.ContainsFunc(r.Checks[i].Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt }) {
+			repeated++
+		}
+	}
+	if repeated > 0 {
+		g.add("after a disturbance", counted(repeated, "check"))
+	}
+	for _, part := range r.Parts[min(1, len(r.Parts)):] {
+		g.add("with --resume", counted(part.Results, "check"))
+	}
+	return summaryRow{Label: "repeated", Class: "na", Items: g.items()}
+}

@@ -1,0 +1,20 @@
+// Command controller annotates every Service in the cluster of $KUBECONFIG, and removes the finalizer of admission.yaml.
+package main
+
+import (
+	"context"
+	"log"
+	"os"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/internal/disturbance"
+)
+
+func main() {
+	client, err := cluster.Connect(os.Getenv("KUBECONFIG"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	(&disturbance.Controller{Client: client, Annotate: true, Lag: 10 * time.Millisecond}).Run(context.Background())
+}

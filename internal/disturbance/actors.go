@@ -1,0 +1,65 @@
+// Package disturbance plays the other actors of a live cluster: controllers, webhooks, outages and people. A run must give the same
+// verdicts with them as without.
+package disturbance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/cache"
+
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+// Finalizer is the one that Admit adds and Controller removes.
+const Finalizer = "disturbance.example.com/audit"
+
+const annotation = "disturbance.example.com/seen"
+
+// Admit is a mutating webhook that acts on create only.
+func Admit(svc *corev1.Service) {
+	metav1.SetMetaDataAnnotation(&svc.ObjectMeta, "disturbance.example.com/admitted", "true")
+	svc.Finalizers = append(svc.Finalizers, Finalizer)
+}
+
+// Controller handles the Services of all namespaces.
+type Controller struct {
+	Client apiclient.Interface
+	// Annotate adds an annotation to each Service that lacks it.
+	Annotate bool
+	// Lag is how long it takes to react.
+	Lag time.Duration
+}
+
+// Run works until the context ends.
+func (c *Controller) Run(ctx context.Context) {
+	all := c.Client.CoreV1().Services(metav1.NamespaceAll)
+	handle := func(object any) { time.AfterFunc(c.Lag, func() { c.handle(ctx, object.(*corev1.Service)) }) }
+	_, informer := cache.NewInformerWithOptions(cache.InformerOptions{
+		ObjectType: &corev1.Service{}, ResyncPeriod: 5 * time.Second, // which repeats what has failed
+		Handler: cache.ResourceEventHandlerFuncs{AddFunc: handle, UpdateFunc: func(_, object any) { handle(object) }},
+		ListerWatcher: &cache.ListWatch{
+			ListWithContextFunc:  func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) },
+			WatchFuncWithContext: all.Watch,
+		},
+	})
+	informer.RunWithContext(ctx)
+}
+
+func (c *Controller) handle(ctx context.Context, svc *corev1.Service) {
+	patch := func(kind types.PatchType, format string, args ...any) {
+		_, _ = c.Client.CoreV1().Services(svc.Namespace).Patch(ctx, svc.Name, kind, fmt.Appendf(nil, format, args...), metav1.PatchOptions{FieldManager: "disturbance"})
+	}
+	switch i := slices.Index(svc.Finalizers, Finalizer); {
+	case svc.DeletionTimestamp != nil && i >= 0:
+		patch(types.JSONPatchType, `[{"op":"test","path":"/metadata/uid","value":%q},{"op":"test","path":"/metadata/finalizers/%d","value":%q},{"op":"remove","path":"/metadata/finalizers/%[2]d"}]`, svc.UID, i, Finalizer)
+	case svc.DeletionTimestamp == nil && c.Annotate && svc.Annotations[annotation] == "":
+		patch(types.MergePatchType, `{"metadata":{"annotations":{%q:"true"}}}`, annotation)
+	}
+}

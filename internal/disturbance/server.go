@@ -1,0 +1,118 @@
+package disturbance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/klog/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/reference/apiserver"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Plan is a combination of disturbances. Events happen at the request of a check with the given number; 0 is never.
+type Plan struct {
+	Annotate, Admit bool
+	Lag             time.Duration
+	// OutageAt breaks all connections, and accepts no request for the length of Outage.
+	OutageAt int64
+	Outage   time.Duration
+	// DeletionAt deletes the namespace of the request.
+	DeletionAt int64
+}
+
+// Random returns a plan with at least one disturbance, for a run of about so many requests.
+func Random(random *rand.Rand, requests int64) Plan {
+	kinds := 1 + random.IntN(15)
+	p := Plan{Annotate: kinds&1 != 0, Admit: kinds&2 != 0, Lag: time.Duration(random.IntN(20)) * time.Millisecond}
+	if kinds&4 != 0 {
+		p.OutageAt, p.Outage = 1+random.Int64N(requests), time.Duration(1+random.IntN(3))*time.Second
+	}
+	if kinds&8 != 0 {
+		p.DeletionAt = 1 + random.Int64N(requests)
+	}
+	return p
+}
+
+// Server is the reference API server on a loopback port, with the disturbances of a plan.
+type Server struct {
+	plan     Plan
+	server   *apiserver.Server
+	front    *httptest.Server
+	client   apiclient.Interface
+	stop     func()
+	requests atomic.Int64
+	down     atomic.Bool
+}
+
+// Start starts a server, and writes its kubeconfig to a new file.
+func Start(plan Plan, faults fault.Set, kubeconfig string) (s *Server, err error) {
+	s = &Server{plan: plan}
+	options := apiserver.Options{ServiceCIDRs: spec.DefaultServiceCIDRs[:1], Faults: faults}
+	if plan.Admit {
+		options.Admit = Admit
+	}
+	if s.server, err = apiserver.New(options); err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	s.front, s.stop = httptest.NewServer(s), stop
+	if err = s.server.Start(); err == nil {
+		s.client, err = apiclient.New(&rest.Config{Host: s.server.URL(), QPS: -1, WarningHandler: rest.NoWarnings{}})
+	}
+	if err == nil {
+		err = os.WriteFile(kubeconfig, fmt.Appendf(nil, "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", s.front.URL), 0o600)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	if plan.Admit || plan.Annotate {
+		go (&Controller{s.client, plan.Annotate, plan.Lag}).Run(klog.NewContext(ctx, logr.Discard()))
+	}
+	return s, nil
+}
+
+// Requests is the number that checks have sent in their namespaces.
+func (s *Server) Requests() int64 { return s.requests.Load() }
+
+// Close stops the server.
+func (s *Server) Close() error {
+	s.stop()
+	s.front.CloseClientConnections()
+	s.front.Close()
+	return s.server.Close()
+}
+
+var inNamespace = regexp.MustCompile(`/namespaces/(conformance-[^/]+)/`)
+
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if in := inNamespace.FindStringSubmatch(r.URL.Path); in != nil && strings.HasPrefix(r.UserAgent(), "service-conformance/") && !strings.Contains(in[1], "admission") {
+		n := s.requests.Add(1)
+		if n == s.plan.DeletionAt {
+			_ = s.client.CoreV1().Namespaces().Delete(r.Context(), in[1], metav1.DeleteOptions{}) // it may not exist
+		}
+		if n == s.plan.OutageAt {
+			s.down.Store(true)
+			time.AfterFunc(s.plan.Outage, func() { s.down.Store(false) })
+			s.front.CloseClientConnections()
+		}
+	}
+	if s.down.Load() {
+		panic(http.ErrAbortHandler)
+	}
+	s.server.ServeHTTP(w, r)
+}
