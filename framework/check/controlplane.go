@@ -264,6 +264,7 @@ func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), cleanTimeout)
 	defer cancel()
 	var err error
+	ctx = context.WithValue(ctx, cleaningUp{}, true)
 	if cp.serial.Load() <= worthDeleting || !cp.Discardable() {
 		if err = cp.removeNamespaces(ctx); err != nil && cp.disturbance(candidate.Use{Outage: true}) != "" {
 			err = cp.removeNamespaces(ctx)
@@ -360,7 +361,7 @@ func (cp *ControlPlane) deletePageOfServices(ctx context.Context, ns string, pag
 			held++
 		}
 		for candidate.FreeOfChecks(svc) {
-			_, err := cp.client.CoreV1().Services(ns).Update(ctx, svc, metav1.UpdateOptions{})
+			err := candidate.RemoveFinalizers(ctx, cp.client.CoreV1().Services(ns), svc)
 			if err == nil || apierrors.IsNotFound(err) {
 				break
 			}

@@ -316,9 +316,12 @@ func (f *foreignMetadata) noteReleased(s *serviceState) {
 func (f *foreignMetadata) stillHeld(request, rejection []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.released, func(_ string, at time.Time) bool { return time.Since(at) > writerLag })
-	for one := range f.released {
-		if bytes.Contains(rejection, []byte("is full")) || bytes.Contains(rejection, []byte("already allocated")) && bytes.Contains(request, []byte(one)) {
+	maps.DeleteFunc(f.released, func(_ string, at time.Time) bool { return time.Since(at) > releaseLag })
+	full, taken := bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
+	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
+	for one, at := range f.released {
+		// A check that fills a range is alone, so the server is not busy.
+		if full && time.Since(at) < 2*writerLag || taken && (slices.Contains(named, one) || slices.Contains(named, ":"+one)) {
 			return true
 		}
 	}

@@ -35,7 +35,9 @@ var versionInBody = regexp.MustCompile(`"resourceVersion": ?"([^"]+)"`)
 const (
 	// mostConflicts is how often a write is repeated after conflicts with another writer.
 	mostConflicts = 8
-	// writerLag is how long another writer may take to handle a new Service, and the API server to release what a deleted one had.
+	// releaseLag is how long a busy API server may take to release what a deleted Service had.
+	releaseLag = 15 * time.Second
+	// writerLag is how long another writer may take to handle a new Service.
 	writerLag = time.Second
 	// finalizerLag is how long another's finalizer may delay a deletion.
 	finalizerLag = time.Minute
@@ -124,7 +126,10 @@ func (x *exchange) read(service string) (*serviceState, int) {
 }
 
 func (x *exchange) poll(bound time.Duration, done func() bool) bool {
-	return wait.PollUntilContextTimeout(x.request.Context(), pollInterval, bound, true, func(context.Context) (bool, error) { return done(), nil }) == nil
+	ctx, cancel := context.WithTimeout(x.request.Context(), bound)
+	defer cancel()
+	pauses := wait.Backoff{Duration: pollInterval, Factor: 2, Steps: 5}
+	return pauses.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) { return done(), nil }) == nil
 }
 
 // send repeats a write as long as only another writer is in its way.
@@ -134,7 +139,7 @@ func (x *exchange) send(body []byte) (response *http.Response, text []byte, err 
 		sent = x.rebase(body, x.settled())
 	}
 	for conflicts := 0; ; conflicts++ {
-		x.poll(2*writerLag, func() bool {
+		x.poll(releaseLag, func() bool {
 			response, text, err = x.do(x.request, sent) //nolint:bodyclose // do closes it
 			return err != nil || response.StatusCode < http.StatusBadRequest || !x.stillHeld(sent, text)
 		})
@@ -183,14 +188,21 @@ func (x *exchange) rebase(body []byte, now *serviceState) []byte {
 	return body
 }
 
+// cleaningUp marks the context of a cleanup, which removes the finalizers itself after a shorter wait.
+type cleaningUp struct{}
+
 // awaitGone waits until the finalizers of others have let Services go.
 func (x *exchange) awaitGone(leaving []*serviceState) bool {
+	bound := finalizerLag
+	if x.request.Context().Value(cleaningUp{}) != nil {
+		bound = releaseLag
+	}
 	for _, s := range leaving {
 		if !s.leaving && x.request.Method != http.MethodDelete { // a deleted collection lists them as they were before
 			continue
 		}
 		var now *serviceState
-		if !x.poll(finalizerLag, func() bool {
+		if !x.poll(bound, func() bool {
 			var code int
 			now, code = x.read("/namespaces/" + s.Metadata.Namespace + "/services/" + s.Metadata.Name)
 			return code == http.StatusNotFound || now != nil && (now.Metadata.UID != s.Metadata.UID || !now.leaving)

@@ -159,7 +159,7 @@ func releaseService(ctx context.Context, client apiclient.Interface, s *corev1.S
 		return nil
 	}
 	// After a conflict with a controller, the caller's next look tries again.
-	if _, err := client.CoreV1().Services(s.Namespace).Update(ctx, s, metav1.UpdateOptions{}); ignoreNotFound(err) != nil && !apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+	if err := candidate.RemoveFinalizers(ctx, client.CoreV1().Services(s.Namespace), s); ignoreNotFound(err) != nil && !apierrors.IsConflict(err) {
 		return fmt.Errorf("remove the finalizers from its Service %s: %w", s.Name, err)
 	}
 	return nil

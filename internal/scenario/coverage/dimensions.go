@@ -45,7 +45,7 @@ type value struct {
 	neutral bool
 	// updatesOnly values take no part in pairs, and createOnly values take no part in updates.
 	updatesOnly, createOnly bool
-	// costly values need more pods or objects, and are not set while another dimension is updated.
+	// costly values need more pods or objects. They take no part in triples, or in the updates of another dimension.
 	costly bool
 }
 

@@ -19,6 +19,9 @@ var provisionedDimensions = [][2]string{
 
 var sampleSizes = map[Kind]int{Pairs: 10000, Triples: 2500}
 
+// releasedGroups keeps the names of checks.
+var releasedGroups = map[Kind]int{Pairs: 5, Triples: 17}
+
 // Generate searches for a plan and returns the content of plan.txt. The result is the same every time.
 func Generate() string {
 	var b strings.Builder
@@ -39,7 +42,7 @@ func Generate() string {
 	}
 	for _, kind := range []Kind{Pairs, Triples} {
 		rows := combinationSearch(kind).run(sampleSizes[kind])
-		groups := (len(rows) + GroupSize - 1) / GroupSize
+		groups := max(releasedGroups[kind], (len(rows)+GroupSize-1)/GroupSize)
 		for g := range groups { // early rows have the most probes, so deal them out
 			var dealt []Row
 			for i := g; i < len(rows); i += groups {
@@ -81,7 +84,7 @@ func inPairs(v *value) bool { return !v.updatesOnly }
 
 func combinationSearch(kind Kind) *search {
 	row := func(a assignment) *Row {
-		_, valid := a.draft(inPairs)
+		_, valid := a.draft(func(v *value) bool { return inPairs(v) && (kind == Pairs || !v.costly) })
 		return &Row{values: valid}
 	}
 	s := &search{
