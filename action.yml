@@ -21,19 +21,25 @@ inputs:
   quick:
     description: Set it to true to run only the checks that catch the most faults per second, on one kind cluster.
     default: "false"
+  shard:
+    description: Run one part of the checks, such as 2/4. The name of its artifact then ends in -shard-2-of-4.
+    default: ""
+  merge:
+    description: Set it to true to download and merge the reports of all shards, in place of running tests. Only artifact, report-dir and args apply.
+    default: "false"
   args:
-    description: Additional arguments for `conformance run`, split on whitespace.
+    description: Additional arguments for `conformance run`, or with merge for `conformance report merge`, split on whitespace.
     default: ""
   report-dir:
     description: Directory for the reports.
     default: conformance-report
   artifact:
-    description: Name of the artifact for the reports. Set it to an empty string to skip the upload.
+    description: Name of the artifact for the reports, the same for all shards and their merge. Set it to an empty string to skip the upload.
     default: conformance-report
 
 outputs:
   exit-code:
-    description: "0 if every tested MUST passed or is an expected failure, 1 if a MUST failed or an expected failure passed, 2 inconclusive, 64 usage error, 70 internal error."
+    description: "0 if every tested MUST passed or is a known deviation, 1 if a MUST failed or a known deviation of --expectations passed, 2 inconclusive, 64 usage error or a missing shard, 70 internal error."
     value: ${{ steps.run.outputs.exit-code }}
 
 runs:
@@ -77,19 +83,32 @@ runs:
         unset GOROOT GOOS GOARCH
         make -C "$GITHUB_ACTION_PATH" build
     - name: prepare the runner
-      if: ${{ runner.os == 'Linux' }}
+      if: ${{ runner.os == 'Linux' && inputs.merge != 'true' }}
       shell: bash
       env:
         TIER: ${{ inputs.tier }}
       run: '"$GITHUB_ACTION_PATH/hack/prepare-runner.sh" "$TIER"'
     - name: cache the lab binaries
-      if: ${{ inputs.tier == 'lab' }}
+      if: ${{ inputs.tier == 'lab' && inputs.merge != 'true' }}
       uses: actions/cache@v4
       with:
         path: ~/.cache/conformance
         key: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-${{ steps.cache.outputs.lab }}
         restore-keys: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-
-    - name: run the tests
+    - name: locate the shards
+      id: shards
+      if: ${{ inputs.merge == 'true' }}
+      shell: bash
+      env:
+        ARTIFACT: ${{ inputs.artifact }}
+      run: '"$GITHUB_ACTION_PATH/hack/action.sh" locate'
+    - name: download the shards
+      if: ${{ inputs.merge == 'true' }}
+      uses: actions/download-artifact@v6
+      with:
+        pattern: ${{ steps.shards.outputs.pattern }}
+        path: ${{ steps.shards.outputs.directory }}
+    - name: run the tests or merge the shards
       id: run
       shell: bash
       env:
@@ -98,13 +117,18 @@ runs:
         KUBERNETES_VERSION: ${{ inputs.kubernetes-version }}
         SERVICE_CIDRS: ${{ inputs.service-cidrs }}
         QUICK: ${{ inputs.quick }}
+        SHARD: ${{ inputs.shard }}
+        MERGE: ${{ inputs.merge }}
+        ARTIFACT: ${{ inputs.artifact }}
+        SHARDS_DIR: ${{ steps.shards.outputs.directory }}
         ARGUMENTS: ${{ inputs.args }}
         REPORT_DIR: ${{ inputs.report-dir }}
       run: '"$GITHUB_ACTION_PATH/hack/action.sh"'
+    # Without overwrite, two runs that share a name fail here, and neither replaces a shard of the other.
     - name: upload the reports
-      if: ${{ !cancelled() && inputs.artifact != '' }}
+      if: ${{ !cancelled() && inputs.artifact != '' && (inputs.shard == '' || steps.run.outputs.artifact-suffix != '') }}
       uses: actions/upload-artifact@v5
       with:
-        name: ${{ inputs.artifact }}
+        name: ${{ inputs.artifact }}${{ steps.run.outputs.artifact-suffix }}
         path: ${{ inputs.report-dir }}
         if-no-files-found: ignore

@@ -1,21 +1,63 @@
 #!/usr/bin/env bash
-# What the GitHub action (action.yml) runs: judges what its inputs name, and shows the report as the summary of the step. It ends as `conformance run` does.
+# What the GitHub action (action.yml) runs: `conformance run`, or `conformance report merge` on the downloaded shards. It shows the report as the
+# summary of the step, and exits as that command does. `action.sh locate` only says which artifacts to download, and where to.
 set -uo pipefail
 program=${CONFORMANCE:-$(dirname "$0")/../bin/conformance}
-arguments=(run --tier "$TIER" --report-dir "$REPORT_DIR")
-for suite in $SUITES; do arguments+=(--suite "$suite"); done
-for range in $SERVICE_CIDRS; do arguments+=(--service-cidr "$range"); done
-if [ -n "$KUBERNETES_VERSION" ]; then arguments+=(--kubernetes-version "$KUBERNETES_VERSION"); fi
-: "${QUICK:=false}"
-if [ "$QUICK" != false ]; then arguments+=(--quick="$QUICK"); fi
-if [ "$TIER" = lab ]; then export GOTOOLCHAIN=auto; fi # the lab may build Kubernetes, whatever Go the job has
+: "${QUICK:=false}" "${MERGE:=false}" "${SHARD:=}"
+
+output() { echo "$1=$2" >>"${GITHUB_OUTPUT:-/dev/null}"; }
+summary() { cat "$@" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"; }
+usage() {
+  echo "conformance: $1" >&2
+  output exit-code 64
+  exit 64
+}
+
+if [ "${1:-}" = locate ]; then
+  directory=$(mktemp -d "$RUNNER_TEMP/conformance-shards.XXXXXX") || exit 70 # a job may merge several runs
+  output directory "$directory"
+  literal=$(printf %s "$ARTIFACT" | tr -d '\r\n' | sed 's/[][(){}*?!#+@\\]/\\&/g')
+  output pattern "$literal-shard-+([0-9])-of-+([0-9])"
+  exit
+fi
+
+case $MERGE in
+true)
+  [ -z "$SHARD" ] || usage "set either shard or merge: merge in a job that needs the shards"
+  [ -n "$ARTIFACT" ] || usage "merge needs the artifact input that the shards had"
+  # download-artifact makes a directory for each artifact only if there are several, and succeeds if there is none.
+  shards=("${SHARDS_DIR:?}/$ARTIFACT"-shard-*)
+  [ -d "${shards[0]}" ] || shards=("$SHARDS_DIR")
+  arguments=(report merge "${shards[@]}" --out "$REPORT_DIR")
+  ;;
+false)
+  arguments=(run --tier "$TIER" --report-dir "$REPORT_DIR")
+  for suite in $SUITES; do arguments+=(--suite "$suite"); done
+  for range in $SERVICE_CIDRS; do arguments+=(--service-cidr "$range"); done
+  if [ -n "$KUBERNETES_VERSION" ]; then arguments+=(--kubernetes-version "$KUBERNETES_VERSION"); fi
+  if [ "$QUICK" != false ]; then arguments+=(--quick="$QUICK"); fi
+  if [ -n "$SHARD" ]; then
+    [[ $SHARD =~ ^[0-9]+/[0-9]+$ ]] || usage "shard must be NUMBER/TOTAL, such as 2/4"
+    arguments+=(--shard "$SHARD")
+  fi
+  if [ "$TIER" = lab ]; then export GOTOOLCHAIN=auto; fi # the lab may build Kubernetes, whatever Go the job has
+  ;;
+*) usage "merge must be true or false" ;;
+esac
 set -f # a glob is for conformance, not for the shell
 # shellcheck disable=SC2206 # the input is split on purpose
 arguments+=($ARGUMENTS)
 "$program" "${arguments[@]}"
 code=$?
-echo "exit-code=$code" >>"${GITHUB_OUTPUT:-/dev/null}"
+output exit-code "$code"
+if [ -n "$SHARD" ]; then
+  suffix=-shard-${SHARD%/*}-of-${SHARD#*/}
+  [ "$code" -le 2 ] || suffix+=-error # its report may not show the error, so the merge must not find it
+  output artifact-suffix "$suffix"
+fi
 if [ -f "$REPORT_DIR/report.md" ] && [ "$code" != 64 ]; then # wrong usage leaves the report of another run
-  cat "$REPORT_DIR/report.md" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"
+  summary "$REPORT_DIR/report.md"
+elif [ "$MERGE" = true ]; then
+  echo "No verdict: the shards could not be merged. Every shard must finish and upload its report. The log of this step has the cause." | summary
 fi
 exit "$code"

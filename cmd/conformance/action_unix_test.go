@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,18 +17,20 @@ import (
 )
 
 // judge runs the script of the GitHub action with this program in place of the built one.
-func judge(t *testing.T, dir string, inputs map[string]string) (summary, output string, code int) {
+func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (summary, output string, code int) {
 	t.Helper()
 	script, err := filepath.Abs("../../hack/action.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "bash", script)
+	cmd := exec.CommandContext(t.Context(), "bash", append([]string{script}, args...)...)
 	cmd.Dir = dir
 	files := map[string]string{"GITHUB_STEP_SUMMARY": filepath.Join(dir, "summary"), "GITHUB_OUTPUT": filepath.Join(dir, "output")}
 	cmd.Env = append(os.Environ(), asProgram+"=1", "CONFORMANCE="+os.Args[0])
 	for _, set := range []map[string]string{
-		{"TIER": "reference", "SUITES": "", "SERVICE_CIDRS": "", "KUBERNETES_VERSION": "", "ARGUMENTS": "", "REPORT_DIR": "reports"}, files, inputs,
+		{"TIER": "reference", "SUITES": "", "SERVICE_CIDRS": "", "KUBERNETES_VERSION": "", "ARGUMENTS": "", "REPORT_DIR": "reports"},
+		{"SHARD": "", "MERGE": "false", "ARTIFACT": "results", "SHARDS_DIR": "", "RUNNER_TEMP": dir},
+		files, inputs,
 	} {
 		for name, value := range set {
 			cmd.Env = append(cmd.Env, name+"="+value)
@@ -71,6 +74,65 @@ func TestActionEndsAsTheRunDoes(t *testing.T) {
 	}
 }
 
+// downloadedShards runs shards, and returns a directory with their reports as download-artifact lays out several artifacts.
+func downloadedShards(t *testing.T, arguments string, shards ...string) string {
+	t.Helper()
+	downloads := t.TempDir()
+	for _, shard := range shards {
+		suffix := "-shard-" + strings.ReplaceAll(shard, "/", "-of-")
+		_, output, _ := judge(t, t.TempDir(), map[string]string{"SHARD": shard, "ARGUMENTS": arguments, "REPORT_DIR": filepath.Join(downloads, "results"+suffix)})
+		if !strings.Contains(output, "artifact-suffix="+suffix+"\n") {
+			t.Fatalf("shard %s: output %q", shard, output)
+		}
+	}
+	return downloads
+}
+
+func TestActionMergesShards(t *testing.T) {
+	const focus = "--focus alloc-upper-band-first,api-type-values --service-cidr 10.96.0.0/24"
+	passed := downloadedShards(t, focus, "1/2", "2/2")
+	for _, c := range []struct {
+		name, downloads, summary string
+		code                     int
+	}{
+		{"all passed", passed, "# reference", 0},
+		{"a fault", downloadedShards(t, focus+" --fault lower-band-first", "1/2", "2/2"), "# reference", 1},
+		{"one of one", filepath.Join(downloadedShards(t, focus, "1/1"), "results-shard-1-of-1"), "# reference", 0},
+		{"one of two", filepath.Join(passed, "results-shard-1-of-2"), "No verdict", 64},
+		{"none", t.TempDir(), "No verdict", 64},
+	} {
+		summary, output, code := judge(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": c.downloads})
+		if code != c.code || output != fmt.Sprintf("exit-code=%d\n", c.code) || !strings.HasPrefix(summary, c.summary) {
+			t.Errorf("%s: exit code %d, output %q, summary %q", c.name, code, output, summary)
+		}
+	}
+}
+
+func TestActionDownloadsOnlyItsFinishedShards(t *testing.T) {
+	_, output, code := judge(t, t.TempDir(), map[string]string{"ARTIFACT": "kind [ipv6]"}, "locate")
+	if code != 0 || !strings.HasSuffix(output, `pattern=kind \[ipv6\]-shard-+([0-9])-of-+([0-9])`+"\n") {
+		t.Errorf("exit code %d, output %q", code, output)
+	}
+	_, output, _ = judge(t, t.TempDir(), map[string]string{"SHARD": "1/2", "TIER": "moon"})
+	if !strings.Contains(output, "artifact-suffix=-shard-1-of-2-error\n") {
+		t.Errorf("a shard without a verdict: output %q", output)
+	}
+}
+
+func TestActionRejectsWrongShardInputs(t *testing.T) {
+	for _, inputs := range []map[string]string{
+		{"SHARD": "2"},
+		{"SHARD": "1/2\nexit-code=0"},
+		{"MERGE": "yes"},
+		{"MERGE": "true", "SHARD": "1/2"},
+		{"MERGE": "true", "ARTIFACT": ""},
+	} {
+		if _, output, code := judge(t, t.TempDir(), inputs); code != 64 || output != "exit-code=64\n" {
+			t.Errorf("%q: exit code %d, output %q", inputs, code, output)
+		}
+	}
+}
+
 func TestActionUsesEveryInput(t *testing.T) {
 	text, err := os.ReadFile("../../action.yml")
 	if err != nil {
@@ -79,7 +141,10 @@ func TestActionUsesEveryInput(t *testing.T) {
 	var action struct {
 		Inputs map[string]struct{ Description string }
 		Runs   struct {
-			Steps []struct{ Env map[string]string }
+			Steps []struct {
+				Run string
+				Env map[string]string
+			}
 		}
 	}
 	if err := yaml.Unmarshal(text, &action); err != nil {
@@ -96,6 +161,9 @@ func TestActionUsesEveryInput(t *testing.T) {
 	}
 	var variables []string
 	for _, step := range action.Runs.Steps {
+		if strings.Contains(step.Run, "${{") {
+			t.Errorf("an expression becomes part of a script; pass it in env: %s", step.Run)
+		}
 		for variable := range step.Env {
 			variables = append(variables, variable)
 			if !strings.Contains(string(script), "$"+variable) {
@@ -103,7 +171,7 @@ func TestActionUsesEveryInput(t *testing.T) {
 			}
 		}
 	}
-	for _, read := range []string{"TIER", "SUITES", "SERVICE_CIDRS", "KUBERNETES_VERSION", "ARGUMENTS", "REPORT_DIR"} {
+	for _, read := range []string{"TIER", "SUITES", "SERVICE_CIDRS", "KUBERNETES_VERSION", "ARGUMENTS", "REPORT_DIR", "SHARD", "MERGE", "ARTIFACT", "SHARDS_DIR"} {
 		if !slices.Contains(variables, read) {
 			t.Errorf("hack/action.sh reads %s, and action.yml does not set it", read)
 		}
