@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: escapes escapes-sample disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -104,6 +104,28 @@ selftest: build
 ## selftest-quick: inject every fault and run only the checks of the requirements that it breaks
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
+
+## escapes: record which faults pass on kind, on a cluster in use and under a certificate
+escapes: build
+	$(BIN) selftest escapes --update >bin/escapes.yaml
+	mv bin/escapes.yaml internal/selftest/escapes.yaml
+
+## escapes-sample: fail on a new escape, in a setup and a sample of faults that rotate with the commit
+COMMITS = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)
+escapes-sample: build
+	set -- kind quick in-use certificate-16 certificate-12; shift $$(($(COMMITS) % $$#)); $(BIN) selftest escapes --setup $$1 --sample 40 --seed $(COMMITS)
+
+## disturbances: check that other controllers, outages and deleted namespaces change no verdict in RUNS runs
+disturbances: build
+	$(BIN) selftest disturbances --runs $(RUNS)
+
+## durations: record how long each check takes, from the report that "make kind" wrote
+durations:
+	go run ./hack/durations $(REPORT_DIR)/kind
+
+## picture: take the README's screenshot of the published kind report (needs Chromium)
+picture:
+	hack/picture.sh
 
 ## replay: prove the reproducer script of every API and allocation fault (needs kubectl)
 replay: build

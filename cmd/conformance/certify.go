@@ -28,7 +28,7 @@ func newCertify() *cobra.Command {
 		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
 The bundle holds the reports, the implementation file, logs, versions and checksums. Use "conformance report verify" to verify it.
 
-All checks run, including the slow ones. A failure is excused only if Kubernetes of the same release fails that check in
+All checks run, including the slow ones. A failure is a known deviation only if Kubernetes of the same release fails that check in
 its default configuration. The implementation file must set organization, project, version, url and contact. A Kubernetes
 distribution claims "profiles: [distribution]", which one disposable cluster with two workers completes.
 

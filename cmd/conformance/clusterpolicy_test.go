@@ -223,8 +223,10 @@ func TestALostSourceIsReplaced(t *testing.T) {
 	t.Parallel()
 	var lost, replaced atomic.Bool
 	c, _ := examine(t, startStandIn(t, standInOptions{
-		cidrs:   "10.96.0.0/16",
-		givesUp: func(r *http.Request) bool { return lost.Load() && strings.Contains(r.URL.Path, "source-node-2-1:") },
+		cidrs: "10.96.0.0/16",
+		givesUp: func(r *http.Request) bool {
+			return lost.Load() && !replaced.Load() && strings.Contains(r.URL.Path, "source-node-2-")
+		},
 		starts: func(p *corev1.Pod) {
 			if lost.Load() && isSource(p) {
 				replaced.Store(true)
@@ -248,7 +250,7 @@ func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 	t.Parallel()
 	var commands sync.Map
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", starts: func(p *corev1.Pod) {
-		commands.Store(p.Name, p.Spec.Containers[0].Command)
+		commands.Store(strings.TrimRight(p.Name, "0123456789"), p.Spec.Containers[0].Command)
 		if p.Spec.NodeName == "node-4" && p.Spec.Containers[0].Image == "amd64-only" {
 			failToStart(p, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 255, Message: "exec format error"}})
 		}
@@ -261,7 +263,7 @@ func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 	t.Run("delivered", func(t *testing.T) {
 		_, findings := examine(t, s)
 		arm, _ := delivery.Pack([]byte("arm64"))
-		if command, _ := commands.Load("source-node-4-1"); !allOK(findings) || !slices.Equal(command.([]string), arm.Serve("/agent", "9599")) {
+		if command, _ := commands.Load("source-node-4-"); !allOK(findings) || !slices.Equal(command.([]string), arm.Serve("/agent", "9599")) {
 			t.Errorf("the source on the arm64 node runs %q\n%s", command, findings)
 		}
 	})

@@ -206,7 +206,7 @@ func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 func TestThePluginIsOneOfSonobuoy(t *testing.T) {
 	var p plugin
 	readManifest(t, "sonobuoy-plugin.yaml", &p)
-	if p.Config.Driver != "Job" || p.Config.ResultFormat != "junit" || p.Config.PluginName == "" || p.PodSpec != nil {
+	if p.Config.Driver != "Job" || p.Config.ResultFormat != "junit" || p.Config.PluginName == "" || p.PodSpec.ServiceAccountName != "sonobuoy-serviceaccount" || p.PodSpec.NodeSelector[corev1.LabelOSStable] != "linux" {
 		t.Errorf("it is a %s with results in %s: %+v", p.Config.Driver, p.Config.ResultFormat, p.Config)
 	}
 	// Sonobuoy adds this volume, and a container that shares it.

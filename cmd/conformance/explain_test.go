@@ -10,6 +10,7 @@ import (
 )
 
 func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
+	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "explain", "alloc-duplicate-refused", "--requests")
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d: %s", code, stderr)
@@ -37,6 +38,7 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 }
 
 func TestExplainSpeaksTheLanguageThatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		env  []string
 		args string

@@ -31,7 +31,8 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 		if err != nil || code != report.ExitNonConformant {
 			t.Fatalf("%s: %v, exit code %d\n%s%s", fault, err, code, stdout, stderr)
 		}
-		if len(r.Roots) != 1 || r.Roots[0].Requirement != want.broken {
+		// Source ranges have a second requirement, for clients in the cluster.
+		if len(r.Roots) == 0 || r.Roots[0].Requirement != want.broken || len(r.Roots) > 2 || len(r.Roots) == 2 && r.Roots[1].Requirement != want.broken+"-in-cluster" {
 			t.Errorf("%s: %s", fault, r.RootsLine())
 		}
 		for _, c := range r.Checks {
@@ -40,7 +41,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 			}
 			commands := strings.Join(c.Failure.Reproduce, "\n")
 			patches := strings.Count(commands, "kubectl patch") - strings.Count(commands, "--subresource=status")
-			if !strings.Contains(commands, want.needed) || patches != want.patches || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
+			if !strings.Contains(commands, want.needed) || patches != want.patches*len(c.Failure.Violated) || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
 				t.Errorf("%s: %s:\n%s", fault, c.Check, commands)
 			}
 			if c.Requirements[0] != want.broken && !strings.Contains(stdout, "--focus '"+string(want.broken)+",") {

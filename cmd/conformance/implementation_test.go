@@ -103,6 +103,7 @@ func TestAFileCanClaimEverySuiteThatHasChecks(t *testing.T) {
 
 // TestLoadBalancersOfAnotherWayAreJudged has the reference declare that its load balancers are not those of the service controller.
 func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "implementation.yaml")
 	if err := os.WriteFile(file, []byte("declarations: {load-balancers: another-way}\n"), 0o644); err != nil {

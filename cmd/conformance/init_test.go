@@ -13,6 +13,7 @@ import (
 )
 
 func TestInitWritesAFileThatCertifyAccepts(t *testing.T) {
+	t.Parallel()
 	for without, distribution := range map[string]bool{"SCTP": true, "proxy:SessionAffinity": false, "proxy:NodePort": false} {
 		dir := t.TempDir()
 		if stdout, stderr, code := conformance(t, dir, "init", "--tier", "reference", "--without", without); code != 0 {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -187,7 +188,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 					return
 				}
 				body, _ := io.ReadAll(r.Body)
-				if strings.Contains(string(body), "conformance-admission-") || strings.Contains(string(body), "-trial") { // before any check
+				if regexp.MustCompile(`conformance-admission-|-trial|conformance-\w+-run`).Match(body) { // before any check
 					r.Body = io.NopCloser(bytes.NewReader(body))
 					return
 				}
@@ -258,6 +259,7 @@ const withoutKubeProxy = "--proxy-command=exec sleep 1000"
 
 // TestABrokenConnectionIsNoInterruption sends the signal that a write to a broken connection brings, again and again, to a run whose output is read.
 func TestABrokenConnectionIsNoInterruption(t *testing.T) {
+	t.Parallel()
 	r := startSignalled(t, "run", "--focus", "alloc-*")
 	r.awaitLine("checks, suite")
 	for range 5 {

@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/kindconfig"
 	"github.com/service-conformance/conformance/internal/pipeline"
 	"github.com/service-conformance/conformance/internal/preflight"
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
 func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
@@ -22,7 +22,7 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	}
 	findings := []preflight.Finding{checksFinding(p, nil)}
 	if len(clusters) > 0 {
-		findings[0] = finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnableOn(p, clusters)), nil)
+		findings[0] = finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnableOn(p, t.units)), nil)
 	}
 	for _, c := range clusters {
 		text := fmt.Sprintf("a %d-node cluster with Service CIDR %s", 1+c.Workers+c.Spares, spec.ServiceCIDRs(c.ServiceCIDRs))
@@ -59,7 +59,7 @@ func kindFindings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.
 func trafficNodes(c *kindcluster.Options) int { return 1 + c.Workers - c.TaintedWorkers() }
 
 // runnableOn counts the selected checks that at least one of the clusters is expected to have the capabilities for.
-func runnableOn(p *pipeline.Plan, clusters []kindcluster.Options) (n int) {
+func runnableOn(p *pipeline.Plan, units []schedule.Unit) (n int) {
 	runs := map[string]int{}
 	note := func(what *candidate.Description, traffic bool) {
 		for _, d := range p.Runnable(what) {
@@ -68,13 +68,13 @@ func runnableOn(p *pipeline.Plan, clusters []kindcluster.Options) (n int) {
 			}
 		}
 	}
-	for i := range clusters {
-		what := expectedOf(&clusters[i])
+	for _, u := range units {
+		what := expectedOf(new(u.Options()))
 		note(&what, false)
-		if len(clusters[i].ServiceCIDRs) == 1 { // only the per-check API servers have both families
+		if len(u.Cluster.ServiceCIDRs) == 1 { // only the per-check API servers have both families
 			what.Capabilities = slices.DeleteFunc(what.Capabilities, func(c spec.Capability) bool { return c == spec.DualStack })
 		}
-		if clusterrun.CarriesTraffic(clusters, i) {
+		if u.CarriesTraffic {
 			note(&what, true)
 		}
 	}

@@ -82,7 +82,7 @@ func TestTheBundleHoldsTheKindConfig(t *testing.T) {
 
 func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 	count := func(arguments string) int {
-		f, clusters, err := plannedClusters(t, arguments)
+		f, _, err := plannedClusters(t, arguments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +90,7 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return runnableOn(p, clusters)
+		return runnableOn(p, f.kind.units)
 	}
 	if got := count("--focus proxy-sctp-forwarded"); got != 0 {
 		t.Errorf("%d checks of SCTP, which kind does not offer", got)

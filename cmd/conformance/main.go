@@ -79,7 +79,15 @@ func newRoot() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          noArguments,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	// Cobra's own flag needs the version up front, which would load the catalogue for every command.
+	version := root.Flags().Bool("version", false, "same as the version command")
+	root.RunE = func(cmd *cobra.Command, _ []string) error {
+		if !*version {
+			return cmd.Help()
+		}
+		printVersion(cmd.OutOrStdout())
+		return nil
 	}
 	root.AddCommand(newRun(), newDoctor(), newInit(), newOutside(), newCertify(), newReport(), newList(), newExplain(), newServe(), newLab(), newSelftest(), newDifferential(), newVerify(), newVersion(), newAgent(), newImage(), newCleanup())
 	root.PersistentPreRunE = trimListFlags

@@ -72,6 +72,7 @@ func temporaryFolder(t *testing.T) string {
 }
 
 func TestRunReportsAndExitsByVerdict(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for _, c := range []struct {
 		args string
@@ -121,6 +122,7 @@ func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 
 // TestWorkersBuildTheSameReference compares the reports of a reference whose version changes verdicts.
 func TestWorkersBuildTheSameReference(t *testing.T) {
+	t.Parallel()
 	var reports [][]byte
 	for _, parallel := range []string{"1", "2"} {
 		dir := t.TempDir()
@@ -190,6 +192,7 @@ func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 
 // TestAnAddressTakenAgainLeavesTheOthersDecided has a demand unmet that is about none of what the check is for.
 func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
+	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")
 	// The requirement that fails is a SHOULD, which does not decide the exit code.
 	if code != report.ExitConformant || !strings.Contains(stdout, "passed        1 requirement\n") || !strings.Contains(stdout, "does not fail the run: alloc-freed-stays-free") {

@@ -25,6 +25,7 @@ func TestVerifyRejectsStaleFigures(t *testing.T) {
 }
 
 func TestDocumentedLinksResolve(t *testing.T) {
+	anchors := map[string][]string{}
 	relativeLink := regexp.MustCompile(`\]\(([^):#\s]*)(?:#([^)\s]+))?\)`)
 	heading, punctuation := regexp.MustCompile(`(?m)^#+ (.*)`), regexp.MustCompile(`[^\w -]`)
 	for _, pattern := range []string{"*.md", "docs/*.md", "reports/*.md", "hack/candidates/*.md", "hack/candidates/*/*.md"} {
@@ -42,10 +43,13 @@ func TestDocumentedLinksResolve(t *testing.T) {
 				if _, err := os.Stat(target); err != nil {
 					t.Errorf("%s: %v", page, err)
 				} else if link[1] != "" && anchor != "" {
-					content, _ := os.ReadFile(target)
-					if !slices.ContainsFunc(heading.FindAllStringSubmatch(string(content), -1), func(h []string) bool {
-						return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == anchor
-					}) {
+					if anchors[target] == nil {
+						content, _ := os.ReadFile(target)
+						for _, h := range heading.FindAllStringSubmatch(string(content), -1) {
+							anchors[target] = append(anchors[target], strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-"))
+						}
+					}
+					if !slices.Contains(anchors[target], anchor) {
 						t.Errorf("%s: %s has no heading for #%s", page, link[1], anchor)
 					}
 				}

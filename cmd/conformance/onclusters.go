@@ -5,12 +5,10 @@ import (
 	"os"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/options"
 	"github.com/service-conformance/conformance/internal/pipeline"
-	"github.com/service-conformance/conformance/internal/quick"
 )
 
 // rangesForClusters are the Service ranges that clusters are made with.
@@ -24,16 +22,9 @@ func (f *runFlags) rangesForClusters() []string {
 // onClusters provisions a run in which a child process tests each cluster. how are additional flags for the children.
 func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
 	clusters, err := open(clusterrun.Options{
-		Keep: f.keep, Checks: p.Declarations, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
+		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
 		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(how, c) },
-		Planned:   func(c clusterrun.Judged) []check.Declaration { return plannedOn(p, c) },
-		Seconds: func(d *check.Declaration) float64 {
-			if d.Slow && !p.Slow {
-				return 0
-			}
-			return quick.WallSeconds(d)
-		},
 	})
 	if broken := (*clusterrun.BrokenError)(nil); errors.As(err, &broken) {
 		return nil, &pipeline.EnvironmentError{Err: err}
@@ -43,16 +34,6 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 	}
 	ending.mayLeave(clusters.Leaves)
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
-}
-
-// plannedOn returns the declarations as the process that tests a cluster will see them.
-func plannedOn(p *pipeline.Plan, c clusterrun.Judged) []check.Declaration {
-	s := p.Selection
-	s.Sharing, s.Elsewhere = c.Sharing, c.Elsewhere
-	if c.ServiceCIDR != "" {
-		s.ServiceCIDRs = []string{c.ServiceCIDR}
-	}
-	return s.Plan()
 }
 
 // toTerminal is the value of --parent-output that enables colors.
@@ -68,11 +49,8 @@ func (f *runFlags) childArguments(how []string, c clusterrun.Judged) []string {
 		"run", "--tier", onCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
 		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind, "--parent-output", output,
 	}, how, f.table.Arguments(f.given, options.NoForward))
-	for _, cidr := range c.Elsewhere {
-		args = append(args, "--elsewhere", cidr)
-	}
-	for _, s := range c.Sharing {
-		args = append(args, "--sharing", string(s))
+	if c.Others != "" {
+		args = append(args, "--others", c.Others, "--shard=") // the file accounts for the shard
 	}
 	return args
 }

@@ -25,9 +25,6 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 			continue
 		}
 		selected, tested = append(selected, d.Name), append(tested, d.Requirements...)
-		if quick.WallSeconds(&d) == 0 {
-			t.Errorf("%q has no typical time; run make quick-checks", d.Name)
-		}
 	}
 	for _, name := range quick.Checks() {
 		if !slices.Contains(selected, name) {

@@ -137,8 +137,12 @@ func recordChecks() int {
 		if err != nil {
 			return err
 		}
+		selection := runner.Selection{Slow: true}
+		if o.Disposable {
+			selection.ServiceCIDRs = []string{spec.ServiceCIDRs(o.ServiceCIDRs).String()}
+		}
 		return runner.Run(context.Background(), runner.Options{
-			Selection: runner.Selection{Slow: true}, Candidate: &asCluster{c, behind, &r}, Parallel: 1, Seed: 1,
+			Selection: selection, Candidate: &asCluster{c, behind, &r}, Parallel: 1, Seed: 1,
 			Sink: func(e check.Event) {
 				if e.Result != nil {
 					out.Results = append(out.Results, *e.Result)
@@ -535,6 +539,17 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 			}
 		}
 	}
+	var fallback recorder
+	examine(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: fallback.add, givesUp: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }}))
+	for _, s := range fallback.sent {
+		if a := attributesOf(t, s)[0]; a.resource == "pods/portforward" {
+			used[a] = s.By
+		}
+	}
+	// Cleanup looks for what only --disposable creates, and takes a refusal for none.
+	maps.DeleteFunc(used, func(a attributes, by string) bool {
+		return by == "conformance" && (a.String() == "list ipaddresses.networking.k8s.io" || a.String() == "get configmaps")
+	})
 	for a, by := range used {
 		// These checks ask with a dry run first, and are not tested without the permission, which the role should not have.
 		optional := a.verb != "get" && (strings.Contains(by, "(alloc-ip-address-parent)") || strings.Contains(by, "(alloc-service-cidr-validation)")) &&
@@ -543,7 +558,37 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 			t.Errorf("%s is sent by %s and not granted", a, by)
 		}
 	}
-	for _, rule := range role.Rules {
+	expectAllUsed(t, role.Rules, used)
+}
+
+func TestTheDisposableRoleAddsWhatSuchARunSendsAndNothingElse(t *testing.T) {
+	t.Parallel()
+	_, _, basic, _ := rbacObjects(t)
+	var role rbacv1.ClusterRole
+	if err := yaml.UnmarshalStrict(documents(t, "../../fixtures/rbac-disposable.yaml")[0], &role); err != nil {
+		t.Fatal(err)
+	}
+	var r recorder
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", mode: "iptables", after: r.add})
+	o := s.tier()
+	o.Disposable = true
+	traffic := recordAll(t, o).Sent
+	expectExit(t, t.TempDir(), 0, "cleanup --kubeconfig "+s.kubeconfig)
+	used, rules := map[attributes]string{}, slices.Concat(basic.Rules, role.Rules)
+	for _, request := range slices.Concat(r.sent, traffic) {
+		for _, a := range attributesOf(t, request) {
+			if used[a] == "" && !everybody(a) && !slices.ContainsFunc(rules, func(rule rbacv1.PolicyRule) bool { return grants(rule, a) }) {
+				t.Errorf("%s is sent by %s and not granted", a, request.By)
+			}
+			used[a] = request.By
+		}
+	}
+	expectAllUsed(t, role.Rules, used)
+}
+
+func expectAllUsed(t *testing.T, rules []rbacv1.PolicyRule, used map[attributes]string) {
+	t.Helper()
+	for _, rule := range rules {
 		for _, group := range rule.APIGroups {
 			for _, resource := range rule.Resources {
 				for _, verb := range rule.Verbs {

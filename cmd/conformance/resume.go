@@ -38,7 +38,7 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 	var planned runner.Selection
 	s, unsettled, finished := cmp.Or(r.Selection, &report.Selection{}), r.Unsettled(), map[string]int{}
 	planned.Suites, planned.ClaimedSuites, planned.Focus, planned.Skip, planned.ServiceCIDRs, planned.OtherRanges = s.Suites, s.ClaimedSuites, s.Focus, s.Skip, s.ServiceCIDRs, true
-	if s.Shard != nil {
+	if s.Shard != nil && s.Shard.Plan == "" {
 		planned.Shard = s.Shard.Shard
 	}
 	for i := range r.Checks {

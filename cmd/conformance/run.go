@@ -27,7 +27,7 @@ func newRun() *cobra.Command {
 		Long: `Run the conformance tests against an implementation.
 
 Exit codes:
-  0   every MUST requirement that was tested passed or is an expected failure
+  0   every MUST requirement that was tested passed or is a known deviation
   1   a MUST requirement failed, or a failure listed in --expectations passed
   2   inconclusive: a MUST requirement is unknown, the run was interrupted, nothing was tested, or --require-complete is not met
   64  invalid usage or configuration
@@ -178,7 +178,7 @@ func (f *runFlags) validate() (err error) {
 	case f.quick && f.Slow:
 		return usage("--quick includes no slow checks; omit --slow or --quick")
 	case f.strict && f.Expectations != "" && f.Expectations != "none":
-		return usage("--strict allows no expected failures; omit --expectations")
+		return usage("--strict allows no known deviations; omit --expectations")
 	case f.strict:
 		f.Expectations = "none"
 	}

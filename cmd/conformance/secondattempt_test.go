@@ -30,7 +30,7 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 			t.Parallel()
 			creations := atomic.Int64{}
 			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", givesUp: func(r *http.Request) bool {
-				return r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, "/api/v1/namespaces/conformance-") && strings.HasSuffix(r.URL.Path, "/services") && !r.URL.Query().Has("dryRun") && creations.Add(1) <= c.givesUp
+				return r.Method == http.MethodPost && fromCheck(r) && strings.HasSuffix(r.URL.Path, "/services") && !r.URL.Query().Has("dryRun") && creations.Add(1) <= c.givesUp
 			}})
 			dir := t.TempDir()
 			out, errs, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--parallel", c.parallel, "--focus", "api-annotation-syntax,api-session-affinity-timeout-*")

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
 	"reflect"
@@ -53,6 +55,12 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	}
 	if len(c.Features) == 0 {
 		c.Features = f.reference.features()
+	}
+	if f.cluster.others != "" {
+		text, err := os.ReadFile(f.cluster.others)
+		if err = cmp.Or(err, json.Unmarshal(text, &c.Done)); err != nil {
+			return fmt.Errorf("--others: %w", err)
+		}
 	}
 	for _, s := range f.cluster.sharing {
 		c.Sharing = append(c.Sharing, check.Sharing(s))

@@ -161,6 +161,9 @@ func decided(t *testing.T, folder string) []byte {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
+		for k := range c.Outcomes {
+			c.Outcomes[k].Evidence, c.Outcomes[k].Cases = "", nil
+		}
 		if f := c.Failure; f != nil {
 			f.Message, f.Cases, f.Reproduce, f.Offending, f.Transcript = "", nil, nil, nil, nil
 		}
@@ -286,6 +289,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 
 // TestShardsOfOneClusterMeetInPeace runs three shards at the same time on a stand-in for one cluster, with checks that name node ports and addresses.
 func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
+	t.Parallel()
 	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	const n = 3
 	type ended struct {

@@ -247,7 +247,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	seen := map[string]bool{} // paths of Services
 	cluster := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables", before: func(r *http.Request) {
 		if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") ||
-			strings.Contains(r.URL.Path, "/namespaces/default/") || r.URL.Query().Has("dryRun") && !strings.Contains(r.UserAgent(), "api-") { // where ranges and admission are asked for
+			!fromCheck(r) {
 			return
 		}
 		mu.Lock()

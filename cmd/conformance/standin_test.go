@@ -67,6 +67,8 @@ type standInOptions struct {
 	// answers may answer a request in place of the cluster, and starts may change the status of a pod that has started.
 	answers func(http.ResponseWriter, *http.Request) bool
 	starts  func(*corev1.Pod)
+	// closed is a firewall between the nodes.
+	closed func(port uint16) bool
 }
 
 // startStandIn starts a cluster.
@@ -248,6 +250,9 @@ func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, nam
 		outcomes := make([][]candidate.Outcome, len(probes))
 		for i, p := range probes {
 			outcomes[i] = make([]candidate.Outcome, max(1, p.Count))
+			if strings.Contains(name, "path-") && (s.closed == nil || !s.closed(p.To.Port())) {
+				outcomes[i][0].Result = candidate.Answered
+			}
 		}
 		return json.NewEncoder(w).Encode(outcomes)
 	case agent.PathResolve:
@@ -338,4 +343,9 @@ func (s *standIn) serveBackup(w http.ResponseWriter, r *http.Request) error {
 // arguments returns those of a command on the API of this cluster.
 func (s *standIn) arguments(command string) []string {
 	return append(strings.Fields(command), "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--base-image", "none")
+}
+
+// fromCheck tells the requests of API checks from those of the run itself.
+func fromCheck(r *http.Request) bool {
+	return strings.Contains(r.UserAgent(), "(api-") || strings.Contains(r.UserAgent(), "(alloc-")
 }

@@ -37,6 +37,7 @@ type clusterTier struct {
 	setUp        bool   // a command has installed what is judged
 	ofKind       string // name of the cluster
 	sharing      []string
+	others       string
 
 	disposable bool
 }
@@ -170,7 +171,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		}
 	}
 	stays := !t.deletedAfter
-	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true}
+	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true, Scheduled: true}
 	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
 		target.Workers = c.TrafficWorkers()
 	}

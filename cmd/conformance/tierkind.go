@@ -2,17 +2,13 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/clusterrun"
 	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
 // kindTier is clusters of containers that are made for the run, or one that there is.
@@ -26,12 +22,16 @@ type kindTier struct {
 	setUp     string
 
 	read [][]byte // the content of config or files
+
+	// The plan, for clusterrun.Kind.
+	units   []schedule.Unit
+	machine schedule.Machine
+	matrix  bool
 }
 
 const (
 	defaultWorkers = 2
 	defaultMost    = 2
-	spareNodes     = 3 // for checks that have nodes of their own
 )
 
 func (t *kindTier) validate(f *runFlags) error {
@@ -74,65 +74,8 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 		if t.reuse != "" {
 			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(f.ServiceCIDRs, "")) // discovered if none is given
 		}
-		return clusterrun.Kind(ctx, o, clusters, t.most)
+		return clusterrun.Kind(ctx, o, t.units, t.machine, t.matrix)
 	})
-}
-
-// planned returns the clusters that the run will create.
-func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) ([]kindcluster.Options, error) {
-	if t.reuse != "" {
-		return nil, nil
-	}
-	clusters, err := t.clusters(f)
-	if err != nil {
-		return nil, err
-	}
-	if clusters = withChecks(p, clusters); t.most > 1 || f.keep {
-		err = checkHostPorts(clusters)
-	}
-	return clusters, err
-}
-
-// sparesFor is how many spare nodes the checks can use on a cluster. These nodes are for kube-proxy. A
-// single-node cluster gets none, because kind would then leave its control plane tainted.
-func sparesFor(c *kindcluster.Options, checks check.Plan) (n int) {
-	if c.Workers == 0 || c.ProxyMode == kindcluster.NoProxy {
-		return 0
-	}
-	for _, d := range checks {
-		n += d.Runs * d.OwnNodes()
-	}
-	return max(0, min(n, spareNodes, c.MaxNodes()-1-c.Workers))
-}
-
-// withChecks leaves out the clusters that no selected check is left for, and tells of them. The first one stays where none has a check.
-// The others get the spare nodes that their checks need.
-func withChecks(r *pipeline.Plan, all []kindcluster.Options) (some []kindcluster.Options) {
-	var ranges, without []string
-	for _, c := range all {
-		ranges = append(ranges, spec.ServiceCIDRs(c.ServiceCIDRs).String())
-	}
-	for i, c := range all {
-		s := r.Selection
-		s.ServiceCIDRs, s.Sharing, s.Elsewhere = ranges[i:i+1], clusterrun.Shares(all, i), slices.Delete(slices.Clone(ranges), i, i+1)
-		if i == 0 {
-			s.Sharing = clusterrun.Alone(all)
-		}
-		if s.Plan().Runs() > 0 {
-			s.Shard = candidate.Shard{} // the reports of shards merge only if their clusters are alike
-			c.Spares = sparesFor(&c, s.Plan())
-			some = append(some, c)
-		} else {
-			without = append(without, ranges[i])
-		}
-	}
-	if len(some) == 0 {
-		some, without = all[:1], without[1:]
-	}
-	if len(without) > 0 {
-		fmt.Fprintf(r.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(without, " or "))
-	}
-	return some
 }
 
 // how returns the flags for testing a cluster. One that the run did not create is in use, unless the user says otherwise.

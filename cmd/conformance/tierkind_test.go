@@ -114,7 +114,11 @@ func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := r.Checks
-		some := withChecks(r, all)
+		f.pin("kind-parallel", 1)
+		some, err := f.kind.planned(f, r)
+		if err != nil {
+			t.Fatal(err)
+		}
 		if len(some) != want || strings.Contains(out.String(), "no selected check") != (len(some) < len(all)) {
 			t.Errorf("--focus %q: %d of %d clusters, want %d; told: %s", focus, len(some), len(all), want, &out)
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -16,10 +17,12 @@ func newVersion() *cobra.Command {
 		Use:   "version",
 		Short: "print the suite version and identify its requirement catalogue",
 		Args:  noArguments,
-		Run: func(cmd *cobra.Command, _ []string) {
-			fmt.Fprintf(cmd.OutOrStdout(), "conformance %s %s %s/%s\n", check.BuildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-			fmt.Fprintf(cmd.OutOrStdout(), "catalogue %s\n", spec.Digest())
-			fmt.Fprintf(cmd.OutOrStdout(), "catalogue version %s\n", catalogues.Name(spec.Digest()))
-		},
+		Run:   func(cmd *cobra.Command, _ []string) { printVersion(cmd.OutOrStdout()) },
 	}
+}
+
+func printVersion(out io.Writer) {
+	fmt.Fprintf(out, "conformance %s %s %s/%s\n", check.BuildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintf(out, "catalogue %s\n", spec.Digest())
+	fmt.Fprintf(out, "catalogue version %s\n", catalogues.Name(spec.Digest()))
 }

@@ -10,19 +10,16 @@ import (
 // Forecast returns the best results that a run could have on a candidate: a pass for each check whose declared needs it meets. They
 // are for planning, and never go into a stored report.
 func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
-	for _, d := range s.Plan().Selected() {
-		cidrs, _ := s.cidrsOf(&d)
+	for d, cidr := range s.Each() {
 		var outcomes []Outcome
 		for _, id := range d.Requirements {
-			o := s.obstacle(what, &d)
+			o := s.obstacle(what, d)
 			if o.Requirement = id; s.unclaimed(id) != "" {
 				o.State = verdict.Inapplicable
 			}
 			outcomes = append(outcomes, o)
 		}
-		for _, cidr := range cidrs {
-			results = append(results, Result{Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr}.WithOutcomes(outcomes))
-		}
+		results = append(results, Result{Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr}.WithOutcomes(outcomes))
 	}
 	return results
 }

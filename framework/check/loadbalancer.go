@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -9,6 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // LoadBalancerSettings returns a copy of the class and annotations with which a Service gets a load balancer from the
@@ -77,4 +80,13 @@ func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch
 	merged, err := json.Marshal(fields)
 	Must(err)
 	return string(merged)
+}
+
+// ExcludeNode excludes a node from load balancers, or ends that.
+func (n *Network) ExcludeNode(ctx context.Context, node string, excluded bool) error {
+	run := ""
+	if excluded {
+		run = cmp.Or(setup.RunID, "run")
+	}
+	return candidate.ExcludeNode(ctx, n.Client(), node, run)
 }

@@ -28,8 +28,11 @@ func (n *Network) controlPace(ctx context.Context, within time.Duration, cases [
 	if len(behind) == 0 {
 		return 0
 	}
+	// The proxy of a check's own node is configured by the check, so the baseline's sync could repair what is being
+	// tested, and a baseline that is never served can be the bug. There, only a late baseline changes the result.
+	own := slices.ContainsFunc(behind, func(node string) bool { return !n.shares(node) })
 	bound := within
-	if elsewhere {
+	if elsewhere || own {
 		bound *= paceBounds
 	}
 	defer n.journal.aside()()
@@ -59,6 +62,10 @@ func (n *Network) controlPace(ctx context.Context, within time.Duration, cases [
 		}
 		took := watch.elapsed()
 		switch {
+		case own && len(still) == 0 && took >= within/2:
+			Abort("nodes %s took %.1f s to serve a baseline Service; their proxies are too slow for a limit of %s", strings.Join(behind, ", "), took.Seconds(), within)
+		case own && (len(still) == 0 || took >= bound):
+			return 0
 		case len(still) == 0:
 			Record("pace", "the failing nodes served a baseline Service %.1f s after its creation: %s", took.Seconds(), strings.Join(behind, ", "))
 			return took
@@ -76,17 +83,23 @@ func (n *Network) controlPace(ctx context.Context, within time.Duration, cases [
 // plainPort is the port of the Service that tells the pace.
 const plainPort = 80
 
-// behind returns the shared nodes at which cases are unmet, and whether others of the same demand are met at other nodes.
+// behind returns the shared nodes at which cases are unmet, or else the check's own, and whether others of the same demand are met at other nodes.
 func (n *Network) behind(cases []Case, outcomes [][]candidate.Outcome) (nodes []string, elsewhere bool) {
-	var met []string
+	var met, own []string
 	for i := range cases {
 		switch node := n.servedBy(&cases[i]); {
 		case !n.shares(node):
+			if node != "" && !cases[i].Want.Met(outcomes[i]) && !slices.Contains(own, node) {
+				own = append(own, node)
+			}
 		case cases[i].Want.Met(outcomes[i]):
 			met = append(met, node)
 		case !slices.Contains(nodes, node):
 			nodes = append(nodes, node)
 		}
+	}
+	if len(nodes) == 0 {
+		return own, false
 	}
 	return nodes, slices.ContainsFunc(met, func(node string) bool { return !slices.Contains(nodes, node) })
 }
@@ -96,7 +109,9 @@ func (n *Network) servedBy(c *Case) string {
 	if node := n.nodeOf(c.From); node != "" {
 		return node
 	}
-	for _, node := range n.plane.Nodes() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, node := range slices.Concat(n.plane.Nodes(), n.nodes) {
 		if slices.Contains(node.Addresses, c.To.Addr()) || slices.Contains(node.SecondaryAddresses, c.To.Addr()) {
 			return node.Name
 		}

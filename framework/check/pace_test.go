@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -67,6 +68,21 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		served(net, "node-2", nowhere, never)
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-2")...)
 	}, judged{verdict: NonConformant, message: []string{"node-2"}})
+	for name, c := range map[string]struct {
+		lag  time.Duration
+		want judged
+	}{
+		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, judged{verdict: Unknown, reason: "too slow"}},
+		"fails if that proxy serves other Services at once":            {0, judged{verdict: NonConformant, message: []string{"own"}}},
+		"fails if that proxy serves nothing":                           {time.Hour, judged{verdict: NonConformant, message: []string{"own"}}},
+	} {
+		it(name, func(ctx context.Context, net *Network) {
+			asked := sync.OnceValue(time.Now)
+			served(net, "own", func(string) bool { return time.Since(asked()) >= c.lag }, never)
+			net.ExpectWithin(ctx, "the Service is created", 20*pacedBound, cases("own")...)
+		}, c.want)
+	}
+
 	it("gives a demand more time where a plain Service took as long", func(ctx context.Context, net *Network) {
 		exposed := false
 		served(net, "node-2", func(string) bool { exposed = true; return true }, func() bool { return exposed })

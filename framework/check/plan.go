@@ -1,6 +1,7 @@
 package check
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
@@ -40,6 +41,25 @@ func (s *Setup) plan(checks []Declaration) Plan {
 		d.Runs, d.OtherRanges, d.Timeout = len(cidrs), others, s.timeoutOf(d)
 	}
 	return checks
+}
+
+// Each yields every selected check with each Service CIDR that it runs on, or with "" if it names none.
+func (s *Setup) Each() iter.Seq2[*Declaration, string] {
+	return func(yield func(*Declaration, string) bool) {
+		for _, d := range s.Plan().Selected() {
+			cidrs, _ := s.cidrsOf(&d)
+			for _, cidr := range cidrs {
+				if !yield(&d, cidr) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// SerialOn reports whether the check runs while no other does. The arguments are those of SharingOn.
+func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
+	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
 }
 
 // Runs is the number of results that the run gives.

@@ -35,3 +35,22 @@ func TestTheCanaryNoticesOutagesAndAStuckProxy(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEvictedCanaryIsReplacedAndItsSuccessorStillNoticesHarm(t *testing.T) {
+	for healthy, want := range map[bool]string{true: "<nil>", false: "has not responded"} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			canary := func(answers bool, successor *Canary) *Canary {
+				return &Canary{
+					reaches: func(context.Context, int32) (bool, error) { return answers, nil },
+					move:    func(context.Context, int32) error { return nil },
+					renew:   func(context.Context) (*Canary, error) { return successor, nil },
+				}
+			}
+			if got := fmt.Sprint(canary(false, canary(healthy, nil)).Watch(ctx)); !strings.Contains(got, want) {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}

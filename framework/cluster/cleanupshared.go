@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -52,7 +53,24 @@ func ignoreNotFound(err error) error {
 
 // remove must follow the deletion of the Services, which may hold the address of the DNS Service or keep a ServiceCIDR.
 func (l leftovers) remove(ctx context.Context) error {
-	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.removeServiceCIDRs(ctx))
+	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.includeNodes(ctx), l.removeServiceCIDRs(ctx))
+}
+
+// includeNodes returns the nodes that a check has excluded to the load balancers.
+func (l leftovers) includeNodes(ctx context.Context) error {
+	if l.older > 0 { // a label has no age
+		return nil
+	}
+	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "," + corev1.LabelNodeExcludeBalancers})
+	if err != nil {
+		return ignoreAbsent(err)
+	}
+	for i := range list.Items {
+		if node := &list.Items[i]; l.selects(node) {
+			err = errors.Join(err, candidate.ExcludeNode(ctx, l.client, node.Name, ""))
+		}
+	}
+	return err
 }
 
 func (l leftovers) removeIPAddresses(ctx context.Context) error {

@@ -226,3 +226,19 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 		}
 	}
 }
+
+func TestCleanupIncludesOnlyTheNodesThatACheckExcluded(t *testing.T) {
+	c := disposable(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "ours"}},
+		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "theirs", Labels: map[string]string{corev1.LabelNodeExcludeBalancers: ""}}})
+	if err := candidate.ExcludeNode(t.Context(), c.client, "ours", "abc"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Cleanup(t.Context(), c.client, 0); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]int{"ours": 0, "theirs": 1} {
+		if node, err := c.client.CoreV1().Nodes().Get(t.Context(), name, metav1.GetOptions{}); err != nil || len(node.Labels) != want {
+			t.Errorf("node %v, error %v", node, err)
+		}
+	}
+}

@@ -44,7 +44,7 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 	}
 	for _, x := range r.UnexpectedPasses {
 		if judged && x.Requirement == id && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name)) {
-			t.Errorf("an expected failure passed; update the list of known deviations: %s", x.Reason)
+			t.Errorf("a known deviation did not occur; update the list: %s", x.Reason)
 		}
 	}
 	switch {

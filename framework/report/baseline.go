@@ -55,7 +55,7 @@ func (r *Report) Baseline() ([]byte, error) {
 		file.Deviations[i].Symptom = strings.Join(slices.Compact(slices.Sorted(slices.Values(symptoms[x]))), "|")
 	}
 	text, err := yaml.Marshal(file)
-	return append([]byte("# Expected failures, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err
+	return append([]byte("# Known deviations, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err
 }
 
 // varying matches the words that differ from run to run: names, addresses, counts and times.
@@ -64,9 +64,17 @@ var varying = regexp.MustCompile(`[0-9]|::|conformance-`)
 // symptomWords is how much of a message identifies the assertion. Later words list what was observed, which varies.
 const symptomWords = 8
 
-// symptomOf returns a pattern for the beginning of a failure message.
+// response matches the request and status code that a failure message reports.
+var response = regexp.MustCompile(`(GET|POST|PUT|PATCH|DELETE) \S+ ([2-5][0-9]{2})\b`)
+
+// symptomOf returns a pattern for the beginning of a failure message, and for the status code in it.
 func symptomOf(text string) string {
 	text, _, _ = strings.Cut(text, " not met ")
+	status := ""
+	if m := response.FindStringSubmatch(text); m != nil {
+		text, _, _ = strings.Cut(text, m[0])
+		status = ".*" + m[1] + ` \S+ ` + m[2]
+	}
 	words := strings.Fields(text)
 	words = words[:min(len(words), symptomWords)]
 	for i, word := range words {
@@ -74,5 +82,5 @@ func symptomOf(text string) string {
 			words[i] = `\S+`
 		}
 	}
-	return "^" + strings.Join(words, " ")
+	return "^" + strings.Join(words, " ") + status
 }

@@ -2,7 +2,9 @@ package report
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/words"
 	"github.com/service-conformance/conformance/internal/verdict"
 )
@@ -15,7 +17,7 @@ type behaviorResult struct {
 
 // behaviorWords has the word and the style class for each verdict on a behavior.
 var behaviorWords = map[verdict.Verdict][2]string{
-	verdict.Passed: {"passed", "good"}, verdict.InPart: {"passed-in-part", "unjudged"}, verdict.AsExpected: {"excused", "known"}, verdict.Failed: {"failed", "bad"},
+	verdict.Passed: {"passed", "good"}, verdict.InPart: {"passed-in-part", "unjudged"}, verdict.AsExpected: {"known-deviation", "known"}, verdict.Failed: {"failed", "bad"},
 	verdict.Unknown: {"inconclusive", "unknown"}, verdict.Blocked: {"inconclusive", "unknown"},
 	verdict.NotTested: {"not-judged", "unjudged"}, verdict.NotApplicable: {"not-applicable", "na"},
 }
@@ -34,9 +36,25 @@ func (r *Report) behaviorsRow() summaryRow {
 	for _, b := range r.behaviorResults() {
 		name := words.Say(b.Name).String()
 		if b.KnownDeviations > 0 && b.Conformant > 0 {
-			name += fmt.Sprintf(" (%d excused)", b.KnownDeviations)
+			name += " (" + counted(b.KnownDeviations, "known deviation") + ")"
 		}
 		g.add(words.Say(b.Result).String(), name)
 	}
 	return summaryRow{Label: "behaviors", Items: g.items()}
+}
+
+// BehaviorSoFar describes a behavior by the results of a run that is still going on. It is empty if they do not test it.
+func BehaviorSoFar(run Run, results []check.Result, name string) string {
+	run.Planned = len(results)
+	r := Build(run, slices.Clone(results))
+	for _, g := range r.decide(r.catalogue()).Behaviors {
+		switch {
+		case g.Name != name, g.Verdict == verdict.NotTested, g.Verdict == verdict.NotApplicable:
+		case g.Verdict == verdict.Passed, g.Verdict == verdict.InPart:
+			return fmt.Sprintf("%s: no failure so far", words.Say(name))
+		default:
+			return fmt.Sprintf("%s: %s", words.Say(name), words.Say(behaviorWords[g.Verdict][0]))
+		}
+	}
+	return ""
 }

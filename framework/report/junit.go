@@ -207,7 +207,7 @@ func (r *Report) unexpected() junitSuite {
 	for _, x := range r.UnexpectedPasses {
 		s.Cases = append(s.Cases, junitCase{
 			Name: string(x.Requirement) + ": known deviation", Classname: "conformance.expectations", Time: seconds(0),
-			Failure: &junitMessage{Message: "an expected failure passed: update the list of known deviations", Type: "unexpected pass", Text: printable(x.Reason)},
+			Failure: &junitMessage{Message: "a known deviation did not occur: update the list", Type: "unexpected pass", Text: printable(x.Reason)},
 		})
 		s.Tests++
 		s.Failures++

@@ -70,7 +70,7 @@ func (r *Report) summaryMarkdown(b *strings.Builder) {
 		}
 		fmt.Fprintf(b, "- **%s:** %s\n", words.Say(row.Label), strings.Join(texts, "; "))
 	}
-	b.WriteString("\n| behavior | result | passed | failed | excused | not tested |\n|---|---|--:|--:|--:|--:|\n")
+	b.WriteString("\n| behavior | result | passed | failed | known deviations | not tested |\n|---|---|--:|--:|--:|--:|\n")
 	for _, x := range r.behaviorResults() {
 		fmt.Fprintf(b, "| %s | %s | %d | %d | %d | %d |\n", words.Say(x.Name), words.Say(x.Result), x.Conformant, x.Unexcused(), x.KnownDeviations, x.NotJudged)
 	}

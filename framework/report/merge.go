@@ -48,7 +48,7 @@ func Merge(run Run, parts []Part) *Report {
 			if r.Verdict == check.NotJudged && r.ServiceCIDR == "" && (judged[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
 				continue
 			}
-			if len(parts) > 1 && r.ServiceCIDR == "" {
+			if (len(parts) > 1 || run.Selection.ofShard() && run.Selection.Shard.Plan != "") && r.ServiceCIDR == "" {
 				r.ServiceCIDR = p.ServiceCIDR
 			}
 			key := [3]string{r.Suite, r.Check, r.ServiceCIDR}

@@ -337,7 +337,7 @@ func (r *Report) verdictWith(but string) string {
 	case AsExpected:
 		return fmt.Sprintf("non-conformant, as %s expects: %s outside the published known deviations", r.list(), counted(r.ownExcuses(), "failed requirement"))
 	case Unlisted:
-		return counted(len(r.UnexpectedPasses), "expected failure") + " passed: update the list of known deviations"
+		return counted(len(r.UnexpectedPasses), "known deviation") + " did not occur: update the list"
 	case check.NotApplicable:
 		return "nothing was tested: no check applies"
 	case check.NotJudged:

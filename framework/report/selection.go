@@ -43,6 +43,8 @@ type Shard struct {
 	candidate.Shard
 	// Checks is how many checks all shards have together.
 	Checks int `json:"checks"`
+	// Plan is a digest of how clusters and checks were divided. It is set if each shard creates only the clusters that it needs.
+	Plan string `json:"plan,omitempty"`
 }
 
 // Partial reports whether something was left out that the candidate claims.

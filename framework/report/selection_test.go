@@ -34,7 +34,7 @@ func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 		"a part that fails":                  {fails, part, Expectations{}, check.NonConformant, 1, "non-conformant"},
 		"a published deviation":              {fails, whole, excused, check.Conformant, 0, "conformant except for 1 known deviation"},
 		"a deviation of the candidate's own": {fails, whole, own, AsExpected, 0, "non-conformant, as mine.yaml expects: 1 failed requirement outside the published known deviations"},
-		"an expected failure that passes":    {passes, whole, excused, Unlisted, 1, "1 expected failure passed: update the list of known deviations"},
+		"an expected failure that passes":    {passes, whole, excused, Unlisted, 1, "1 known deviation did not occur: update the list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := *c.selection

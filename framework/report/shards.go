@@ -30,15 +30,20 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		if err := s.fits(); err != nil {
 			return nil, err
 		}
-		if err := s.fitsTo(shards[0]); i > 0 && err != nil {
-			return nil, err
+		for _, earlier := range shards[:i] {
+			if err := s.fitsTo(earlier); err != nil {
+				return nil, err
+			}
 		}
 	}
 	slices.SortStableFunc(shards, func(a, b ShardReport) int { return cmp.Compare(a.Selection.Shard.Index, b.Selection.Shard.Index) })
 	if err := complete(shards); err != nil {
 		return nil, err
 	}
-	first := shards[0].Report
+	first := shards[0].Report // or one that knows the proxy, and so its known deviations
+	if i := slices.IndexFunc(shards, func(s ShardReport) bool { return s.Candidate.Has(spec.DataPlane) }); i >= 0 {
+		first = shards[i].Report
+	}
 	selection := *first.Selection
 	selection.Shard, selection.Arguments = nil, withoutShard(selection.Arguments)
 	run := Run{
@@ -103,7 +108,24 @@ func (s ShardReport) fitsTo(o ShardReport) error {
 	if a.Of != b.Of || a.Checks != b.Checks {
 		return fmt.Errorf("%s and %s are from different runs: shard %s of %d checks, and shard %s of %d checks", o.Path, s.Path, a, a.Checks, b, b.Checks)
 	}
-	if what, x, y := differing(o.common(), s.common()); what != "" {
+	if a.Plan != b.Plan {
+		return fmt.Errorf("%s and %s are from different runs: they divided the clusters and checks differently; give every shard the same binary and flags", o.Path, s.Path)
+	}
+	first, second := o.common(), s.common()
+	if a.Plan != "" { // the shards had different clusters, and some may not have seen the proxy
+		differs := func(name string, _ json.RawMessage) bool {
+			switch name {
+			case "candidate.implementation", "candidate.version", "candidate.tier":
+				return false
+			case "candidate.dataPlane", "candidate.proxyMode", "candidate.declarations", "expectations":
+				return s.Candidate.Has(spec.DataPlane) != o.Candidate.Has(spec.DataPlane)
+			}
+			return strings.HasPrefix(name, "candidate.")
+		}
+		maps.DeleteFunc(first, differs)
+		maps.DeleteFunc(second, differs)
+	}
+	if what, x, y := differing(first, second); what != "" {
 		return fmt.Errorf("%s and %s are from different runs: %s is %s in the first and %s in the second", o.Path, s.Path, what, x, y)
 	}
 	return nil
@@ -192,7 +214,7 @@ func complete(shards []ShardReport) error {
 	by := map[string]string{}
 	for _, s := range shards {
 		for _, c := range s.Checks {
-			if before, twice := by[c.Check]; twice && before != s.Path {
+			if before, twice := by[c.Check]; twice && before != s.Path && s.Selection.Shard.Plan == "" {
 				return fmt.Errorf("%s and %s are from different runs: both have check %q, so different binaries split the checks", before, s.Path, visible(c.Check))
 			}
 			by[c.Check] = s.Path

@@ -288,3 +288,23 @@ func TestArgumentsOfTheWholeRun(t *testing.T) {
 		}
 	}
 }
+
+func TestShardsOfAPlanMayHaveDifferentClusters(t *testing.T) {
+	for want, change := range map[string]func(*Report){
+		"<nil>":                func(*Report) {},
+		"divided the clusters": func(r *Report) { r.Selection.Shard.Plan = "other" },
+		"candidate.version":    func(r *Report) { r.Candidate.Version = "v1.1.0" },
+		"candidate.proxyMode":  func(r *Report) { r.Candidate.ProxyMode = "ipvs" },
+	} {
+		shards := threeShards(t)
+		for i, s := range shards {
+			if s.Selection.Shard.Plan, s.Candidate.Capabilities = "plan", nil; i > 0 {
+				s.Candidate.Capabilities, s.Candidate.ProxyMode = []spec.Capability{spec.DataPlane}, "nftables"
+			}
+		}
+		change(shards[2].Report)
+		if _, err := MergeShards(shards); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}

@@ -55,7 +55,7 @@ func (r *Report) summary() []summaryRow {
 		{"only-in-part", "unjudged", r.inPartItems()},
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
-		{"excused", "known", r.excusedItems()},
+		{"deviations-row", "known", r.excusedItems()},
 		{"not-judged", "unjudged", r.untestedItems()},
 		{"left-out", "unjudged", r.omittedItems()},
 		{"out-of-scope", "na", r.outOfScopeItems()},

@@ -87,7 +87,7 @@ func (r *Report) headline() string {
 	case code == ExitUnknown:
 		return "INCONCLUSIVE: the run did not reach a verdict"
 	case r.Verdict == Unlisted:
-		return "FAILED: an expected failure did not occur"
+		return "FAILED: a known deviation did not occur"
 	case code == ExitNonConformant:
 		return "FAILED: not every MUST requirement is met"
 	case r.Verdict == AsExpected:

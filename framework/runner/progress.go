@@ -28,6 +28,7 @@ type Progress struct {
 	failed   int
 	known    int
 	unknown  int
+	left     time.Duration
 	running  map[string]time.Time
 	drawn    bool
 	lastLine time.Time
@@ -88,6 +89,13 @@ func (p *Progress) Known() {
 	p.known++
 }
 
+// SetTimeLeft sets the estimate that the progress line shows.
+func (p *Progress) SetTimeLeft(left time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.left = left
+}
+
 func (p *Progress) tick() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,6 +130,9 @@ func (p *Progress) line(width int) string {
 		text += fmt.Sprintf(", %d unknown", p.unknown)
 	}
 	text += fmt.Sprintf(", %.0f s", time.Since(p.start).Seconds())
+	if p.left > 0 {
+		text += fmt.Sprintf(", about %.0f min left", max(1, p.left.Minutes()))
+	}
 	var names []string
 	for name := range p.running {
 		names = append(names, name)

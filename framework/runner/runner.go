@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -87,6 +89,8 @@ type Options struct {
 	Requests int
 	// SecondAttempt runs checks a second time that the environment left unknown by what may pass, see secondAttempt. It needs a binary that is a worker (Work).
 	SecondAttempt bool
+	// First are checks, by check.DisplayName, that finish before any other starts. It needs a binary that is a worker (Work).
+	First []string
 	// Sink receives the events of the run, one at a time.
 	Sink check.Sink
 	// Supervisor, if set, lets the run survive the crash of a shared component. It needs a binary that is a worker (Work).
@@ -202,6 +206,9 @@ func (s *Selection) selects(d check.Declaration) bool {
 // matchAny reports whether one of the patterns is of the check's name or of one of its requirements.
 func matchAny(patterns []string, d check.Declaration) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
+		if id, _, _ := strings.Cut(d.Name, ": "); id == p && spec.DefaultCheckNames().Stable(d.Name) == p {
+			return true // its name in JUnit, which it keeps when it moves to another requirement
+		}
 		matches := spec.Glob(p)
 		return matches(d.Name) || matches(string(d.Requirements[0])+": "+d.Title) || slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return matches(string(id)) })
 	})
@@ -234,6 +241,12 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 func (s *Selection) Plan() check.Plan {
 	setup := s.setup(nil, nil, "", "")
 	return setup.Plan()
+}
+
+// Each is check.Setup.Each for this selection.
+func (s *Selection) Each() iter.Seq2[*check.Declaration, string] {
+	setup := s.setup(nil, nil, "", "")
+	return setup.Each()
 }
 
 // Forecast is check.Setup.Forecast for this selection.
@@ -272,7 +285,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	ended := make(chan error, 1)
 	go func() {
-		err := runSupervised(ctx, o)
+		err := runInOrder(ctx, o)
 		for o.round = repeatRound; err == nil && ctx.Err() == nil; {
 			if o.batch.Only = first.next(); len(o.batch.Only) == 0 {
 				break
@@ -308,6 +321,27 @@ func Repeat(ctx context.Context, o Options, names []string) error {
 
 // repeatRound keeps the namespaces of Repeat apart from those of the rounds before it.
 const repeatRound = 99
+
+// runInOrder runs Options.First, then the rest. Priorities would not do: Ginkgo runs serial specs last.
+func runInOrder(ctx context.Context, o Options) error {
+	if len(o.First) == 0 {
+		return runSupervised(ctx, o)
+	}
+	first, rest := o, o
+	first.Done, rest.Done = map[string]bool{}, map[string]bool{}
+	for d, cidr := range o.Each() {
+		name := check.DisplayName(d.Name, cidr)
+		rest.Done[name] = slices.Contains(o.First, name)
+		first.Done[name] = !rest.Done[name]
+	}
+	maps.Copy(first.Done, o.Done)
+	maps.Copy(rest.Done, o.Done)
+	first.Parallel, rest.round = min(o.Parallel, len(o.First)), repeatRound/2
+	if err := runSupervised(ctx, first); err != nil || ctx.Err() != nil {
+		return err
+	}
+	return runSupervised(ctx, rest)
+}
 
 // runSupervised is runAll that continues after a crash, if there is a Supervisor.
 func runSupervised(ctx context.Context, o Options) error {

@@ -54,8 +54,7 @@ func generate(selftest, kind string, budget float64) error {
 		return errors.New("no cluster of the default matrix has workers")
 	}
 	file := quick.File{ServiceCIDR: matrix[withWorkers].ServiceCIDR}
-	var options []quick.Option
-	options, file.TypicalSeconds = quick.Measure(measured, file.ServiceCIDR)
+	options := quick.Measure(measured, file.ServiceCIDR)
 	for i := range options {
 		options[i].Catches = catches[options[i].Name]
 	}

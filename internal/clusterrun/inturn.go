@@ -1,57 +1,31 @@
 package clusterrun
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
-// trafficCores is how many cores are set aside for a cluster whose checks send traffic. Unlike the others, which get
-// one, these checks measure time, and turn inconclusive on an overloaded machine.
-const trafficCores = 3
-
-// schedule says in what order clusters are tested, and how many at once.
-type schedule struct {
-	order []int // of creation
-	needs []int // cores, for each cluster
-	alive int   // clusters that may exist at once
-	cores int   // of the machine
-}
-
-// newSchedule plans the work for a machine. Where every cluster can be tested beside another, the longest go first.
-func newSchedule(planned []work, alive, cores int) schedule {
-	s := schedule{alive: alive, cores: cores}
-	for i, w := range planned {
-		s.order, s.needs = append(s.order, i), append(s.needs, 1)
-		if w.traffic {
-			s.needs[i] = min(trafficCores, cores)
-		}
-	}
-	if alive > 1 && cores > trafficCores {
-		slices.SortStableFunc(s.order, func(a, b int) int { return cmp.Compare(planned[b].seconds, planned[a].seconds) })
-	}
-	return s
-}
-
-// inTurn creates things one after the other, judges each as soon as it has its cores, and removes it. Every one that was
-// created is removed, also when the context ends; judge is called for every one.
-func inTurn[T any](ctx context.Context, s schedule, create func(context.Context, int) (T, error),
-	judge func(context.Context, int, T, error), remove func(context.Context, T)) {
+// inTurn creates, tests and removes the cluster of each unit, in order and as soon as the machine has room. Every
+// cluster that was created is removed, even if the context ends, and test is called for every unit.
+func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machine, create func(context.Context, int) (T, error),
+	test func(context.Context, int, T, error), remove func(context.Context, T)) {
 	always := context.WithoutCancel(ctx)
-	slots, cores := make(chan struct{}, s.alive), semaphore.NewWeighted(int64(s.cores))
+	slots, cores := make(chan struct{}, m.Clusters), semaphore.NewWeighted(int64(m.Cores))
 	var all sync.WaitGroup
-	for _, i := range s.order {
+	for i := range units {
+		needs := int64(m.Needs(&units[i]))
 		slots <- struct{}{}
-		thing, err := create(ctx, i)
-		_ = cores.Acquire(always, int64(s.needs[i])) // it fails only when its context ends
+		_ = cores.Acquire(always, needs) // it fails only when its context ends
 		all.Go(func() {
-			judge(ctx, i, thing, err)
-			cores.Release(int64(s.needs[i]))
+			cluster, err := create(ctx, i)
+			test(ctx, i, cluster, err)
+			cores.Release(needs)
 			if err == nil {
-				remove(always, thing)
+				remove(always, cluster)
 			}
 			<-slots
 		})

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
 // turns is what inTurn works on: clusters that are numbers.
@@ -60,7 +63,7 @@ func (s *turns) remove(ctx context.Context, _ int) {
 func TestInTurnJudgesAllInOrderAndLeavesNone(t *testing.T) {
 	for _, alive := range []int{1, 2, 3} {
 		s := &turns{fails: 2}
-		inTurn(t.Context(), newSchedule(make([]work, 5), alive, 1), s.create, s.judge, s.remove)
+		inTurn(t.Context(), make([]schedule.Unit, 5), schedule.Machine{Clusters: alive, Cores: 1}, s.create, s.judge, s.remove)
 		if !slices.Equal(s.judged, []int{0, 1, 3, 4}) || !slices.Equal(s.failed, []int{2}) {
 			t.Errorf("judged %v, failed %v", s.judged, s.failed)
 		}
@@ -84,8 +87,8 @@ func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
 			<-second // this would wait for ever if the next one came later
 		}
 	}
-	inTurn(t.Context(), newSchedule(make([]work, 2), 2, 1), create, s.judge, s.remove)
-	if !slices.Equal(s.judged, []int{0, 1}) {
+	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 2}, create, s.judge, s.remove)
+	if slices.Sort(s.judged); !slices.Equal(s.judged, []int{0, 1}) {
 		t.Errorf("judged %v", s.judged)
 	}
 }
@@ -98,7 +101,7 @@ func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 			cancel()
 		}
 	}}
-	inTurn(ctx, newSchedule(make([]work, 4), 2, 1), s.create, s.judge, s.remove)
+	inTurn(ctx, make([]schedule.Unit, 4), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.judge, s.remove)
 	if s.alive != 0 || s.created == 4 {
 		t.Errorf("%d are left of %d", s.alive, s.created)
 	}
@@ -114,7 +117,7 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 			close(second)
 		}
 	}}
-	inTurn(t.Context(), newSchedule(make([]work, 2), 2, 1), s.create, s.judge, func(ctx context.Context, i int) {
+	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.judge, func(ctx context.Context, i int) {
 		<-second // this would wait for ever if judging waited for the removal
 		s.remove(ctx, i)
 	})
@@ -123,50 +126,25 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 	}
 }
 
-// TestScheduleOverlapsWhatTheCoresAllow has the shape of the default matrix: a long cluster, three short ones, and the
-// longest one with traffic. Creating one takes 10 s of virtual time.
-func TestScheduleOverlapsWhatTheCoresAllow(t *testing.T) {
-	planned := []work{{seconds: 500}, {seconds: 50}, {seconds: 50}, {seconds: 50}, {seconds: 1000, traffic: true}}
-	for _, c := range []struct{ alive, cores, want int }{
-		{1, 16, 1700}, // one after the other
-		{2, 1, 1660},  // only creation overlaps
-		{2, 2, 1510},  // the short ones beside the long one, and traffic alone
-		{2, 4, 1010},  // all others beside traffic
+// The planner's model of a machine must be what inTurn does.
+func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
+	var units []schedule.Unit
+	for i, seconds := range []time.Duration{1000, 500, 50, 50, 50} {
+		units = append(units, schedule.Unit{CarriesTraffic: true, Items: []schedule.Item{{Declaration: &check.Declaration{Traffic: i == 0}, Time: seconds * time.Second}}})
+	}
+	creation := schedule.Creation(1)
+	for m, want := range map[schedule.Machine]time.Duration{
+		{Clusters: 1, Cores: 16}: 1650*time.Second + 5*creation, // one after the other
+		{Clusters: 2, Cores: 2}:  1500*time.Second + 2*creation, // traffic alone, then the short ones beside the long one
+		{Clusters: 2, Cores: 4}:  1000*time.Second + creation,   // all others beside traffic
 	} {
-		if got := simulate(t, planned, slices.Repeat([]int{10}, len(planned)), c.alive, c.cores); got != c.want {
-			t.Errorf("%d clusters at once on %d cores: %d s, want %d", c.alive, c.cores, got, c.want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			inTurn(t.Context(), units, m, func(_ context.Context, i int) (int, error) { return i, nil },
+				func(_ context.Context, i, _ int, _ error) { time.Sleep(units[i].Time()) }, func(context.Context, int) {})
+			if got := time.Since(start); got != want || m.Time(units) != want {
+				t.Errorf("%+v: took %s and planned %s, want %s", m, got, m.Time(units), want)
+			}
+		})
 	}
-}
-
-// TestSimulateThePublishedRun prints, with -v, the simulated times in docs/test-on-kind.md. The durations are from
-// run.log in the bundle of reports/kind/v1.37.1/iptables, which shows the end of a cluster's tests to within 30 s.
-func TestSimulateThePublishedRun(t *testing.T) {
-	creation := []int{26, 45, 35, 38, 53}
-	planned := []work{{seconds: 470}, {seconds: 180}, {seconds: 600}, {seconds: 30}, {seconds: 1125, traffic: true}}
-	previous := simulate(t, planned, creation, 1, 1)
-	for _, c := range []struct{ alive, cores int }{{2, 1}, {2, 2}, {2, 4}, {5, 16}} {
-		got := simulate(t, planned, creation, c.alive, c.cores)
-		t.Logf("simulation with --kind-parallel %d on %d cores: %d s", c.alive, c.cores, got)
-		if got >= previous {
-			t.Errorf("no faster than the %d s of a smaller machine", previous)
-		}
-		previous = got
-	}
-}
-
-// simulate replays the seconds that clusters take to create and to test through the scheduler, in virtual time.
-func simulate(t *testing.T, planned []work, creation []int, alive, cores int) (seconds int) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		start := time.Now()
-		inTurn(t.Context(), newSchedule(planned, alive, cores), func(_ context.Context, i int) (int, error) {
-			time.Sleep(time.Duration(creation[i]) * time.Second)
-			return i, nil
-		}, func(_ context.Context, i, _ int, _ error) {
-			time.Sleep(time.Duration(planned[i].seconds) * time.Second)
-		}, func(context.Context, int) {})
-		seconds = int(time.Since(start).Seconds())
-	})
-	return seconds
 }

@@ -20,7 +20,7 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 		if err != nil && !errors.Is(err, context.Canceled) {
 			r.notRemoved(err)
 		}
-		return report.Undecided(r.Checks, check.Interrupted)
+		return r.undecided(i, check.Interrupted)
 	}
 	if err != nil {
 		on := r.cidrs[i]
@@ -30,7 +30,7 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 			}
 		}
 		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
-		return report.Undecided(r.Checks, "no cluster: "+err.Error())
+		return r.undecided(i, "no cluster: "+err.Error())
 	}
 	heading := fmt.Sprintf("cluster %s with Service CIDR %s", c.Name, r.cidrs[i])
 	if c.took > 0 {
@@ -44,7 +44,7 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 	}
 	if r.Outside != "" {
 		outside = r.awaitOutside(ctx, c, r.cidrs[i])
-	} else if !r.single[i] {
+	} else if r.units[i].CarriesTraffic {
 		outside, remove = r.startOutside(ctx, c)
 	}
 	preparing.Wait()
@@ -61,9 +61,9 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 	case ctx.Err() != nil && err == nil:
 		return result
 	case ctx.Err() != nil:
-		return report.Undecided(r.Checks, check.Interrupted)
+		return r.undecided(i, check.Interrupted)
 	case err != nil:
-		return report.Undecided(r.Checks, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be tested: %w", c.Name, err)).Error())
+		return r.undecided(i, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be tested: %w", c.Name, err)).Error())
 	case result.ExitCode() != report.ExitConformant:
 		fmt.Fprintln(r.Out, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s: %s", c.Name, result.VerdictLine())))
 	}
@@ -90,4 +90,13 @@ func serviceCIDROf(ctx context.Context, kubeconfig string) (string, error) {
 	}
 	defer cp.Release()
 	return spec.ServiceCIDRs(cp.ServiceCIDRs()).String(), nil
+}
+
+// undecided is the report of the i-th cluster if none of its checks could run.
+func (r *Run) undecided(i int, reason string) *report.Report {
+	var checks []check.Declaration
+	for _, item := range r.units[i].Items {
+		checks = append(checks, *item.Declaration)
+	}
+	return report.Undecided(checks, reason)
 }

@@ -3,6 +3,9 @@ package clusterrun
 import (
 	"fmt"
 	"slices"
+
+	"github.com/service-conformance/conformance/internal/memory"
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
 // What a node of a kind cluster takes, in bytes. These are bounds above what was seen of one that runs pods of checks
@@ -11,6 +14,16 @@ const (
 	controlPlaneMemory = 1600 << 20
 	workerMemory       = 650 << 20
 )
+
+// Fitting is fitting for the clusters of some units and the memory that is available now.
+func Fitting(asked int, units []schedule.Unit) (alive int, why string) {
+	var workers []int
+	for _, u := range units {
+		workers = append(workers, u.Nodes()-1)
+	}
+	available, _ := memory.Available() // 0 if it is not known
+	return fitting(min(asked, len(units)), workers, available)
+}
 
 // fitting is how many clusters there may be at a time, given the number of workers of each. It is
 // the number that is asked for, unless the memory would not hold them. One is always tried. available is 0 if it is not

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"time"
 
@@ -26,12 +25,9 @@ const (
 
 // judged is what is known of the i-th cluster before it exists.
 func (r *Run) judged(i int) Judged {
-	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage}
-	if r.single[i] { // its node lacks the image
+	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage, Others: r.others[i]}
+	if !r.units[i].CarriesTraffic { // its node lacks the image
 		j.AgentImage = ""
-	}
-	if r.shares != nil {
-		j.Sharing, j.Elsewhere = r.shares(i), slices.Delete(slices.Clone(r.cidrs), i, i+1)
 	}
 	return j
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
 // work is what remains to be done on a cluster.
@@ -20,7 +21,6 @@ type work struct {
 	checks  int
 	seconds float64            // expected for all of them
 	each    map[string]float64 // expected for one run, by the name of the check
-	traffic bool               // some of them send traffic
 }
 
 const (
@@ -28,8 +28,6 @@ const (
 	printEvery  = 30 * time.Second       // in a pipe
 	// clusterSeconds is what each cluster is expected to add to the time of its checks.
 	clusterSeconds = 40
-	// priorSeconds is the weight of the expected times against the pace that is observed.
-	priorSeconds = 120
 )
 
 // progress shows how far the run is on all its clusters, and estimates the time left. It is safe for concurrent use.
@@ -140,8 +138,8 @@ func (p *progress) timeLeft() time.Duration {
 	if !p.since.IsZero() {
 		spent += p.now().Sub(p.since).Seconds()
 	}
-	seconds := checks*(spent+priorSeconds)/(p.expected+priorSeconds) + float64(clusters*clusterSeconds)
-	return time.Duration(seconds * float64(time.Second))
+	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+	return schedule.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent)) + seconds(float64(clusters*clusterSeconds))
 }
 
 func (p *progress) line() string {

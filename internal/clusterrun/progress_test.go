@@ -11,13 +11,14 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/schedule"
 )
 
 func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
 	each := map[string]float64{"a": 120, "b": 120}
-	p := newProgress(&out, false, []work{{2, 240, each, false}, {3, 360, each, false}}, func() time.Time { return now })
+	p := newProgress(&out, false, []work{{2, 240, each}, {3, 360, each}}, func() time.Time { return now })
 	cluster := 0
 	child := Relay{Out: &recordFilter{out: p.above(&out), record: func(r record) { p.record(cluster, r) }}}
 	expect := func(want string) {
@@ -82,21 +83,9 @@ func TestOutputOfConcurrentClustersSaysWhoseItIs(t *testing.T) {
 }
 
 func TestOnlyClustersThatCarryTrafficGetTheAgentImage(t *testing.T) {
-	r := &Run{cidrs: []string{"a", "b"}, single: map[int]bool{0: true}, Options: Options{AgentImage: "agent"}}
+	r := &Run{cidrs: []string{"a", "b"}, units: []schedule.Unit{{}, {CarriesTraffic: true}}, Options: Options{AgentImage: "agent"}}
 	if first, second := r.judged(0).AgentImage, r.judged(1).AgentImage; first != "" || second != "agent" {
 		t.Errorf("images %q and %q", first, second)
-	}
-}
-
-func TestClustersWithOneNodeSpendNoTimeOnTraffic(t *testing.T) {
-	r := &Run{cidrs: []string{"a", "b"}, single: map[int]bool{0: true}, Options: Options{
-		Planned: func(Judged) []check.Declaration {
-			return []check.Declaration{{Name: "api", Runs: 2}, {Name: "traffic", Runs: 1, Traffic: true}}
-		},
-		Seconds: func(*check.Declaration) float64 { return 10 },
-	}}
-	if w := r.work(); w[0].checks != 3 || w[0].seconds != 20 || w[1].seconds != 30 {
-		t.Errorf("work %+v", w)
 	}
 }
 

@@ -19,6 +19,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/schedule"
 	"github.com/service-conformance/conformance/internal/scratch"
 )
 
@@ -26,8 +28,8 @@ import (
 type Options struct {
 	// Keep leaves the clusters, and says where they are.
 	Keep bool
-	// Checks are the declarations of the checks that are planned.
-	Checks []check.Declaration
+	// Selection selects the checks.
+	Selection runner.Selection
 	// Traffic says that some of them send traffic.
 	Traffic bool
 	// AgentImage is the image of the pods of such checks. Where it is empty, clusters of kind get one that is made of this program.
@@ -46,10 +48,6 @@ type Options struct {
 	Out, Err io.Writer
 	// Terminal says that Out is a terminal, on which the progress is one line that is redrawn.
 	Terminal bool
-	// Planned returns the declarations as the process for a cluster will see them, and Seconds the time that a run of
-	// one is expected to take. The progress of the whole run is computed from them. Planned may be nil.
-	Planned func(Judged) []check.Declaration
-	Seconds func(*check.Declaration) float64
 }
 
 // Judged is a cluster as the process that judges it is told of it.
@@ -59,10 +57,8 @@ type Judged struct {
 	ServiceCIDR string
 	// ReportDir is the folder for the report of this cluster.
 	ReportDir string
-	// Sharing are the checks that run on this cluster, of those that share the work; empty are all.
-	Sharing []check.Sharing
-	// Elsewhere are the ranges of the other clusters that share the work.
-	Elsewhere []string
+	// Others is a JSON file with the checks that other clusters and shards run (runner.Selection.Done), or empty.
+	Others string
 	// OfKind is the name of the cluster if it is one of kind.
 	OfKind string
 	// AgentImage and Outside, a file (cluster.ReadOutside), are empty if no traffic is sent, or none from there.
@@ -83,21 +79,21 @@ type Run struct {
 	// Leaves is what the run leaves if it ends at once; empty if that is nothing.
 	Leaves string
 
-	id     string   // in names of clusters
-	cidrs  []string // Service ranges, one for each cluster
-	ask    bool     // the only cluster has a range of its own, which is asked for
-	folder *scratch.Folder
-	most   int // clusters at a time
-	cores  int // that the clusters under test share
-	create func(ctx context.Context, i int) (*made, error)
-	shares func(i int) []check.Sharing // nil if every cluster is judged by all checks
-	single map[int]bool                // the single-node clusters that leave traffic to another
-	kept   bool                        // nothing is removed: the clusters are not the run's
-	onKind bool                        // nodes are containers of kind
-	agent  agent                       // of clusters of kind
-	end    func()                      // the turn on an existing cluster
-	later  []func()                    // what an interrupted run does once it has reported
-	broken error                       // of processes that judged
+	id      string   // in names of clusters
+	cidrs   []string // Service ranges, one for each cluster
+	ask     bool     // the only cluster has a range of its own, which is asked for
+	folder  *scratch.Folder
+	machine schedule.Machine
+	units   []schedule.Unit
+	others  map[int]string // see Judged
+	matrix  bool           // results name the Service CIDR of their cluster
+	create  func(ctx context.Context, i int) (*made, error)
+	kept    bool     // nothing is removed: the clusters are not the run's
+	onKind  bool     // nodes are containers of kind
+	agent   agent    // of clusters of kind
+	end     func()   // the turn on an existing cluster
+	later   []func() // what an interrupted run does once it has reported
+	broken  error    // of processes that judged
 
 	mu       sync.Mutex // guards later and broken
 	progress *progress
@@ -115,7 +111,17 @@ func open(o Options, serviceCIDRs ...string) (*Run, error) {
 	if err != nil {
 		return nil, &BrokenError{err}
 	}
-	return &Run{Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), folder: folder, most: 1, cores: 1, end: func() {}}, nil
+	r := &Run{
+		Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), folder: folder, end: func() {},
+		machine: schedule.Machine{Cores: 1, Clusters: 1}, others: map[int]string{}, matrix: len(serviceCIDRs) > 1,
+	}
+	for _, cidr := range serviceCIDRs {
+		if cidr != "" {
+			o.Selection.ServiceCIDRs = []string{cidr}
+		}
+		r.units = append(r.units, schedule.Unit{CarriesTraffic: true, Items: schedule.Items(o.Selection)})
+	}
+	return r, nil
 }
 
 // Judge makes, judges and removes all clusters, and merges their reports. Of run it takes what the clusters cannot know. There is a report unless its known deviations could
@@ -124,9 +130,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	parts := make([]report.Part, len(r.cidrs))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	planned := r.work()
-	turns := newSchedule(planned, r.most, r.cores)
-	r.progress = newProgress(r.Out, r.Terminal, planned, time.Now)
+	r.progress = newProgress(r.Out, r.Terminal, r.work(), time.Now)
 	r.Out, r.Err = r.progress.above(r.Out), r.progress.above(r.Err)
 	hide := r.progress.show()
 	create := func(ctx context.Context, i int) (*made, error) {
@@ -135,11 +139,13 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		}
 		return r.create(ctx, i)
 	}
-	inTurn(ctx, turns, create, func(ctx context.Context, i int, c *made, err error) {
+	inTurn(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *made, err error) {
 		r.progress.begin(i)
 		result := r.judge(ctx, i, c, err)
 		r.progress.end(i)
-		parts[i] = report.Part{ServiceCIDR: r.cidrs[i], Report: result}
+		if parts[i].Report = result; r.matrix {
+			parts[i].ServiceCIDR = r.cidrs[i]
+		}
 		if r.FailFast && result.Verdict == check.NonConformant {
 			stop()
 		}
@@ -163,19 +169,11 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 // work returns what is planned for each cluster.
 func (r *Run) work() []work {
 	all := make([]work, len(r.cidrs))
-	if r.Planned == nil {
-		return all
-	}
-	for i := range all {
-		w := &all[i]
-		w.each = map[string]float64{}
-		for _, d := range r.Planned(r.judged(i)) {
-			w.checks += d.Runs
-			if !d.Traffic || !r.single[i] {
-				w.traffic = w.traffic || d.Traffic && d.Runs > 0
-				w.each[d.Name] = r.Seconds(&d)
-				w.seconds += float64(d.Runs) * w.each[d.Name]
-			}
+	for i, u := range r.units {
+		all[i] = work{checks: len(u.Items), each: map[string]float64{}}
+		for _, item := range u.Items {
+			all[i].each[item.Name] = item.Time.Seconds()
+			all[i].seconds += item.Time.Seconds()
 		}
 	}
 	return all

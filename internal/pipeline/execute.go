@@ -31,6 +31,7 @@ type execution struct {
 	stop     context.CancelCauseFunc
 
 	mu      sync.Mutex
+	outlook *outlook // nil unless the target is Scheduled
 	results []check.Result
 	ended   []report.EndedProgram
 	leaked  candidate.Residue // in replicas
@@ -67,6 +68,11 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
+	if t.Scheduled {
+		e.outlook = newOutlook(p.Selection, &run)
+		o.First = e.outlook.first()
+		e.progress.SetTimeLeft(e.outlook.timeLeft())
+	}
 	stopMonitors := e.monitor(running, t.Monitors)
 	err := runner.Run(running, o)
 	stopMonitors()
@@ -147,6 +153,10 @@ func (e *execution) record(event check.Event) {
 		}
 		if r.Reason != check.Interrupted {
 			e.publish(&text, e.live.Judge(*r))
+			if e.outlook != nil {
+				e.outlook.add(&text, slices.Concat(e.kept, e.results))
+				e.progress.SetTimeLeft(e.outlook.timeLeft())
+			}
 		}
 	}
 	if text.Len() > 0 {

@@ -23,6 +23,8 @@ type Plan struct {
 	Checks int
 	// Traffic says that a check sends traffic, in this shard or another: all shards need the same environment.
 	Traffic bool
+	// ShardPlan is report.Shard.Plan, if the tier divides the checks itself.
+	ShardPlan string
 
 	kept         []check.Result // of Earlier
 	expectations report.Expectations
@@ -94,7 +96,7 @@ func (p *Plan) newRun() report.Run {
 		Arguments: p.Arguments, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
 	if p.Shard.Of > 0 {
-		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all)}
+		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all), Plan: p.ShardPlan}
 	}
 	return report.Run{
 		SuiteVersion: check.BuildVersion(), Candidate: candidate.Description{Tier: p.Tier, Capabilities: []spec.Capability{}},

@@ -30,6 +30,8 @@ type Target struct {
 	// ProbeAdmission and ProbeNetwork ask for those probes before the first check.
 	ProbeAdmission, ProbeNetwork bool
 
+	// Scheduled says that checks take about their recorded durations. The behaviors then come first, and the time left is shown.
+	Scheduled bool
 	// Invocation identifies the binary and the cluster of a run that can be resumed.
 	Invocation *report.Invocation
 	// Supervisor restarts components that crash.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"net/netip"
 	"os"
 	"slices"
@@ -217,4 +218,18 @@ func (h *kindHost) image(image string) Finding {
 		return Finding{name, fmt.Sprintf("%s is for %s, but the engine runs on %s", short, arch, h.Arch), "pull or build the image for " + h.Arch, Warning}
 	}
 	return Finding{name, short + " is present", "", OK}
+}
+
+// InotifyAllows reports whether this kernel's inotify limits are enough for kind clusters of these sizes at once, with test pods.
+func InotifyAllows(nodes []int) bool {
+	host, need := kindHost{root: os.DirFS("/"), trafficChecks: math.MaxInt16}, 0
+	for _, n := range nodes {
+		if n > 1 {
+			need += host.inotifyInstances(n)
+		} else {
+			need += new(kindHost).inotifyInstances(n)
+		}
+	}
+	limit, _ := strconv.Atoi(strings.TrimSpace(host.read("proc/sys/fs/inotify/max_user_instances")))
+	return limit >= need
 }

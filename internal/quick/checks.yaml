@@ -511,18 +511,3 @@ checks:
 - 'proxy-unready-endpoint-avoided: is avoided until the probe succeeds'
 - 'proxy-vip-for-every-type: stays when the type of its Service changes'
 serviceCIDR: 10.96.0.0/16,fd00:10:96::/112
-typicalSeconds:
-  allocation traffic=false slow=false long=false alone=false exclusive=false: 4.1
-  allocation traffic=false slow=false long=false alone=false exclusive=true: 27.1
-  allocation traffic=false slow=false long=true alone=false exclusive=false: 128.6
-  allocation traffic=false slow=false long=true alone=false exclusive=true: 67.1
-  allocation traffic=false slow=true long=false alone=false exclusive=false: 61.3
-  allocation traffic=false slow=true long=false alone=false exclusive=true: 171.6
-  apischema traffic=false slow=false long=false alone=false exclusive=false: 1.4
-  apischema traffic=false slow=false long=false alone=false exclusive=true: 16.4
-  proxy traffic=true slow=false long=false alone=false exclusive=false: 12
-  proxy traffic=true slow=false long=false alone=true exclusive=false: 6.7
-  proxy traffic=true slow=false long=true alone=false exclusive=false: 16.8
-  proxy traffic=true slow=true long=false alone=false exclusive=false: 20.3
-  proxy traffic=true slow=true long=false alone=true exclusive=false: 75.6
-  proxy traffic=true slow=true long=true alone=false exclusive=false: 206.8

@@ -12,10 +12,10 @@ import (
 )
 
 // Measure reads the report of a run on kind. It returns the checks that can catch a fault on a cluster with the given
-// Service CIDR, without their faults, and the typical seconds of each class of checks. A check that the report does
+// Service CIDR, without their faults. A check that the report does
 // not know gets the time of its class, unless its requirement has results and none of them is a pass. The checks are
 // those of the suites that the program imports.
-func Measure(kind *report.Report, serviceCIDR string) (options []Option, typical map[string]float64) {
+func Measure(kind *report.Report, serviceCIDR string) (options []Option) {
 	results := map[string][]report.CheckVerdict{}
 	passed := map[spec.ID]bool{} // of each requirement that has results, whether any check passed
 	for _, c := range kind.Checks {
@@ -30,7 +30,7 @@ func Measure(kind *report.Report, serviceCIDR string) (options []Option, typical
 	onOwnRange := (&runner.Selection{ServiceCIDRs: []string{serviceCIDR}, Sharing: []check.Sharing{check.OwnRange}}).Plan()
 	all := (&runner.Selection{ServiceCIDRs: []string{serviceCIDR}}).Plan()
 
-	typical = typicalSeconds(all, results)
+	typical := typicalSeconds(all, results)
 	for i, d := range all {
 		own := onOwnRange[i].Runs > 0
 		seconds, usable := secondsOn(serviceCIDR, results[d.Name])
@@ -48,7 +48,7 @@ func Measure(kind *report.Report, serviceCIDR string) (options []Option, typical
 		}
 		options = append(options, Option{Name: d.Name, Requirements: d.Requirements, Seconds: seconds * float64(d.Runs)})
 	}
-	return options, typical
+	return options
 }
 
 // secondsOn is the mean time of a check, on the Service CIDR if it ran there. It reports whether the check passed: a

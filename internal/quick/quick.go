@@ -1,5 +1,5 @@
-// Package quick holds the checks that `run --quick` selects, the typical time of checks on kind, and the code that
-// derives both from measurements. hack/quickchecks writes them to checks.yaml.
+// Package quick holds the checks that `run --quick` selects, and the code that
+// derives them from measurements. hack/quickchecks writes them to checks.yaml.
 package quick
 
 import (
@@ -9,8 +9,6 @@ import (
 	"sync"
 
 	"sigs.k8s.io/yaml"
-
-	"github.com/service-conformance/conformance/framework/check"
 )
 
 // File is the content of checks.yaml.
@@ -19,8 +17,6 @@ type File struct {
 	ServiceCIDR string `json:"serviceCIDR"`
 	// Checks are the names of the selected checks, sorted.
 	Checks []string `json:"checks"`
-	// TypicalSeconds is the mean time of a check on kind, by check.Declaration.Alike.
-	TypicalSeconds map[string]float64 `json:"typicalSeconds"`
 }
 
 //go:embed checks.yaml
@@ -41,6 +37,3 @@ func ServiceCIDR() string { return file().ServiceCIDR }
 
 // overlap is how many checks run at once on kind, on average: the sum of their times over the time of the run.
 const overlap = 7
-
-// WallSeconds estimates how much one run of a check adds to the time of a run on kind.
-func WallSeconds(d *check.Declaration) float64 { return file().TypicalSeconds[d.Alike()] / overlap }

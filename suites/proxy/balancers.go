@@ -14,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -159,21 +158,15 @@ func nodeAddresses(net *check.Network) (all []netip.Addr) {
 	return all
 }
 
-// excludeNode sets the label that excludes a node from load balancers, or, with null, takes it away.
-func excludeNode(ctx context.Context, net *check.Network, node, value string) error {
-	patch := `{"metadata":{"labels":{"` + corev1.LabelNodeExcludeBalancers + `":` + value + `}}}`
-	return candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node, types.MergePatchType, patch)
-}
-
 // excludeForAWhile excludes a node, which others may use, until the check ends at most. The check is not judged where the user of the run may not do so.
 func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 	ginkgo.GinkgoHelper()
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
-		if err := excludeNode(context.WithoutCancel(ctx), net, node, `null`); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
+		if err := net.ExcludeNode(context.WithoutCancel(ctx), node, false); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 			check.Must(err)
 		}
 	})
-	err := excludeNode(ctx, net, node, `"true"`)
+	err := net.ExcludeNode(ctx, node, true)
 	if apierrors.IsForbidden(err) {
 		check.LeaveUnjudged("RBAC permission to patch nodes", "the check labels a node, which the current user is not permitted to do")
 	}
@@ -356,7 +349,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				}
 				excludeForAWhile(ctx, net, own)
 				still("a node is excluded from load balancers", exactlyBy(len(pods), pods[:len(nodes)]...))
-				check.Must(excludeNode(ctx, net, own, `null`))
+				check.Must(net.ExcludeNode(ctx, own, false))
 				still("the node is no longer excluded", check.AnsweredByEach(pods...)) // who came to the other Service first has come to this one, too
 				net.LetGo(ctx, held.Name)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
@@ -464,7 +457,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			check.Deciding(func() {
 				excludeForAWhile(ctx, net, own)
 				net.ExpectWithin(ctx, "a node is excluded from load balancers", balancersBound, throughBalancer(addresses, byUsed(net, shots, others...))...)
-				check.Must(excludeNode(ctx, net, own, `null`))
+				check.Must(net.ExcludeNode(ctx, own, false))
 				net.ExpectWithin(ctx, "the node is no longer excluded", balancersBound, all...)
 			}, spec.ProxyLoadBalancerNodeExclusion)
 		})

@@ -116,7 +116,7 @@ func (st *stage) lifecycle() *coverage.Lifecycle {
 }
 
 func (st *stage) describeCluster() {
-	st.cluster = oracle.Cluster{TwoNodes: !st.net.Has(spec.ThreeNodes), NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
+	st.cluster = oracle.Cluster{TwoNodes: st.env.Nodes[1].Name == st.env.Nodes[2].Name, NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
 	for i, node := range st.env.Nodes {
 		st.cluster.Zones[i] = node.Zone
 	}

@@ -70,6 +70,7 @@ var atomicStructs = []reflect.Type{
 	reflect.TypeFor[corev1.NodeSelectorTerm](),
 	reflect.TypeFor[corev1.ObjectFieldSelector](),
 	reflect.TypeFor[corev1.ObjectReference](),
+	reflect.TypeFor[corev1.ScopeSelector](),
 	reflect.TypeFor[corev1.ResourceFieldSelector](),
 	reflect.TypeFor[corev1.SecretKeySelector](),
 	reflect.TypeFor[corev1.TypedLocalObjectReference](),

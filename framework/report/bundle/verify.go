@@ -156,7 +156,7 @@ func ofSelection(r *report.Report) (findings []string) {
 func ofExcuses(r *report.Report) (findings []string) {
 	for i := range r.Checks {
 		if c := &r.Checks[i]; r.Revision >= 2 && slices.ContainsFunc(c.Deviations(), func(x *report.Expectation) bool { return !x.Universal }) {
-			findings = append(findings, fmt.Sprintf("check %q is excused, but Kubernetes does not fail it in its default configuration", c.DisplayName()))
+			findings = append(findings, fmt.Sprintf("check %q has a known deviation, but Kubernetes does not fail it in its default configuration", c.DisplayName()))
 		}
 	}
 	return limited(findings)

@@ -1,0 +1,91 @@
+// Package schedule plans a run from recorded durations: which checks come first, which cluster runs each, and how the
+// clusters are divided among shards and cores. It uses integers only, so that every machine computes the same plan.
+package schedule
+
+import (
+	"cmp"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Durations are milliseconds on kind, by check name and Service CIDR. `make durations` records them.
+type Durations map[string]map[string]int64
+
+//go:embed durations.json
+var embedded []byte
+
+var recorded = sync.OnceValue(func() (all Durations) {
+	if err := json.Unmarshal(embedded, &all); err != nil {
+		panic(fmt.Sprintf("embedded durations.json: %v", err))
+	}
+	return all
+})
+
+const (
+	// How many checks overlap on one cluster: the sum of their durations over the time that they take together.
+	trafficOverlap, apiOverlap = 7, 5
+	// What a check without a record is expected to take.
+	trafficDefault, apiDefault = 20 * time.Second, time.Second
+)
+
+// Creation is the expected time to create a kind cluster. It fits the 26 s of one node and the 89 s of six, on two cores.
+func Creation(nodes int) time.Duration { return time.Duration(13+13*nodes) * time.Second }
+
+// Item is one check on one Service CIDR.
+type Item struct {
+	*check.Declaration
+	// ServiceCIDR is empty for a check that names none.
+	ServiceCIDR string
+	// Time is what the item is expected to add to the time of its cluster.
+	Time time.Duration
+	// First says that it is about a requirement that defines a behavior, and needs no other API server.
+	First bool
+}
+
+// Key identifies the item on its cluster.
+func (i Item) Key() string { return check.DisplayName(i.Name, i.ServiceCIDR) }
+
+// Items returns what a selection runs on a cluster whose Service CIDR is the only one of s.ServiceCIDRs.
+func Items(s runner.Selection) (items []Item) {
+	own := strings.Join(s.ServiceCIDRs, "")
+	for d, cidr := range s.Each() {
+		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
+		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && d.SharingOn(cidr, own) != check.OtherServer}
+		if !d.Slow || s.Slow {
+			item.Time = expected(d, cidr, own)
+		}
+		items = append(items, item)
+	}
+	return items
+}
+
+func expected(d *check.Declaration, cidr, own string) time.Duration {
+	took, overlap := apiDefault, time.Duration(apiOverlap)
+	if d.Traffic {
+		took, overlap = trafficDefault, trafficOverlap
+	}
+	if records := recorded()[d.Name]; len(records) > 0 {
+		took = time.Duration(cmp.Or(records[cmp.Or(cidr, own)], slices.Max(slices.Collect(maps.Values(records))))) * time.Millisecond
+	}
+	if d.SerialOn(cidr, own) {
+		return took
+	}
+	return took / overlap
+}
+
+// TimeLeft scales the expected time of the remaining checks by the pace so far: checks that were expected to take done
+// have taken spent.
+func TimeLeft(remaining, done, spent time.Duration) time.Duration {
+	const prior = 2 * time.Minute // the weight of the records against the observed pace
+	return time.Duration(float64(remaining) * float64(spent+prior) / float64(done+prior))
+}

@@ -1,0 +1,74 @@
+package schedule
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Machine is what the clusters of a run share.
+type Machine struct {
+	Cores int
+	// Clusters is how many may exist at once.
+	Clusters int
+}
+
+// Needs returns the cores that are set aside for a unit. Traffic checks get more, because they measure time and turn
+// inconclusive on an overloaded machine.
+func (m Machine) Needs(u *Unit) int {
+	if u.SendsTraffic() {
+		return min(3, m.Cores)
+	}
+	return 1
+}
+
+// Time simulates a run that starts the units in order, each as soon as there is room.
+func (m Machine) Time(units []Unit) (total time.Duration) {
+	cores, slots := make([]time.Duration, m.Cores), make([]time.Duration, min(m.Clusters, m.Cores)) // when each becomes free
+	var start time.Duration
+	for i := range units {
+		slices.Sort(cores)
+		slices.Sort(slots)
+		needs := m.Needs(&units[i])
+		start = max(start, cores[needs-1], slots[0])
+		slots[0] = start + units[i].Time()
+		for k := range needs {
+			cores[k] = slots[0]
+		}
+		total = max(total, slots[0])
+	}
+	return total
+}
+
+// Ordered puts the units with traffic first, and otherwise the longest.
+func Ordered(units []Unit) []Unit {
+	return slices.SortedStableFunc(slices.Values(units), func(a, b Unit) int {
+		if a.SendsTraffic() || b.SendsTraffic() {
+			return trueFirst(a.SendsTraffic(), b.SendsTraffic())
+		}
+		return cmp.Compare(b.Time(), a.Time())
+	})
+}
+
+// Spread divides the longest units among copies of their clusters, as far as that shortens the run. fits reports
+// whether the machine has the memory and other resources for a plan.
+func (m Machine) Spread(units []Unit, fits func([]Unit) bool) []Unit {
+	const worthACluster = 2 * time.Minute
+	best, copies := Ordered(units), make([][]Unit, len(units))
+	for i := range units {
+		copies[i] = units[i : i+1]
+	}
+	for range min(m.Cores, m.Clusters) - 1 {
+		longest := 0
+		for i := range copies {
+			if copies[i][0].Time() > copies[longest][0].Time() {
+				longest = i
+			}
+		}
+		copies[longest] = slices.Concat(divide(units[longest:longest+1], len(copies[longest])+1)...)
+		if plan := Ordered(slices.Concat(copies...)); m.Time(plan)+worthACluster < m.Time(best) && fits(plan) {
+			best = plan
+		}
+	}
+	return best
+}
