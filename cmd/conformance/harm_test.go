@@ -74,7 +74,7 @@ func TestNodePortRangeIsNeverAssumedSilently(t *testing.T) {
 	} {
 		var hidden atomic.Bool
 		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", nodePorts: spec.PortRange{First: c.first, Last: 32767}, answers: func(w http.ResponseWriter, r *http.Request) bool {
-			return r.URL.Query().Has("dryRun") && !hidden.Swap(true) && respond(w, http.StatusUnprocessableEntity, metav1.Status{})
+			return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") && !strings.Contains(r.URL.Path, "-run/") && !hidden.Swap(true) && respond(w, http.StatusUnprocessableEntity, metav1.Status{})
 		}})
 		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --focus api-port-names-unique"+c.flag)...)
 		if code != c.code || !strings.Contains(stdout+stderr, c.want) {

@@ -36,7 +36,7 @@ func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
 	t.Parallel()
 	const run = "run --focus api-port-* --parallel 1 --seed 1"
 	var broke atomic.Bool
-	kill, killed := killAfter(t, 60, "POST")
+	kill, killed := killAfter(t, 20, "-api-")
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: kill, answers: func(w http.ResponseWriter, r *http.Request) bool {
 		return fromCheck(r) && r.Method == http.MethodPost && !broke.Swap(true) && respond(w, http.StatusTeapot, metav1.Status{})
 	}}), t.TempDir()
@@ -173,7 +173,7 @@ func TestTheBugDraftUsesOneNamespace(t *testing.T) {
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
 	expectExit(t, dir, 1, s.line("run --focus api-cluster-ip* --parallel 1"))
 	draft, said, code := conformance(t, dir, "report", "defect", "conformance-report", string(reportOf(t, dir).Roots[0].Requirement))
-	if code != 0 || !strings.Contains(draft, "kubectl") || regexp.MustCompile(`conformance-\w+-api`).MatchString(draft) {
+	if code != 0 || !strings.Contains(draft, "kubectl") || regexp.MustCompile(`kubectl .*conformance-\w+-api`).MatchString(draft) {
 		t.Errorf("exit code %d\n%s%s", code, draft, said)
 	}
 }

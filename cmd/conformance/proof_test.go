@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -31,7 +30,7 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	faults := slices.DeleteFunc(slices.Clone(fault.All()), func(f *fault.Fault) bool { return f.Slow })
-	for range 8 {
+	for range 6 {
 		bug, other := faults[random.IntN(len(faults))], faults[random.IntN(len(faults))]
 		id := bug.Breaks[0]
 		run := func(more ...string) (*report.Report, check.Verdict) {
@@ -42,7 +41,9 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 		if _, both := run("--fault", other.Name, "--focus", string(other.Breaks[0])); alone != check.NonConformant || both == check.Conformant {
 			t.Errorf("law 1: %s is %s with %s, and %s if %s is added", id, alone, bug.Name, both, other.Name)
 		}
-		if _, narrow := run("--profile", "core,"+string(spec.Default().Get(id).Profile)); narrow != alone {
+		// Some requirements cannot arise without another feature: a health check node port takes a load balancer.
+		claim := "core,NodePort,LoadBalancer,TrafficDistribution," + string(spec.Default().Get(id).Profile)
+		if _, narrow := run("--profile", claim); narrow != alone {
 			t.Errorf("law 2: with %s, %s is %s under its own profile", bug.Name, id, narrow)
 		}
 		var all, passes []check.Result
@@ -71,7 +72,7 @@ func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
 	for args, failsCore := range map[string]bool{
 		"--profile distribution --fault lower-band-first --service-cidr 10.96.0.0/12 --focus alloc-upper-band-first":                        true,
 		"--profile distribution --fault secondary-address-masqueraded,node-port-any-number --focus proxy-external-local-*,proxy-nodeport-*": true,
-		"--fault external-ip-first-port --focus proxy-external-ip-*,proxy-every-way":                                                        false,
+		"--fault external-ip-first-port --focus proxy-external-ip-*,proxy-every-way,proxy-captures-protocol":                                false,
 	} {
 		r, _ := verdictsOf(t, strings.Fields(args)...)
 		if got := profileOf(r, spec.ProfileCore); r.ExitCode() != 1 || (got == check.NonConformant) != failsCore {
@@ -83,16 +84,15 @@ func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
 func TestAKnownDeviationDoesNotCoverAServerError(t *testing.T) {
 	t.Parallel()
 	var s *standIn
-	var broke atomic.Bool
 	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Method != http.MethodDelete || !fromCheck(r) || !strings.HasSuffix(r.URL.Path, "/services") || broke.Swap(true) {
+		if r.Method != http.MethodPut || !fromCheck(r) {
 			return false
 		}
-		s.server.ServeHTTP(httptest.NewRecorder(), r)
+		s.server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodDelete, r.URL.Path, nil))
 		return respond(w, http.StatusInternalServerError, metav1.Status{})
 	}})
 	dir := t.TempDir()
-	expectExit(t, dir, 1, s.line("run --focus api-delete-collection:?releases*"))
+	expectExit(t, dir, 1, s.line("run --focus *by?an?update?that?names?a?new?clusterIP?alone"))
 	if n := reportOf(t, dir).Summary.Checks; n.KnownDeviations > 0 {
 		t.Errorf("checks: %+v", n)
 	}

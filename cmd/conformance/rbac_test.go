@@ -95,6 +95,9 @@ func (c *asCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRe
 	if err != nil {
 		return nil, err
 	}
+	if c.Cluster.Describe().Disposable { // or checks that need the whole cluster would wait for it
+		defer own.Release()
+	}
 	plane, err := c.reference.DataPlane(ctx, request)
 	return &asClusterLease{plane, c.recorder, own.Access().Metadata}, err
 }

@@ -68,7 +68,7 @@ The self-test fails if:
 	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable (default all, or none with --fault)")
 	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
 	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try (default all, or none with --fault, --without or --quick)")
-	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets")
+	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets, and the generated pairs if those pass")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the flawless results that this binary wrote to the selftest.json of --report-dir, and repeat only the rest")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")

@@ -20,6 +20,8 @@ type Disturbable interface {
 
 // Use is what a check has seen of its lease.
 type Use struct {
+	// LeftOut says that the check ended without testing its requirement.
+	LeftOut bool `json:"leftOut,omitempty"`
 	// Namespaces must still exist.
 	Namespaces []string `json:"namespaces,omitempty"`
 	// Failed says that the check did not pass, and Outage that an outage of the API server could explain that.

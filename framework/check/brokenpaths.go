@@ -104,7 +104,7 @@ func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.known(c)
 	switch {
-	case known, c.Want.Silent, c.From.Balanced, n.isPod(c.To), slices.ContainsFunc(outcomes, answeredByPod):
+	case known, c.Want.Silent, c.From.Balanced, n.isPod(c.To), !p.laterPort && slices.ContainsFunc(outcomes, answeredByPod):
 		return false
 	case current == nil, n.ownNodes > 0, familyOf(c.To.Addr()) != n.PrimaryFamily(), p.protocol == corev1.ProtocolSCTP:
 		return false
@@ -184,7 +184,7 @@ func (n *Network) exposePlain(ctx context.Context, p path, pod candidate.Pod) (s
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	if svc.Spec.Selector = nil; p.laterPort {
-		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, BackendPort))
+		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // so that a mix-up goes unanswered
 	}
 	switch p.feature {
 	case spec.FeatureNodePort:

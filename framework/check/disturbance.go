@@ -55,7 +55,7 @@ func (cp *ControlPlane) noteDisturbance() {
 	if summary := cp.others.summary(); summary != "" {
 		Record("other writers", "%s", summary)
 	}
-	use := candidate.Use{Failed: ginkgo.CurrentSpecReport().Failed()}
+	use := candidate.Use{Failed: ginkgo.CurrentSpecReport().Failed(), LeftOut: r.unjudged}
 	use.Outage = cp.exposure.cutOff.Load() || use.Failed && (cp.traffic || r.unknown != "")
 	for _, name := range cp.spaces {
 		if _, own := cp.exposure.deleted.Load(name); !own {

@@ -47,6 +47,8 @@ func NeedClaimed(ids ...spec.ID) {
 	for _, id := range ids {
 		if feature := spec.Default().Get(id).Feature; !claimed(feature) {
 			ginkgo.Skip(notClaimed(feature))
+		} else if spec.IsOptional(feature) {
+			uses(feature)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 			evidence = cmp.Or(evidence, "someone else deleted namespace "+name)
 		}
 	}
-	if evidence == "" && use.Failed && cp.withoutDNS {
+	if evidence == "" && (use.Failed || use.LeftOut) && cp.withoutDNS {
 		if dns, _ := c.findDNS(ctx); dns != nil && dns.Namespace == metav1.NamespaceSystem {
 			evidence = "someone else recreated the DNS Service, which was set aside"
 		}

@@ -48,9 +48,12 @@ type Item struct {
 	ServiceCIDR string
 	// Time is what the item is expected to add to the time of its cluster.
 	Time time.Duration
-	// First says that it is about a requirement that defines a behavior, and needs no other API server.
+	// First says that it is about a requirement that defines a behavior, and needs no other API server than one for smallestWithBands.
 	First bool
 }
+
+// smallestWithBands is the Service CIDR that shows both bands soonest.
+const smallestWithBands = "10.96.0.0/27"
 
 // Key identifies the item on its cluster.
 func (i Item) Key() string { return check.DisplayName(i.Name, i.ServiceCIDR) }
@@ -60,7 +63,7 @@ func Items(s runner.Selection) (items []Item) {
 	own := strings.Join(s.ServiceCIDRs, "")
 	for d, cidr := range s.Each() {
 		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
-		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && d.SharingOn(cidr, own) != check.OtherServer}
+		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestWithBands)}
 		if !d.Slow || s.Slow {
 			item.Time = expected(d, cidr, own)
 		}

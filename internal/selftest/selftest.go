@@ -69,13 +69,14 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	s.Declarations = left.Declarations
 	var jobs []*weighed
 	for _, x := range left.Faults {
-		jobs = append(jobs, s.faultJob(card, x))
+		jobs = append(jobs, s.faultJob(card, x, x.Breaks))
 	}
 	for _, without := range left.Without {
 		jobs = append(jobs, s.ablationJobs(card, without)...)
 	}
 	slices.SortStableFunc(jobs, func(a, b *weighed) int { return int(1000 * (b.weight - a.weight)) })
 	s.judge(ctx, jobs)
+	s.judge(ctx, s.combinations)
 	s.tryDeclarations(ctx, card)
 	if ctx.Err() != nil {
 		card.interrupted(&o)
@@ -87,6 +88,9 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 
 // session is a self-test under way.
 type session struct {
+	// combinations are the second tries of a quick run. The generated pairs name the requirement that a failure breaks
+	// without declaring it, and only they catch a fault that takes two ingredients.
+	combinations []*weighed
 	Options
 	workers
 	checks []check.Declaration
@@ -172,8 +176,8 @@ func dealt(names []string, hands int) [][]string {
 	return out
 }
 
-// faultJob is the job that tries a fault.
-func (s *session) faultJob(card *Card, x *fault.Fault) *weighed {
+// faultJob is the job that tries a fault, in a quick run with only the checks of some requirements.
+func (s *session) faultJob(card *Card, x *fault.Fault, requirements []spec.ID) *weighed {
 	j := &weighed{job: job{Label: "fault " + x.Name, Faults: []string{x.Name}, Lacks: s.Lacks, Slow: x.Slow}}
 	if s.Selected && !s.reached.everywhere[x] {
 		j.Only = s.runsOf(func(d *check.Declaration) bool { return s.slowFor(x, d) })
@@ -185,7 +189,7 @@ func (s *session) faultJob(card *Card, x *fault.Fault) *weighed {
 	}
 	if s.Quick {
 		of := s.runsOf(func(d *check.Declaration) bool {
-			return slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(x.Breaks, id) })
+			return slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(requirements, id) })
 		})
 		if j.Only != nil {
 			of = slices.DeleteFunc(of, func(name string) bool { return !slices.Contains(j.Only, name) })
@@ -201,6 +205,10 @@ func (s *session) faultJob(card *Card, x *fault.Fault) *weighed {
 		}
 		if score.Problem == "" {
 			score.judge(f.reportOver(s.results))
+		}
+		if s.Quick && score.Problem != "" && f.problem == "" && !slices.Contains(requirements, spec.ProxyEveryWay) {
+			s.combinations = append(s.combinations, s.faultJob(card, x, append([]spec.ID{spec.ProxyEveryWay}, requirements...)))
+			return
 		}
 		card.Faults = append(card.Faults, score)
 		fmt.Fprintln(s.Out, score.line())

@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 			two := net.Backends(ctx, "two", net.Node(1))
 			shared := net.ExternalAddress()
 			net.Expose(ctx, exposed("one", onExternalIPs(shared)))
-			net.Expose(ctx, check.Service("two", onExternalIPs(shared), check.WithPorts(check.Port("", "TCP", 81, check.BackendPort))))
+			net.Expose(ctx, check.Service("two", onExternalIPs(shared), check.WithPorts(check.Port("idle", "TCP", 82, 82), check.Port("used", "TCP", 81, check.BackendPort))))
 			var cases []check.Case
 			for _, c := range append(outsiders(net), clients[2]) {
 				cases = append(cases,

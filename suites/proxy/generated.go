@@ -100,14 +100,16 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 
 	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", check.Timeout(generatedTimeout), func(ctx context.Context, net *check.Network) {
 		st := newStage(net)
-		scenarios := st.lifecycle().Surveyed(st.supportsAll, true)
+		scenarios := st.lifecycle().Surveyed(st.supportsAll, "")
 		st.runScenarios(ctx, scenarios, len(scenarios), 0, "")
 	})
 
-	check.It(spec.ProxyDNSHeadless, "generated: resolves the Services of public charts that have no cluster IP", check.Claiming(spec.FeatureHeadlessService), func(ctx context.Context, net *check.Network) {
-		st := newStage(net)
-		st.resolve(ctx, "", st.lifecycle().Surveyed(st.supportsAll, false)...)
-	})
+	for i, feature := range []string{spec.FeatureHeadlessService, spec.FeatureExternalName} {
+		check.It([]spec.ID{spec.ProxyDNSHeadless, spec.ProxyDNSExternalName}[i], "generated: resolves the Services of public charts that have no cluster IP", check.Claiming(feature), func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			st.resolve(ctx, "", st.lifecycle().Surveyed(st.supportsAll, feature)...)
+		})
+	}
 
 	check.It(spec.ProxyServiceRecreated, "generated: serves a Service each time that it is deleted and created again at once, until it stays deleted",
 		check.Also(spec.ProxyServiceRemoved), check.Timeout(generatedTimeout),

@@ -61,7 +61,7 @@ var addressWrongs = []addressWrong{
 		spec.AllocBandOffsetMinimum, spec.AllocBandOffsetFormula, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
 		offsetOf(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
 	ofAddresses(rulebook.Fault("band-offset-no-maximum", "The static band is one sixteenth of the Service CIDR, with no maximum.",
-		spec.AllocBandOffsetMaximum, spec.AllocExample16Offset, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocExample16StaticEnd,
+		spec.AllocBandOffsetMaximum, spec.AllocBandOffsetFormula, spec.AllocExample16Offset, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocExample16StaticEnd,
 		spec.AllocExample16Size), offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
 	ofAddresses(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
 		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,

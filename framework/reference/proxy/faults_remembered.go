@@ -201,7 +201,7 @@ var rememberedFaults = []wrong{
 		return c.dest.kind == NodePort && !slices.Contains(c.serviceSpec().IPFamilies, familyOf(c.To.Addr()))
 	})},
 	{rulebook.Fault("external-ip-first-port", "On an external IP, all ports of a Service route to the endpoints of the first port.",
-		spec.ProxyCapturesProtocol), func(b *book) {
+		spec.ProxyExternalIPReachable), func(b *book) {
 		claims.In(b).Wrap(func(right claiming) claiming {
 			return func(c *connection, t target) *destination {
 				d := right(c, t)

@@ -91,16 +91,22 @@ func representatives(all []surveyed) (chosen []surveyed) {
 	}
 }
 
-// Surveyed returns scenarios with every pair of the survey: of the Services that are proxied, or else of those that only DNS serves.
-func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, proxied bool) (scenarios []scenario.Scenario) {
+// Surveyed returns scenarios with every pair of the survey: of the headless or the ExternalName Services if unproxied names that
+// feature, and of all others if it is empty.
+func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied string) (scenarios []scenario.Scenario) {
 	for i, s := range representatives(slices.DeleteFunc(slices.Clone(survey()), func(s surveyed) bool {
-		external := s.Type == corev1.ServiceTypeExternalName
-		return proxied == (external || s.ClusterIP == corev1.ClusterIPNone) || external && !supported(needs(spec.ProxyDNSExternalName, spec.ProxyExternalNameNotProxied))
+		switch {
+		case s.Type == corev1.ServiceTypeExternalName:
+			return unproxied != spec.FeatureExternalName
+		case s.ClusterIP == corev1.ClusterIPNone:
+			return unproxied != spec.FeatureHeadlessService
+		}
+		return unproxied != ""
 	})) {
 		d := s.draft(supported)
 		state := d.state(d.IPFamilies())
 		var steps []Step
-		if state.Questions = dnsQuestions[:3]; proxied {
+		if state.Questions = dnsQuestions[:3]; unproxied == "" {
 			state.Questions, state.Probes = nil, l.paths(&state, 0, i)
 			for k := range state.Probes {
 				state.Probes[k].Brief = false

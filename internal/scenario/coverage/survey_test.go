@@ -77,7 +77,7 @@ func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, tot
 var unrestricted = Lifecycle{Cluster: &planned, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
 
 func TestEveryPairOfTheSurveyGetsTraffic(t *testing.T) {
-	scenarios := append(unrestricted.Surveyed(anything, true), unrestricted.Surveyed(anything, false)...)
+	scenarios := slices.Concat(unrestricted.Surveyed(anything, ""), unrestricted.Surveyed(anything, spec.FeatureHeadlessService), unrestricted.Surveyed(anything, spec.FeatureExternalName))
 	open, total := uncoveredPairs(scenarios)
 	if len(open) > 0 {
 		t.Errorf("no scenario has %v", slices.Collect(maps.Keys(open)))
