@@ -64,7 +64,7 @@ linters:
         check:
           list-mode: lax
           files: ["**/framework/check/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/consulted, github.com/service-conformance/conformance/internal/hazard, github.com/service-conformance/conformance/internal/transcript, github.com/service-conformance/conformance/internal/kubeconfig, github.com/service-conformance/conformance/internal/memory, github.com/service-conformance/conformance/internal/leaktest]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/consulted, github.com/service-conformance/conformance/internal/verdict, github.com/service-conformance/conformance/internal/hazard, github.com/service-conformance/conformance/internal/transcript, github.com/service-conformance/conformance/internal/kubeconfig, github.com/service-conformance/conformance/internal/memory, github.com/service-conformance/conformance/internal/leaktest]
           deny: *everything
         suites:
           list-mode: lax
@@ -184,7 +184,7 @@ linters:
             - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: only cmd knows the tiers}
         pipeline:
           list-mode: lax
-          files: ["**/internal/pipeline/**", "**/internal/options/**", "**/internal/hazard/**", "**/framework/gotest/**", "!$test"]
+          files: ["**/internal/pipeline/**", "**/internal/durations/**", "**/internal/options/**", "**/internal/hazard/**", "**/framework/gotest/**", "!$test"]
           allow:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
@@ -192,7 +192,8 @@ linters:
             - github.com/service-conformance/conformance/framework/runner
             - github.com/service-conformance/conformance/framework/report
             - github.com/service-conformance/conformance/internal/pipeline
-            - github.com/service-conformance/conformance/internal/retest
+            - github.com/service-conformance/conformance/internal/durations
+            - github.com/service-conformance/conformance/internal/plaintext
             - github.com/service-conformance/conformance/internal/yamlfile
           deny: *everything
         clusterrun:

@@ -105,7 +105,6 @@ func (m *madeByCommands) leavesNothing(clusters int) {
 }
 
 func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
-	t.Parallel()
 	m := newMadeByCommands(t)
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--focus", "api-loadbalancer-*", "--service-cidr", "10.96.0.0/24", "--service-cidr", "10.97.0.0/20,fd00::/112")
 	if code != report.ExitConformant || stderr != "" {

@@ -115,8 +115,8 @@ func TestAnAddOnManagerMayRecreateTheDNSService(t *testing.T) {
 func TestDoctorFindsClosedHostPorts(t *testing.T) {
 	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", closed: func(port uint16) bool { return port/10000 == 2 }})
-	for flag, blocked := range map[string]bool{"": true, " --host-ports 9000-9999": false} {
-		if said, _, _ := conformance(t, t.TempDir(), s.arguments("doctor --agent-image agent"+flag)...); strings.Contains(said, "--host-ports moves them") != blocked {
+	for flag, blocked := range map[string]bool{"": true, "--host-ports 9000-9999": false} {
+		if said, _, _ := conformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(said, "--host-ports moves them") != blocked {
 			t.Errorf("with %q:\n%s", flag, said)
 		}
 	}

@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"net/http"
+	gopath "path"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,8 +11,6 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-
-	gopath "path"
 )
 
 // exposure records what of a check's own requests a disturbance is measured against.

@@ -296,7 +296,7 @@ func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 func (s *serviceState) allocations() []string {
 	var has corev1.ServiceSpec
 	_ = json.Unmarshal(s.Spec, &has) // the check looks at its form
-	all := append(has.ClusterIPs, fmt.Sprint(has.HealthCheckNodePort))
+	all := append(slices.Clip(has.ClusterIPs), fmt.Sprint(has.HealthCheckNodePort))
 	for _, p := range has.Ports {
 		all = append(all, fmt.Sprint(p.NodePort))
 	}

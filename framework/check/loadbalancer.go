@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -88,5 +89,5 @@ func (n *Network) ExcludeNode(ctx context.Context, node string, excluded bool) e
 	if excluded {
 		run = cmp.Or(setup.RunID, "run")
 	}
-	return candidate.ExcludeNode(ctx, n.Client(), node, run)
+	return candidate.Patch(ctx, n.Client().CoreV1().Nodes(), node, types.MergePatchType, candidate.NodeExclusion(run))
 }

@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		lag  time.Duration
 		want judged
 	}{
-		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, judged{verdict: Unknown, reason: "too slow"}},
+		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, judged{verdict: Unknown, reason: "nodes own took"}},
 		"fails if that proxy serves other Services at once":            {0, judged{verdict: NonConformant, message: []string{"own"}}},
 		"fails if that proxy serves nothing":                           {time.Hour, judged{verdict: NonConformant, message: []string{"own"}}},
 	} {

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -67,7 +68,7 @@ func (l leftovers) includeNodes(ctx context.Context) error {
 	}
 	for i := range list.Items {
 		if node := &list.Items[i]; l.selects(node) {
-			err = errors.Join(err, candidate.ExcludeNode(ctx, l.client, node.Name, ""))
+			err = errors.Join(err, candidate.Patch(ctx, l.client.CoreV1().Nodes(), node.Name, types.MergePatchType, candidate.NodeExclusion("")))
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -230,7 +231,7 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 func TestCleanupIncludesOnlyTheNodesThatACheckExcluded(t *testing.T) {
 	c := disposable(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "ours"}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "theirs", Labels: map[string]string{corev1.LabelNodeExcludeBalancers: ""}}})
-	if err := candidate.ExcludeNode(t.Context(), c.client, "ours", "abc"); err != nil {
+	if err := candidate.Patch(t.Context(), c.client.CoreV1().Nodes(), "ours", types.MergePatchType, candidate.NodeExclusion("abc")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Cleanup(t.Context(), c.client, 0); err != nil {

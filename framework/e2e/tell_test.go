@@ -42,7 +42,7 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 		"a MUST is not met":   {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, failed: true, want: "expected 1, observed 2"},
 		"a SHOULD is not met": {id: should, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, want: "not met (SHOULD)"},
 		"known deviation":     {id: must, result: check.Result{Verdict: check.NonConformant, Failure: unmet}, run: report.Run{Expectations: deviation}, want: "known deviation: the check: it never did"},
-		"it has gone":         {id: must, result: check.Result{Verdict: check.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "update the list of known deviations: it never did"},
+		"it has gone":         {id: must, result: check.Result{Verdict: check.Conformant}, run: report.Run{Expectations: deviation}, failed: true, want: "update the list: it never did"},
 		"not judged":          {id: must, result: check.Result{Verdict: check.NotJudged, Reason: "it takes long", JudgedBy: "--slow"}, skipped: true, want: "not judged: it takes long (needs --slow)"},
 		"not applicable":      {id: must, result: check.Result{Verdict: check.NotApplicable, Reason: "not claimed"}, skipped: true, want: "not applicable: not claimed"},
 		"unknown":             {id: must, result: check.Result{Verdict: check.Unknown, Reason: "connection refused"}, failed: true, want: "inconclusive because of a problem in the test environment: connection refused"},

@@ -34,16 +34,16 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	faces := facesOf(t, r.recomputed(false))
 	const want = `PASSED: no MUST requirement failed, but some checks were not run
   passed        2 requirements
-  excused       2 known Kubernetes bugs, 1 deviation that Kubernetes intends
+  deviations    2 known Kubernetes bugs, 1 deviation that Kubernetes intends
                 only in ipvs mode, and so not in a certificate: proxy-affinity-timeout
   not tested    1 requirement (needs --slow): alloc-band-offset-formula
   left out      external clients, in 2 checks (needs --outside)
                 hosts, in 1 check (they are forbidden)
   out of scope  1 needing control of components
   behaviors     not tested: band offsets
-                passed in part: upper band first, conflicts (1 excused)
+                passed in part: upper band first, conflicts (1 known deviation)
                 not applicable: field rules, traffic policies
-                excused: affinity timeouts
+                known deviation: affinity timeouts
 verdict: conformant in part, 5 of 7 requirements tested   0.0 s, seed 0
 `
 	if faces["text"] != want {

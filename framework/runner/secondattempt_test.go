@@ -36,10 +36,7 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 			f.pass(ends(name, first[name], passing))
 		}
 		again := f.next()
-		want := transient
-		if transient > mostSecondAttempts {
-			want = mostSecondAttempts
-		}
+		want := min(transient, mostSecondAttempts)
 		if len(again) != want {
 			t.Fatalf("%d of %d transient results get a second attempt, want %d", len(again), transient, want)
 		}

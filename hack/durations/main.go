@@ -1,4 +1,4 @@
-// Command durations records how long each check took in a report of the default kind matrix, for package schedule.
+// Command durations records how long each check took in a report of the default kind matrix.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/internal/schedule"
+	"github.com/service-conformance/conformance/internal/durations"
 )
 
 func main() {
@@ -20,7 +20,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	all := schedule.Durations{}
+	all := durations.Records{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if all[c.Check] == nil {
@@ -30,7 +30,7 @@ func main() {
 	}
 	text, err := json.Marshal(all)
 	if err == nil { // one line for each check
-		err = os.WriteFile("internal/schedule/durations.json", append(bytes.ReplaceAll(text, []byte(`},"`), []byte("},\n\"")), '\n'), 0o644)
+		err = os.WriteFile("internal/durations/durations.json", append(bytes.ReplaceAll(text, []byte(`},"`), []byte("},\n\"")), '\n'), 0o644)
 	}
 	if err != nil {
 		log.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/durations"
 	"github.com/service-conformance/conformance/internal/schedule"
 )
 
@@ -129,10 +130,10 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 // The planner's model of a machine must be what inTurn does.
 func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 	var units []schedule.Unit
-	for i, seconds := range []time.Duration{1000, 500, 50, 50, 50} {
-		units = append(units, schedule.Unit{CarriesTraffic: true, Items: []schedule.Item{{Declaration: &check.Declaration{Traffic: i == 0}, Time: seconds * time.Second}}})
+	for i, seconds := range []int{1000, 500, 50, 50, 50} {
+		units = append(units, schedule.Unit{CarriesTraffic: true, Items: []durations.Item{{Declaration: &check.Declaration{Traffic: i == 0}, Time: time.Duration(seconds) * time.Second}}})
 	}
-	creation := schedule.Creation(1)
+	creation := durations.Creation(1)
 	for m, want := range map[schedule.Machine]time.Duration{
 		{Clusters: 1, Cores: 16}: 1650*time.Second + 5*creation, // one after the other
 		{Clusters: 2, Cores: 2}:  1500*time.Second + 2*creation, // traffic alone, then the short ones beside the long one

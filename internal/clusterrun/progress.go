@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/internal/schedule"
+	"github.com/service-conformance/conformance/internal/durations"
 )
 
 // work is what remains to be done on a cluster.
@@ -139,7 +139,7 @@ func (p *progress) timeLeft() time.Duration {
 		spent += p.now().Sub(p.since).Seconds()
 	}
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-	return schedule.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent)) + seconds(float64(clusters*clusterSeconds))
+	return durations.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent)) + seconds(float64(clusters*clusterSeconds))
 }
 
 func (p *progress) line() string {

@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/durations"
 	"github.com/service-conformance/conformance/internal/schedule"
 	"github.com/service-conformance/conformance/internal/scratch"
 )
@@ -119,7 +120,7 @@ func open(o Options, serviceCIDRs ...string) (*Run, error) {
 		if cidr != "" {
 			o.Selection.ServiceCIDRs = []string{cidr}
 		}
-		r.units = append(r.units, schedule.Unit{CarriesTraffic: true, Items: schedule.Items(o.Selection)})
+		r.units = append(r.units, schedule.Unit{CarriesTraffic: true, Items: durations.Items(o.Selection)})
 	}
 	return r, nil
 }

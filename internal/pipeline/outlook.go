@@ -11,23 +11,23 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/schedule"
+	"github.com/service-conformance/conformance/internal/durations"
 )
 
 // outlook follows a run on a cluster against its schedule: what is known of each behavior, and how much time is left.
 type outlook struct {
 	run             *report.Run
-	pending         map[string]schedule.Item
+	pending         map[string]durations.Item
 	remaining, done time.Duration
 }
 
 func newOutlook(s runner.Selection, run *report.Run) *outlook {
-	o := &outlook{run: run, pending: map[string]schedule.Item{}}
+	o := &outlook{run: run, pending: map[string]durations.Item{}}
 	runnable := map[string]bool{}
 	for _, d := range s.Runnable(&run.Candidate) {
 		runnable[d.Name] = true
 	}
-	for _, item := range schedule.Items(s) {
+	for _, item := range durations.Items(s) {
 		if runnable[item.Name] {
 			o.pending[item.Key()], o.remaining = item, o.remaining+item.Time
 		}
@@ -59,7 +59,7 @@ func (o *outlook) add(w io.Writer, results []check.Result) {
 		o.done += item.Time
 	}
 	for _, b := range spec.Behaviors() {
-		defines := func(i schedule.Item) bool {
+		defines := func(i durations.Item) bool {
 			return i.First && slices.ContainsFunc(i.Requirements, func(id spec.ID) bool { return slices.Contains(b.DefinedBy, id) })
 		}
 		if !defines(item) || slices.ContainsFunc(slices.Collect(maps.Values(o.pending)), defines) {
@@ -72,5 +72,5 @@ func (o *outlook) add(w io.Writer, results []check.Result) {
 }
 
 func (o *outlook) timeLeft() time.Duration {
-	return schedule.TimeLeft(o.remaining, o.done, time.Since(o.run.Started))
+	return durations.TimeLeft(o.remaining, o.done, time.Since(o.run.Started))
 }

@@ -230,7 +230,7 @@ func put[T metav1.Object](written map[int]T, id int, object T, status bool, do f
 }
 
 func (p *Placement) send(ctx context.Context, r request) error {
-	if endpoints, ok := r.object.(*corev1.Endpoints); ok { //nolint:staticcheck // see endpointsObject
+	if endpoints, ok := r.object.(*corev1.Endpoints); ok {
 		var err error
 		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.patch != nil {
 			_, err = candidate.Update(ctx, c, endpoints.DeepCopy())

@@ -233,8 +233,6 @@ func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
 }
 
 // endpointsObject has a subset for each Slice of a Mirrored Service.
-//
-//nolint:staticcheck // The API is deprecated, and charts still use it.
 func (p *Placement) endpointsObject(id int) *corev1.Endpoints {
 	object := &corev1.Endpoints{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Endpoints"}, ObjectMeta: metav1.ObjectMeta{Name: p.name(id), Namespace: p.env.Namespace}}
 	for _, l := range p.state.Slices {

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/durations"
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
@@ -60,7 +61,7 @@ func TestTheFirstClusterAnswersForEveryBehaviorFirst(t *testing.T) {
 	first := Ordered(defaultUnits(t))[0]
 	for _, b := range spec.Behaviors() {
 		for _, id := range b.DefinedBy {
-			if !slices.ContainsFunc(first.Items, func(i Item) bool { return i.First && slices.Contains(i.Requirements, id) }) {
+			if !slices.ContainsFunc(first.Items, func(i durations.Item) bool { return i.First && slices.Contains(i.Requirements, id) }) {
 				t.Errorf("no first check tests %s of %s", id, b.Name)
 			}
 		}

@@ -1,3 +1,5 @@
+// Package schedule plans a run on kind from recorded durations: which cluster runs each check, and how the clusters are
+// divided among shards and cores. It uses integers only, so that every machine computes the same plan.
 package schedule
 
 import (
@@ -11,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/durations"
 )
 
 // Unit is a cluster and the checks that run on it.
@@ -19,7 +22,7 @@ type Unit struct {
 	Cluster kindcluster.Options
 	// CarriesTraffic says that checks may send traffic on it.
 	CarriesTraffic bool
-	Items          []Item
+	Items          []durations.Item
 }
 
 // ServiceCIDR is that of the cluster, or two joined by a comma.
@@ -27,7 +30,7 @@ func (u *Unit) ServiceCIDR() string { return spec.ServiceCIDRs(u.Cluster.Service
 
 // SendsTraffic reports whether any of its checks does.
 func (u *Unit) SendsTraffic() bool {
-	return u.CarriesTraffic && slices.ContainsFunc(u.Items, func(i Item) bool { return i.Traffic })
+	return u.CarriesTraffic && slices.ContainsFunc(u.Items, func(i durations.Item) bool { return i.Traffic })
 }
 
 // Options describes the cluster with the spare nodes that its checks can use to reconfigure kube-proxy. A single-node
@@ -49,14 +52,14 @@ func (u *Unit) Nodes() int { return 1 + u.Cluster.Workers + u.Options().Spares }
 
 // Time is the expected time to create and test the cluster.
 func (u *Unit) Time() time.Duration {
-	total := Creation(u.Nodes())
+	total := durations.Creation(u.Nodes())
 	for _, i := range u.Items {
 		total += i.Time
 	}
 	return total
 }
 
-func (u *Unit) with(items []Item) Unit { return Unit{u.Cluster, u.CarriesTraffic, items} }
+func (u *Unit) with(items []durations.Item) Unit { return Unit{u.Cluster, u.CarriesTraffic, items} }
 
 // Units assigns the selected checks of a whole run to clusters, and omits the clusters that get none.
 func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
@@ -70,8 +73,8 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 	for i := range slices.Backward(units) {
 		u, meant := &units[i], shares(clusters, i)
 		s.ServiceCIDRs, s.Elsewhere = cidrs[i:i+1], slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return c == cidrs[i] })
-		var first []Item
-		for _, item := range Items(s) {
+		var first []durations.Item
+		for _, item := range durations.Items(s) {
 			switch {
 			case (i == 0 || slices.Contains(meant, item.SharingOn(item.ServiceCIDR, cidrs[i]))) && !taken[item.Key()]:
 				u.Items, taken[item.Key()] = append(u.Items, item), item.ServiceCIDR == ""
@@ -83,7 +86,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 			u.Items = append(u.Items, first...)
 		}
 		// Any slice of the items then needs few API servers, and has its share of the long checks.
-		slices.SortStableFunc(u.Items, func(a, b Item) int {
+		slices.SortStableFunc(u.Items, func(a, b durations.Item) int {
 			return cmp.Or(trueFirst(a.First, b.First), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR), cmp.Compare(scatter(a.Name), scatter(b.Name)))
 		})
 	}

@@ -13,11 +13,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// withoutNodePorts sets allocateLoadBalancerNodePorts to false.
-func withoutNodePorts() check.ServiceOption {
-	return check.With(func(s *corev1.Service) { s.Spec.AllocateLoadBalancerNodePorts = new(false) })
-}
-
 // throughEach are calls to the addresses by clients outside of the cluster through each of the first three nodes: TCP and UDP in turn.
 func throughEach(net *check.Network, addresses []netip.Addr, want check.Want) []check.Case {
 	var cases []check.Case

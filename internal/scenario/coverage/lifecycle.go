@@ -335,7 +335,7 @@ func (l *Lifecycle) Expiring(supported func(needs []spec.ID) bool) (scenarios []
 
 func (l *Lifecycle) expire(state *scenario.State) bool {
 	state.Service(0).AffinityTimeout = scenario.ShortTimeout
-	planned, candidates, seen := len(state.Probes), append(state.Probes, probesOf(state, false)...), map[scenario.Probe]bool{}
+	planned, candidates, seen := len(state.Probes), slices.Concat(state.Probes, probesOf(state, false)), map[scenario.Probe]bool{}
 	state.Probes = nil
 	for i, p := range candidates {
 		kind := scenario.Probe{To: p.To, Port: p.Port}

@@ -1,6 +1,5 @@
-// Package schedule plans a run from recorded durations: which checks come first, which cluster runs each, and how the
-// clusters are divided among shards and cores. It uses integers only, so that every machine computes the same plan.
-package schedule
+// Package durations knows how long checks take on a cluster, and which of them come first.
+package durations
 
 import (
 	"cmp"
@@ -18,13 +17,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Durations are milliseconds on kind, by check name and Service CIDR. `make durations` records them.
-type Durations map[string]map[string]int64
+// Records are milliseconds on kind, by check name and Service CIDR. `make durations` records them.
+type Records map[string]map[string]int64
 
 //go:embed durations.json
 var embedded []byte
 
-var recorded = sync.OnceValue(func() (all Durations) {
+var recorded = sync.OnceValue(func() (all Records) {
 	if err := json.Unmarshal(embedded, &all); err != nil {
 		panic(fmt.Sprintf("embedded durations.json: %v", err))
 	}
