@@ -342,7 +342,7 @@ func TestCredentialsThatExpireDuringARun(t *testing.T) {
 			dir := t.TempDir()
 			var mu sync.Mutex
 			creates := 0
-			token := func() string { return fmt.Sprint("token-", creates/5) }
+			token := func() string { return fmt.Sprint("token-", (creates+40)/45) } // at 5 and 50, so that a new one outlasts the repeated request
 			issue := func() {
 				text := fmt.Sprintf(`{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":%q}}`, token())
 				os.WriteFile(filepath.Join(dir, "next"), []byte(text), 0o600)

@@ -78,6 +78,7 @@ func (q quota) expect(ctx context.Context, what string, admitted bool, request f
 			return ""
 		}
 	}).WithTimeout(bound).WithPolling(100*time.Millisecond).Should(Equal(want), what)
+	check.Asserted()
 }
 
 func (q quota) create(ctx context.Context, svc *corev1.Service, dryRun ...string) func() error {
