@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/internal/quick"
 )
@@ -19,6 +20,9 @@ func (f *runFlags) readEarlier() (err error) {
 	}
 	if f.Earlier, err = report.Open(f.ReportDir); err != nil {
 		return usage("--resume: %w; omit it to start over", err)
+	}
+	if dir := f.ReportDir; bundle.Is(dir) {
+		f.Reopen = func() error { return bundle.Unseal(dir) }
 	}
 	f.Seed = cmp.Or(f.Seed, f.Earlier.Seed)
 	return nil

@@ -65,12 +65,20 @@ func (r *Report) summary() []summaryRow {
 
 // inPartItems groups the MUSTs that passed on incomplete evidence by what they lack, bounds first. It leaves out checks that were not selected.
 func (r *Report) inPartItems() (items []summaryItem) {
-	left, index := r.ByID(), map[string]int{}
+	left, index, exact := r.ByID(), map[string]int{}, map[spec.ID]bool{}
+	for i := range r.Checks {
+		for _, o := range r.Checks[i].Recorded() {
+			exact[o.Requirement] = exact[o.Requirement] || o.State == verdict.Held
+		}
+	}
 	for _, state := range []verdict.State{verdict.Bounded, verdict.LeftOut} {
 		for i := range r.Checks {
 			for _, o := range r.Checks[i].Recorded() {
 				if v := left[o.Requirement]; o.State != state || !v.InPart || v.Level != spec.Must || r.Checks[i].OutOfScope != "" {
 					continue
+				}
+				if state == verdict.Bounded && exact[o.Requirement] {
+					continue // another check has shown more than the sample
 				}
 				delete(left, o.Requirement)
 				key := cmp.Or(o.TestedBy, o.Evidence)

@@ -39,6 +39,8 @@ type Config struct {
 	Declare   func(candidate.Candidate) candidate.Candidate
 	// Earlier is the report of a run that this one continues, or nil.
 	Earlier *report.Report
+	// Reopen, if set, makes ReportDir writable again once Earlier has been accepted.
+	Reopen func() error
 	// Arguments is the command line, for the report.
 	Arguments []string
 

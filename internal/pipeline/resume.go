@@ -7,7 +7,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/report/bundle"
 )
 
 // ErrAnotherRun says that Config.Earlier cannot be continued.
@@ -33,8 +32,8 @@ func (p *Plan) resume(t *Target, run *report.Run) (err error) {
 	}
 	p.Count()
 	fmt.Fprintf(p.Out, "resuming: %d results stand\n", len(p.kept))
-	if bundle.Is(p.ReportDir) {
-		return bundle.Unseal(p.ReportDir)
+	if p.Reopen != nil {
+		return p.Reopen()
 	}
 	return nil
 }
