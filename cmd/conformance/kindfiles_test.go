@@ -100,3 +100,30 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 		t.Errorf("%d checks, %d on a single-stack cluster, %d on two nodes, %d on one", all, singleStack, twoNodes, oneNode)
 	}
 }
+
+func TestKindConfigIsReadFromStandardInput(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "kind.yaml")
+	putFile(t, path, kindConfigOfTests)
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
+	os.Stdin = file
+	if _, clusters, err := plannedClusters(t, "--kind-config -"); err != nil || clusters[0].ServiceCIDRs[0].String() != "10.33.0.0/20" {
+		t.Errorf("got %v and error %v", clusters, err)
+	}
+}
+
+func TestMistakenFilesAreExplained(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	putFile(t, filepath.Join(dir, "kind.yaml"), kindConfigOfTests)
+	putFile(t, filepath.Join(dir, "empty.yaml"), "")
+	for flag, want := range map[string]string{"--config=kind.yaml": "pass it with --kind-config", "--implementation=empty.yaml": "claims every feature"} {
+		if _, said, _ := conformance(t, dir, "run", "--focus=api-type-values", flag); !strings.Contains(said, want) {
+			t.Errorf("%s: got %q, want %q", flag, said, want)
+		}
+	}
+}

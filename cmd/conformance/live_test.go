@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -73,18 +72,33 @@ func TestABaselineCoversItsBugAndNoOther(t *testing.T) {
 
 func TestASecondRunRefusesAtTheStart(t *testing.T) {
 	t.Parallel()
-	const run = "run --focus api-port-names-unique"
-	var s *standIn
-	var once sync.Once
-	said, code := "", 0
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
-		if fromCheck(r) {
-			once.Do(func() { _, said, code = conformance(t, t.TempDir(), s.arguments(run)...) })
+	const run = "run --focus api-port-name* "
+	for _, c := range []struct {
+		first, second string
+		refused       bool
+	}{
+		{"", "", true},
+		{"--shard 1/2", "--shard 2/2", false},
+		{"--shard 1/2 --disposable", "--shard 2/2", true},
+		{"--shard 1/2", "--shard 2/2 --disposable", true},
+	} {
+		var s *standIn
+		var started atomic.Bool
+		ended := make(chan struct{})
+		s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
+			if !fromCheck(r) || started.Swap(true) {
+				return
+			}
+			defer close(ended)
+			_, said, code := conformance(t, t.TempDir(), s.arguments(run+c.second)...)
+			if refused := code == report.ExitUnknown && strings.Contains(said, cluster.ErrAnotherRun.Error()); refused != c.refused || !refused && code != 0 {
+				t.Errorf("%+v: the second run exited %d: %s", c, code, said)
+			}
+		}})
+		if expectExit(t, t.TempDir(), 0, s.line(run+c.first)); !started.Load() {
+			t.Fatal("the first run sent no request")
 		}
-	}})
-	expectExit(t, t.TempDir(), 0, s.line(run))
-	if once.Do(func() {}); code != report.ExitUnknown || !strings.Contains(said, cluster.ErrAnotherRun.Error()) {
-		t.Errorf("the second run exited %d: %s", code, said)
+		<-ended
 	}
 }
 

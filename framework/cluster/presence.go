@@ -37,6 +37,8 @@ type beat struct {
 	Time     time.Time       `json:"time"`
 	Shard    candidate.Shard `json:"shard,omitzero"`
 	Starting bool            `json:"starting,omitempty"`
+	// Exclusive says that the run fills ranges, so that not even another shard can run beside it.
+	Exclusive bool `json:"exclusive,omitempty"`
 }
 
 type presence struct {
@@ -68,7 +70,7 @@ func (c *Cluster) claimCluster(ctx context.Context) error {
 		c.presence.running.Store(first == "")
 	}
 	if first != "" {
-		return fmt.Errorf("%w, from namespace %s; wait until it has ended, or divide the checks with --shard", ErrAnotherRun, first)
+		return fmt.Errorf("%w, from namespace %s; wait until it has ended, or divide the checks with --shard and omit --disposable", ErrAnotherRun, first)
 	}
 	return nil
 }
@@ -81,7 +83,7 @@ func (c *Cluster) announce(ctx context.Context) error {
 	if err := c.presence.namespace.ensure(ctx, c, c.plainNamespace(c.presenceNamespace())); err != nil {
 		return err
 	}
-	value, _ := json.Marshal(beat{time.Now(), c.options.Shard, !c.presence.running.Load()}) // it always encodes
+	value, _ := json.Marshal(beat{time.Now(), c.options.Shard, !c.presence.running.Load(), c.options.Disposable}) // it always encodes
 	meta := metav1.ObjectMeta{Name: "presence", Labels: c.objectLabels(), Annotations: map[string]string{presenceLabel: string(value)}}
 	meta.Labels[presenceLabel] = "true"
 	services := c.client.CoreV1().Services(c.presenceNamespace())
@@ -117,7 +119,7 @@ func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string
 		for _, svc := range list.Items {
 			var b beat
 			if json.Unmarshal([]byte(svc.Annotations[presenceLabel]), &b) != nil || svc.Namespace == c.presenceNamespace() || slices.Contains(ignored, svc.Namespace) ||
-				b.Shard.Of == mine.Of && b.Shard.Index != mine.Index {
+				b.Shard.Of == mine.Of && b.Shard.Index != mine.Index && !b.Exclusive && !c.options.Disposable {
 				continue
 			}
 			if before[svc.Namespace] = cmp.Or(before[svc.Namespace], b.Time); before[svc.Namespace].Equal(b.Time) {

@@ -98,8 +98,8 @@ func TestOnlyOurOwnClustersGetOtherKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for want, o := range map[string]Options{"ECDSA-P256": {ServiceCIDRs: ranges("10.96.0.0/24")}, "": users} {
-		c := parsed(t, o)
+	for o, want := range map[*Options]string{{ServiceCIDRs: ranges("10.96.0.0/24")}: "ECDSA-P256", {ServiceCIDRs: ranges("10.96.0.0/24"), SetUp: "true"}: "", &users: ""} {
+		c := parsed(t, *o)
 		if got := clusterPatches(&c).Text("ClusterConfiguration", "encryptionAlgorithm"); got != want {
 			t.Errorf("encryptionAlgorithm is %q, want %q", got, want)
 		}

@@ -42,6 +42,8 @@ func TestKindHostFindings(t *testing.T) {
 		"few watches":        {func(e *environment) { e.files[watches] = file("8192") }, Warning, "max_user_watches=524288"},
 		"little memory":      {func(e *environment) { e.host.available = 2 << 30 }, Warning, "2.0 GiB available"},
 		"cgroup v1":          {func(e *environment) { e.host.CgroupV1 = true }, Warning, "cgroup v2"},
+		"old node image":     {func(e *environment) { e.cluster.NodeImage = "node:v1.20.2" }, Warning, "1.20"},
+		"template":           {func(e *environment) { e.cluster.NodeImage = "node:{{ .Version }}" }, Warning, "render the template"},
 		"not a node image":   {func(e *environment) { e.answers["image"] = "amd64 []" }, Warning, "kindest/node"},
 		"other architecture": {func(e *environment) { e.host.Arch = "arm64" }, Warning, "is for amd64"},
 	} {
