@@ -45,7 +45,8 @@ const (
 
 func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	path := servicePath.FindStringSubmatch(request.URL.Path)
-	if path == nil {
+	// A cleanup that has waited in vain must see the finalizers to remove them.
+	if path == nil || w.stuck.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
 		return w.next.RoundTrip(request)
 	}
 	x := exchange{otherWriters: w, request: request.Clone(request.Context()), root: path[1], service: path[2]}

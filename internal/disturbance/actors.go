@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
@@ -37,11 +38,15 @@ type Controller struct {
 	Lag time.Duration
 }
 
-// Run works until the context ends.
+const workers = 16
+
+// Run works until the context ends. Like any controller with a work queue, it sends one request at a time for each Service.
 func (c *Controller) Run(ctx context.Context) {
 	all := c.Client.CoreV1().Services(metav1.NamespaceAll)
-	handle := func(object any) { time.AfterFunc(c.Lag, func() { c.handle(ctx, object.(*corev1.Service)) }) }
-	_, informer := cache.NewInformerWithOptions(cache.InformerOptions{
+	queue := workqueue.NewTypedDelayingQueue[string]()
+	defer queue.ShutDown()
+	handle := func(object any) { queue.AddAfter(cache.MetaObjectToName(object.(*corev1.Service)).String(), c.Lag) }
+	store, informer := cache.NewInformerWithOptions(cache.InformerOptions{
 		ObjectType: &corev1.Service{}, ResyncPeriod: 5 * time.Second, // which repeats what has failed
 		Handler: cache.ResourceEventHandlerFuncs{AddFunc: handle, UpdateFunc: func(_, object any) { handle(object) }},
 		ListerWatcher: &cache.ListWatch{
@@ -49,6 +54,16 @@ func (c *Controller) Run(ctx context.Context) {
 			WatchFuncWithContext: all.Watch,
 		},
 	})
+	for range workers {
+		go func() {
+			for key, ended := queue.Get(); !ended; key, ended = queue.Get() {
+				if object, exists, _ := store.GetByKey(key); exists {
+					c.handle(ctx, object.(*corev1.Service))
+				}
+				queue.Done(key)
+			}
+		}()
+	}
 	informer.RunWithContext(ctx)
 }
 
