@@ -63,13 +63,19 @@ func (u updated) isOfOne(ctx context.Context, cp *check.ControlPlane) {
 		}
 		next := w.next(cp)
 		check.Converge(ctx, fmt.Sprintf("%s is either assigned to that Service or free", u.what), named, func(g Gomega) {
-			now := cp.Get(ctx, before.Name)
-			g.Expect(now).To(check.BeAccepted())
-			if w.isHeldBy(now.Service) {
-				stored++
-				return
+			persisted := func() bool {
+				now := cp.Get(ctx, before.Name)
+				g.Expect(now).To(check.BeAccepted())
+				return w.isHeldBy(now.Service)
 			}
-			g.Expect(cp.Create(ctx, next)).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.what, before.Name, patience)
+			if !persisted() {
+				// The server may persist the update between the read and the create, which can take all the time allowed.
+				if created := cp.Create(ctx, next); created.Accepted() || !persisted() {
+					g.Expect(created).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.what, before.Name, patience)
+					return
+				}
+			}
+			stored++
 		})
 		cp.Do(ctx, http.MethodDelete, cp.Path(next.Name), "", nil)
 		Expect(cp.Delete(ctx, before.Name)).To(check.BeAccepted())

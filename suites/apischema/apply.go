@@ -185,10 +185,10 @@ var duplicateEntry = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 	check.It(spec.APIApplyClientError, "returns a client error for a server-side apply that does not match the schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for what, fields := range map[string]string{
+			for what, fields := range inOrder(map[string]string{
 				"a duplicate port":           `"ports":[{"name":"a","port":80},{"name":"b","port":80}]`,
 				"a string instead of a list": `"ports":"80"`,
-			} {
+			}) {
 				Expect(cp.Apply(ctx, "first", applyName, applySpec(fields))).To(check.BeRefused(), "%s", what)
 			}
 		})

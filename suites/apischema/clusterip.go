@@ -145,7 +145,7 @@ func clusterIPPatch(ip string) string {
 
 var _ = ginkgo.Describe("clusterIP", func() {
 	check.It(spec.APIClusterIPAssigned, "allocates a cluster IP when clusterIP is unset or empty", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, value := range map[string]string{"absent": `"clusterIP":null`, "empty": `"clusterIP":""`} {
+		for name, value := range inOrder(map[string]string{"absent": `"clusterIP":null`, "empty": `"clusterIP":""`}) {
 			a := typeCreate(ctx, cp, name, value)
 			Expect(a).To(check.BeAccepted(), "clusterIP %s", name)
 			clusterIPDemandAddress(typeStored(ctx, cp, name).Spec.ClusterIP)
@@ -203,10 +203,10 @@ var _ = ginkgo.Describe("clusterIP", func() {
 			ip = netip.MustParseAddr(clusterIPUnused(ctx, cp, corev1.IPv4Protocol))
 		}
 		b := ip.As4()
-		for what, ip := range map[string]string{
+		for what, ip := range inOrder(map[string]string{
 			"leading zeros":       fmt.Sprintf("%03d.%03d.%03d.%03d", b[0], b[1], b[2], b[3]),
 			"IPv4-mapped address": "::ffff:" + ip.String(),
-		} {
+		}) {
 			Expect(cp.Create(ctx, check.Service(cp.Name("a"), check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "%s: %s", what, ip)
 		}
 	})
@@ -249,12 +249,12 @@ var _ = ginkgo.Describe("clusterIP", func() {
 	} {
 		check.It(spec.APIClusterIPKept, "keeps a clusterIP that is "+c.what+" when an update omits it", func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a", c.option))
-			for what, update := range map[string]func() check.Response{
+			for what, update := range inOrder(map[string]func() check.Response{
 				"a PUT without cluster IPs":                     func() check.Response { return cp.Update(ctx, check.Service("a")) },
 				"a patch that removes clusterIP and clusterIPs": func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null,"clusterIPs":null}}`) },
 				"a patch that removes clusterIP":                func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null}}`) },
 				"a patch that sets clusterIP to ''":             func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":""}}`) },
-			} {
+			}) {
 				a := update()
 				Expect(a).To(check.BeAccepted(), what)
 				Expect(a.Service.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), what)
@@ -266,10 +266,10 @@ var _ = ginkgo.Describe("clusterIP", func() {
 
 var _ = ginkgo.Describe("a headless Service", func() {
 	check.It(spec.APIClusterIPNone, "stores clusterIP None for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, option := range map[string]check.ServiceOption{
+		for name, option := range inOrder(map[string]check.ServiceOption{
 			"singular": check.Headless(),
 			"plural":   check.WithClusterIPs(corev1.ClusterIPNone),
-		} {
+		}) {
 			a := cp.Create(ctx, check.Service(name, option))
 			Expect(a).To(check.BeAccepted(), name)
 			svc := typeStored(ctx, cp, name)
@@ -278,10 +278,10 @@ var _ = ginkgo.Describe("a headless Service", func() {
 	})
 
 	check.It(spec.APIHeadlessType, "rejects a new headless Service of type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, option := range map[string]check.ServiceOption{
+		for name, option := range inOrder(map[string]check.ServiceOption{
 			"nodeport":     check.OfType(corev1.ServiceTypeNodePort),
 			"loadbalancer": typeLoadBalancer(),
-		} {
+		}) {
 			Expect(cp.Create(ctx, check.Service(name, check.Headless(), option))).To(check.BeInvalid(clusterIPFields...), name)
 			cp.NotStored(ctx, name)
 		}

@@ -86,13 +86,13 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsFirst, "rejects clusterIPs whose first entry does not match clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
 		other := check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()
-		for what, set := range map[string]func(*corev1.ServiceSpec){
+		for what, set := range inOrder(map[string]func(*corev1.ServiceSpec){
 			"different addresses in clusterIP and clusterIPs": func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
 			"clusterIP None with an IP in clusterIPs":         func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = corev1.ClusterIPNone, []string{ip} },
 			"an IP in clusterIP with None in clusterIPs":      func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = ip, []string{corev1.ClusterIPNone} },
 			"no clusterIP":                         func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{ip} },
 			"None in clusterIPs without clusterIP": func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{corev1.ClusterIPNone} },
-		} {
+		}) {
 			name, option := cp.Name("a"), func(s *corev1.Service) { set(&s.Spec) }
 			if !cp.MayUse(option) {
 				continue
@@ -146,10 +146,10 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	})
 
 	check.It(spec.APIClusterIPsOnePerFamily, "accepts an IPv4 and an IPv6 address in clusterIPs in either order", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		for name, families := range map[string][]corev1.IPFamily{
+		for name, families := range inOrder(map[string][]corev1.IPFamily{
 			"four-six": {corev1.IPv4Protocol, corev1.IPv6Protocol},
 			"six-four": {corev1.IPv6Protocol, corev1.IPv4Protocol},
-		} {
+		}) {
 			_, a := clusterIPsClaim(ctx, cp, name, families...)
 			Expect(a).To(check.BeAccepted(), name)
 			clusterIPsDemandFamilies(a.Service, families...)
@@ -167,7 +167,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsChosen, "rejects clusterIPs whose second address is in use or outside the Service CIDR", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
-		for what, second := range map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())} {
+		for what, second := range inOrder(map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())}) {
 			ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), second}
 			svc := check.Service("a", check.WithClusterIPs(ips...), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...), what)
@@ -178,10 +178,10 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsMatchFamilies, "rejects clusterIPs that do not match ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		first, second := clusterIPUnused(ctx, cp, p), clusterIPUnused(ctx, cp, o)
-		for what, options := range map[string][]check.ServiceOption{
+		for what, options := range inOrder(map[string][]check.ServiceOption{
 			"one address":   {check.WithClusterIPs(first), check.WithFamilies(o)},
 			"two addresses": {check.WithClusterIPs(first, second), check.WithFamilies(o, p), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)},
-		} {
+		}) {
 			name := cp.Name("a")
 			Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid("spec.clusterIPs[0]", "spec.ipFamilies[0]"), what)
 			cp.NotStored(ctx, name)
@@ -200,10 +200,10 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsPolicy, "rejects two clusterIPs when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), clusterIPUnused(ctx, cp, cp.OtherFamily())}
-		for what, option := range map[string]check.ServiceOption{
+		for what, option := range inOrder(map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
-		} {
+		}) {
 			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIPs(ips...), option))).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 			cp.NotStored(ctx, "a")
 		}

@@ -61,12 +61,12 @@ var _ = ginkgo.Describe("a dry run", func() {
 	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run patch of any type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service(applyName))
-			for patch, body := range map[types.PatchType]string{
+			for patch, body := range inOrder(map[types.PatchType]string{
 				types.JSONPatchType:           `[{"op":"add","path":"/spec/publishNotReadyAddresses","value":true}]`,
 				types.MergePatchType:          `{"spec":{"publishNotReadyAddresses":true}}`,
 				types.StrategicMergePatchType: `{"spec":{"publishNotReadyAddresses":true}}`,
 				types.ApplyPatchType:          applySpec(`"publishNotReadyAddresses":true`),
-			} {
+			}) {
 				a := cp.Patch(ctx, applyName, patch, body, check.DryRun(), check.Query("fieldManager", "first"))
 				Expect(a).To(check.BeAccepted(), "%s", patch)
 				Expect(a.Service).To(HaveField("Spec.PublishNotReadyAddresses", true), "the response to %s must reflect the change", patch)

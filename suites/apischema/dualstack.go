@@ -22,7 +22,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 			check.It(spec.APIDualStackUpgrade, "adds a second cluster IP on a change to "+string(policy)+" "+c.where, c.on,
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
-					for first, second := range map[corev1.IPFamily]corev1.IPFamily{p: o, o: p} {
+					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 						name := cp.Name("a")
 						before := cp.Arrange(ctx, check.Service(name, check.WithFamilies(first)))
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(policy))).To(check.BeAccepted())
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
 			before := cp.Arrange(ctx, check.Service("a"))
-			for what, second := range map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())} {
+			for what, second := range inOrder(map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())}) {
 				patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, second)
 				Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsFields...), what)
 			}
@@ -84,10 +84,10 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 
 	check.It(spec.APIIPFamiliesSecondaryNeedsPolicy, "rejects adding a second IP family or cluster IP without a dual-stack ipFamilyPolicy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
-		for what, patch := range map[string]string{
+		for what, patch := range inOrder(map[string]string{
 			"a second family":  ipFamiliesPatch(cp.PrimaryFamily(), cp.OtherFamily()),
 			"a second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, clusterIPUnused(ctx, cp, cp.OtherFamily())),
-		} {
+		}) {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 		}
 		typeUnchanged(ctx, cp, before)
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 			check.It(spec.APIDualStackDowngrade, "releases the second cluster IP on a downgrade from "+string(policy)+" "+c.where, c.on, check.Aside(spec.AllocFreedStaysFree),
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
-					for first, second := range map[corev1.IPFamily]corev1.IPFamily{p: o, o: p} {
+					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 						name := cp.Name("a")
 						before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(policy), check.WithFamilies(first, second)))
 						Expect(before.Spec.ClusterIPs).To(HaveLen(2))
@@ -134,10 +134,10 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 			func(ctx context.Context, cp *check.ControlPlane) {
 				before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(policy)))
 				Expect(before.Spec.ClusterIPs).To(HaveLen(2))
-				for what, patch := range map[string]string{
+				for what, patch := range inOrder(map[string]string{
 					"without the second family":  ipFamiliesPatch(cp.PrimaryFamily()),
 					"without the second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q]}}`, before.Spec.ClusterIP),
-				} {
+				}) {
 					Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 				}
 				typeUnchanged(ctx, cp, before)
@@ -148,10 +148,10 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 
 var _ = ginkgo.Describe("a change of the dual-stack policy", func() {
 	check.It(spec.APIDualStackPolicyChange, "keeps ipFamilies and clusterIPs on a change between PreferDualStack and RequireDualStack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		for from, to := range map[corev1.IPFamilyPolicy]corev1.IPFamilyPolicy{
+		for from, to := range inOrder(map[corev1.IPFamilyPolicy]corev1.IPFamilyPolicy{
 			corev1.IPFamilyPolicyPreferDualStack:  corev1.IPFamilyPolicyRequireDualStack,
 			corev1.IPFamilyPolicyRequireDualStack: corev1.IPFamilyPolicyPreferDualStack,
-		} {
+		}) {
 			name := cp.Name("a")
 			before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(from)))
 			Expect(before.Spec.ClusterIPs).To(HaveLen(2))

@@ -146,10 +146,10 @@ var _ = ginkgo.Describe("an alias", func() {
 	}
 
 	check.It(spec.APIIPFamiliesExternalName, "rejects a new ExternalName Service with ipFamilies or ipFamilyPolicy", func(ctx context.Context, cp *check.ControlPlane) {
-		for field, option := range map[string]check.ServiceOption{
+		for field, option := range inOrder(map[string]check.ServiceOption{
 			"spec.ipFamilies":     check.WithFamilies(cp.PrimaryFamily()),
 			"spec.ipFamilyPolicy": check.WithPolicy(corev1.IPFamilyPolicySingleStack),
-		} {
+		}) {
 			svc := check.Service("a", check.ExternalName(externalNameHost), option)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(field))
 			cp.NotStored(ctx, "a")

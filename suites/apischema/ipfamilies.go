@@ -89,12 +89,12 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			prefer := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
-			for what, options := range map[string][]check.ServiceOption{
+			for what, options := range inOrder(map[string][]check.ServiceOption{
 				"one family":                                 {check.WithFamilies(o)},
 				"headless, with a selector":                  {check.WithFamilies(o), check.Headless()},
 				"both families, PreferDualStack":             {check.WithFamilies(p, o), prefer},
 				"unconfigured family first, PreferDualStack": {check.WithFamilies(o, p), prefer},
-			} {
+			}) {
 				name := cp.Name("a")
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid(ipFamiliesFields...), what)
 				cp.NotStored(ctx, name)
@@ -102,10 +102,10 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		})
 
 	check.It(spec.APIIPFamiliesPolicy, "rejects two ipFamilies when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		for what, option := range map[string]check.ServiceOption{
+		for what, option := range inOrder(map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
-		} {
+		}) {
 			svc := check.Service("a", check.WithFamilies(cp.PrimaryFamily(), cp.OtherFamily()), option)
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 			cp.NotStored(ctx, "a")
@@ -145,11 +145,11 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
-		for what, patch := range map[string]string{
+		for what, patch := range inOrder(map[string]string{
 			"ipFamilies only": ipFamiliesPatch(o, p),
 			"ipFamilies and clusterIPs": fmt.Sprintf(`{"spec":{"ipFamilies":%s,"clusterIP":%q,"clusterIPs":[%q,%q]}}`, ipFamiliesJSON(o, p),
 				before.Spec.ClusterIPs[1], before.Spec.ClusterIPs[1], before.Spec.ClusterIPs[0]),
-		} {
+		}) {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(), what)
 		}
 		typeUnchanged(ctx, cp, before)

@@ -113,12 +113,12 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	check.It(spec.APIRequireDualStackOnSingleStack, "rejects a new RequireDualStack Service on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			require := check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
-			for name, options := range map[string][]check.ServiceOption{
+			for name, options := range inOrder(map[string][]check.ServiceOption{
 				"with-address": {require},
 				"with-family":  {require, check.WithFamilies(cp.PrimaryFamily())},
 				"headless":     {require, check.Headless()},
 				"nodeport":     {require, check.OfType(corev1.ServiceTypeNodePort)},
-			} {
+			}) {
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid("spec.ipFamilyPolicy"), name)
 				cp.NotStored(ctx, name)
 			}
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		check.It(spec.APIDualStackCompletesFamilies, "adds the missing family to ipFamilies of a dual-stack Service "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
-				for first, second := range map[corev1.IPFamily]corev1.IPFamily{p: o, o: p} {
+				for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 					svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy), check.WithFamilies(first)))
 					clusterIPsDemandFamilies(svc, first, second)
 				}

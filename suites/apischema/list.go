@@ -73,10 +73,10 @@ var _ = ginkgo.Describe("a list", func() {
 			cp.Arrange(ctx, check.Service("red", metadataLabelled("example.com/team", "red")))
 			cp.Arrange(ctx, check.Service("blue", metadataLabelled("example.com/team", "blue")))
 			cp.Arrange(ctx, check.Service("none"))
-			for selector, want := range map[string][]string{
+			for selector, want := range inOrder(map[string][]string{
 				"example.com/team=red": {"red"}, "example.com/team!=red": {"blue", "none"}, "example.com/team in (red,blue)": {"blue", "red"}, "example.com/team notin (red)": {"blue", "none"},
 				"example.com/team": {"blue", "red"}, "!example.com/team": {"none"}, "example.com/team=green": {},
-			} {
+			}) {
 				Expect(listNames(cp.List(ctx, labels(selector)))).To(Equal(want), "selector %q", selector)
 			}
 		})

@@ -139,7 +139,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 
 	check.It(spec.APILabelSyntax, "rejects labels with an invalid key or value",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for key, value := range map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)} {
+			for key, value := range inOrder(map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)}) {
 				Expect(cp.Create(ctx, check.Service("labels", metadataLabelled(key, value)))).To(check.BeInvalid("metadata.labels"), "label %q=%q", key, value)
 			}
 			cp.NotStored(ctx, "labels")
@@ -285,7 +285,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service whose resourceVersion is 0 or not a number",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for name, version := range map[string]string{"zero": "0", "text": "abc"} {
+			for name, version := range inOrder(map[string]string{"zero": "0", "text": "abc"}) {
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
 				Expect(a).To(check.BeRefusedOver(namesResourceVersion), "resourceVersion %q", version)
 				cp.NotStored(ctx, name)

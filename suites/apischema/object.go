@@ -46,10 +46,10 @@ func objectAbsentAfter(ctx context.Context, cp *check.ControlPlane, name, becaus
 var _ = ginkgo.Describe("the type of the object", func() {
 	check.It(spec.APIVersionReturned, "returns apiVersion v1 whether or not the request includes it",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for name, typeMeta := range map[string]string{
+			for name, typeMeta := range inOrder(map[string]string{
 				"sent":    `"apiVersion":"v1","kind":"Service",`,
 				"omitted": ``,
-			} {
+			}) {
 				a := objectPost(ctx, cp, objectBody(typeMeta, name))
 				Expect(a).To(check.BeAccepted(), "apiVersion %s", name)
 				Expect(a.Service).NotTo(BeNil(), "apiVersion %s: the response must be a Service: %s", name, a.Body)
@@ -102,11 +102,11 @@ var _ = ginkgo.Describe("the type of the object", func() {
 	check.It(spec.APIKindImmutable, "keeps kind Service when a patch tries to change it",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("kind"))
-			for patch, body := range map[types.PatchType]string{
+			for patch, body := range inOrder(map[types.PatchType]string{
 				types.MergePatchType:          `{"kind":"Foo"}`,
 				types.JSONPatchType:           `[{"op":"replace","path":"/kind","value":"Foo"}]`,
 				types.StrategicMergePatchType: `{"kind":"Foo"}`,
-			} {
+			}) {
 				a := cp.Patch(ctx, "kind", patch, body)
 				if !a.Accepted() {
 					Expect(a).To(check.BeRefused(), "%s", patch)

@@ -170,13 +170,13 @@ var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiEnums, "declares the values of enumerated Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
-			for field, values := range map[string][]any{
+			for field, values := range inOrder(map[string][]any{
 				"type":                  {"ClusterIP", "NodePort", "LoadBalancer", "ExternalName"},
 				"sessionAffinity":       {"None", "ClientIP"},
 				"externalTrafficPolicy": {"Cluster", "Local"},
 				"internalTrafficPolicy": {"Cluster", "Local"},
 				"ipFamilyPolicy":        {"SingleStack", "PreferDualStack", "RequireDualStack"},
-			} {
+			}) {
 				Expect(openAPIOf(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "the schema of ServiceSpec.%s", field)
 			}
 			Expect(openAPIOf(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")), "the schema of ServicePort.protocol")

@@ -213,9 +213,9 @@ var _ = ginkgo.Describe("a patch that changes nothing", func() {
 				s.Spec.Ports = nil
 				check.Must(json.Unmarshal([]byte(both), &s.Spec.Ports))
 			})))
-			for patch, body := range map[types.PatchType]string{ // a strategic merge patch tells ports apart by their number alone
+			for patch, body := range inOrder(map[types.PatchType]string{ // a strategic merge patch tells ports apart by their number alone
 				types.StrategicMergePatchType: `{"spec":{"type":"NodePort"}}`, types.MergePatchType: `{"spec":{"type":"NodePort","ports":` + both + `}}`,
-			} {
+			}) {
 				Expect(cp.Patch(ctx, "dns", patch, body)).To(check.BeAccepted(), "%s", patch)
 				Expect(cp.Get(ctx, "dns").Service).To(HaveField("Spec", before.Spec), "%s", patch)
 			}
@@ -226,11 +226,11 @@ var _ = ginkgo.Describe("a patch", func() {
 	check.It(spec.APIPatchValidation, "rejects a patch that would make the Service invalid",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("patched"))
-			for patch, body := range map[types.PatchType]string{
+			for patch, body := range inOrder(map[types.PatchType]string{
 				types.JSONPatchType:           `[{"op":"replace","path":"/spec/ports/0/port","value":70000}]`,
 				types.MergePatchType:          `{"spec":{"ports":[{"port":70000}]}}`,
 				types.StrategicMergePatchType: `{"spec":{"ports":[{"port":70000,"name":"a"},{"port":80,"name":"b"}]}}`,
-			} {
+			}) {
 				// Where the port stands among others is another requirement.
 				Expect(cp.Patch(ctx, "patched", patch, body)).To(check.BeInvalid("spec.ports[0].port", "spec.ports[1].port"), "%s", patch)
 			}
@@ -255,11 +255,11 @@ var _ = ginkgo.Describe("a patch", func() {
 	check.It(spec.APIStrategicMergeClientError, "returns a client error for a strategic merge patch that cannot be applied",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
-			for what, body := range map[string]string{
+			for what, body := range inOrder(map[string]string{
 				"a list item without its merge key": `{"spec":{"ports":[{"name":"a"}]}}`,
 				"an unknown $patch directive":       `{"$patch":"bogus"}`,
 				"a number for a port":               `{"spec":{"ports":[1]}}`,
-			} {
+			}) {
 				Expect(cp.Patch(ctx, "patched", types.StrategicMergePatchType, body)).To(check.BeRefused(), "%s", what)
 			}
 		})

@@ -51,7 +51,7 @@ func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.S
 
 var _ = ginkgo.Describe("the type", func() {
 	check.It(spec.APITypeDefault, "defaults type to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, typ := range map[string]string{"absent": `"type":null`, "empty": `"type":""`} {
+		for name, typ := range inOrder(map[string]string{"absent": `"type":null`, "empty": `"type":""`}) {
 			a := typeCreate(ctx, cp, name, typ)
 			Expect(a).To(check.BeAccepted(), "type %s", name)
 			Expect(typeStored(ctx, cp, name).Spec.Type).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)

@@ -55,13 +55,13 @@ var _ = ginkgo.Describe("a warning", func() {
 
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, option := range map[string]check.ServiceOption{
+			for field, option := range inOrder(map[string]check.ServiceOption{
 				"spec.externalIPs[0]": warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{sloppyIP} }),
 				"spec.loadBalancerIP": warningsSpec(func(s *corev1.ServiceSpec) { s.Type, s.LoadBalancerIP = corev1.ServiceTypeLoadBalancer, sloppyIP }),
 				"spec.loadBalancerSourceRanges[0]": warningsSpec(func(s *corev1.ServiceSpec) {
 					s.Type, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, []string{sloppyCIDR}
 				}),
-			} {
+			}) {
 				Expect(warningsOf(ctx, cp, option)).To(check.Warn(field))
 			}
 			canonical := warningsSpec(func(s *corev1.ServiceSpec) {
@@ -104,11 +104,11 @@ var _ = ginkgo.Describe("a warning", func() {
 
 	check.It(spec.APIWarningHeadlessIgnored, "warns that a headless Service ignores sessionAffinity, externalIPs and loadBalancerIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, option := range map[string]check.ServiceOption{
+			for field, option := range inOrder(map[string]check.ServiceOption{
 				"sessionaffinity": warningsSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
 				"externalips":     externalIPs,
 				"loadbalancerip":  warningsSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerIP = "192.0.2.9" }),
-			} {
+			}) {
 				a := warningsOf(ctx, cp, check.Headless(), option)
 				// The spelling of the field is not that of the schema everywhere.
 				Expect(strings.ToLower(strings.Join(a.Warnings, "\n"))).To(And(ContainSubstring(field), ContainSubstring("ignored")), "%s", field)
