@@ -15,6 +15,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
+func TestListingAFailedShouldDoesNotWorsenTheVerdict(t *testing.T) {
+	must, should := requirement(t, spec.Must), requirement(t, spec.Should)
+	results := []check.Result{result(must, "a", check.Conformant), result(should, "b", check.NonConformant)}
+	for _, listed := range [][]Expectation{nil, {{Requirement: should, Reason: "by design", Own: true}}} {
+		r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Planned: 2, Expectations: Expectations{Deviations: listed}, Selection: &Selection{Claimed: 2}}, results)
+		if r.Verdict != check.Conformant || r.ExitCode() != ExitConformant {
+			t.Errorf("with %d known deviations: %s, exit code %d", len(listed), r.Verdict, r.ExitCode())
+		}
+	}
+}
+
 func TestTheVerdictSaysNoMoreThanWasJudged(t *testing.T) {
 	must := requirement(t, spec.Must)
 	passes, fails := result(must, "a", check.Conformant), result(must, "a", check.NonConformant)

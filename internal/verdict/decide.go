@@ -125,7 +125,7 @@ func (v *Verdicts) group(name string, complete bool, member func(*Requirement) b
 			counts = Failed
 		case must && !r.decided(), r.Verdict == NotApplicable:
 			counts = r.Verdict
-		case r.own:
+		case must && r.own:
 			counts = AsExpected
 		case r.decided():
 			counts = Passed
