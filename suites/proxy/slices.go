@@ -345,9 +345,9 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			first, second := net.PrimaryFamily(), net.OtherFamily()
-			for name, families := range map[string][]corev1.IPFamily{
-				"both": {first, second}, "reverse": {second, first}, "first": {first}, "second": {second},
-			} {
+			names := []string{"both", "reverse", "first", "second"}
+			for i, families := range [][]corev1.IPFamily{{first, second}, {second, first}, {first}, {second}} {
+				name := names[i]
 				policy := corev1.IPFamilyPolicySingleStack
 				if len(families) > 1 {
 					policy = corev1.IPFamilyPolicyRequireDualStack
