@@ -41,6 +41,7 @@ var cases = []Case{
 	{Name: "kind-matrix", What: "the default matrix on kind", Args: []string{"run", "--tier", "kind"}, Judged: true, Containers: true},
 	{Name: "kind-proxy", What: "proxy on a dual-stack kind cluster", Args: []string{"run", "--tier", "kind", "--suite", "proxy", "--service-cidr", "10.96.0.0/16,fd00:10:96::/112"}, Judged: true, Containers: true},
 	{Name: "kind", What: "all suites on a /24 kind cluster", Args: []string{"run", "--tier", "kind", "--service-cidr", "10.96.0.0/24"}, Judged: true, Containers: true},
+	{Name: "cluster", What: "all suites on an existing cluster", Args: []string{"run", "--tier", "cluster"}, Judged: true, Containers: true},
 	{Name: "selftest-quick", What: "quick self-test", Args: []string{"selftest", "--quick"}},
 	{Name: "selftest", What: "self-test", Args: []string{"selftest"}},
 }

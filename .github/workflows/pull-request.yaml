@@ -33,6 +33,7 @@ jobs:
       - run: make compat
       - run: make budget
       - run: make selftest-quick
+      - run: make escapes-sample COMMITS=${{ github.run_number }}
       - run: make replay-sample
       - uses: actions/upload-artifact@v5
         if: ${{ !cancelled() }}
