@@ -81,7 +81,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "implementation", Value: &f.declared, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
 			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all)"},
 			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
-			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of known deviations to use in place of the built-in ones, or "none"`},
+			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
 			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
 			{Name: "show-known-deviations", Value: &f.ShowKnown, Help: "print each known deviation, not only their number"},

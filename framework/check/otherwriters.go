@@ -208,7 +208,7 @@ func (x *exchange) awaitGone(leaving []*serviceState) bool {
 			now, code = x.read("/namespaces/" + s.Metadata.Namespace + "/services/" + s.Metadata.Name)
 			return code == http.StatusNotFound || now != nil && (now.Metadata.UID != s.Metadata.UID || !now.leaving)
 		}) {
-			x.stuck.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, finalizerLag)))
+			x.stuck.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, bound)))
 			return false
 		}
 		x.noteReleased(s)
