@@ -3,6 +3,7 @@ package schedule
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"sort"
 	"time"
 
@@ -27,7 +28,11 @@ func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
 	return shards[s.Index-1], fmt.Sprintf("%x", hash.Sum(nil)[:8])
 }
 
-// divide cuts the sequence of all items into n parts, so that the slowest is as fast as possible. A part is empty only
+// tolerancePercent is how much slower than the fastest plan one with fewer clusters may be. Recorded durations are less
+// precise than that, and a cluster for a few leftover checks costs more than planned, because they hardly overlap.
+const tolerancePercent = 10
+
+// divide cuts the sequence of all items into n parts, so that the slowest is about as fast as possible. A part is empty only
 // if there are fewer than n items.
 func divide(units []Unit, n int) [][]Unit {
 	var most time.Duration
@@ -35,7 +40,14 @@ func divide(units []Unit, n int) [][]Unit {
 		most += units[i].Time()
 	}
 	seconds := sort.Search(int(most/time.Second)+1, func(s int) bool { return fill(units, n, time.Duration(s)*time.Second) != nil })
-	return fill(units, n, time.Duration(seconds)*time.Second)
+	fastest := time.Duration(seconds) * time.Second
+	best := fill(units, n, fastest)
+	for percent := time.Duration(1); percent <= tolerancePercent; percent++ {
+		if plan := fill(units, n, fastest+fastest*percent/100); plan != nil && len(slices.Concat(plan...)) < len(slices.Concat(best...)) {
+			best = plan
+		}
+	}
+	return best
 }
 
 // fill gives each part in turn as many items as fit the limit. It returns nil if items remain.
