@@ -144,7 +144,7 @@ func whyEscaped(f *fault.Fault, here, ideal *report.Report) string {
 			case c.Reason != "":
 				reason = c.Reason
 			case len(c.Omitted) > 0:
-				reason = "its check passes without " + c.Omitted[len(c.Omitted)-1].Path
+				reason = "its check passes with this Service CIDR, clock and claim, and without " + c.Omitted[len(c.Omitted)-1].Path
 			default:
 				reason = "its check passes with this Service CIDR, clock and claim"
 			}
