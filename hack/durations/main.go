@@ -1,4 +1,4 @@
-// Command durations records how long each check took in a report of the default kind matrix.
+// Command durations records how long each check took on the default kind matrix, without and with --slow.
 package main
 
 import (
@@ -9,17 +9,49 @@ import (
 	"os"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/internal/durations"
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		log.Fatal("usage: durations REPORT.json")
+	if len(os.Args) != 3 {
+		log.Fatal("usage: durations REPORT BUNDLE")
 	}
-	r, err := report.Open(os.Args[1])
-	if err != nil {
+	if err := write(os.Args[1], os.Args[2]); err != nil {
 		log.Fatal(err)
 	}
+}
+
+func write(reportPath, bundlePath string) error {
+	usual, err := report.Open(reportPath)
+	if err != nil {
+		return err
+	}
+	files, err := bundle.Open(bundlePath)
+	if err != nil {
+		return err
+	}
+	slow, err := files.Report() // certify implies --slow
+	if err != nil {
+		return err
+	}
+	all := recordsOf(usual)
+	for name, records := range recordsOf(slow) {
+		for cidr, milliseconds := range records {
+			if milliseconds > 2*all[name][cidr]+10_000 {
+				all[name+durations.SlowSuffix] = records
+			}
+		}
+	}
+	text, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	text = bytes.ReplaceAll(text, []byte(`},"`), []byte("},\n\"")) // one line for each check
+	return os.WriteFile("internal/durations/durations.json", append(text, '\n'), 0o644)
+}
+
+func recordsOf(r *report.Report) durations.Records {
 	all := durations.Records{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -28,11 +60,5 @@ func main() {
 		}
 		all[c.Check][c.ServiceCIDR] = 100 * int64(math.Ceil(c.Seconds*10))
 	}
-	text, err := json.Marshal(all)
-	if err == nil { // one line for each check
-		err = os.WriteFile("internal/durations/durations.json", append(bytes.ReplaceAll(text, []byte(`},"`), []byte("},\n\"")), '\n'), 0o644)
-	}
-	if err != nil {
-		log.Fatal(err)
-	}
+	return all
 }

@@ -20,6 +20,9 @@ import (
 // Records are milliseconds on kind, by check name and Service CIDR. `make durations` records them.
 type Records map[string]map[string]int64
 
+// SlowSuffix ends the name of a second record, for a check that takes much longer with --slow.
+const SlowSuffix = " --slow"
+
 //go:embed durations.json
 var embedded []byte
 
@@ -64,19 +67,23 @@ func Items(s runner.Selection) (items []Item) {
 		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
 		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestWithBands)}
 		if !d.Slow || s.Slow {
-			item.Time = expected(d, cidr, own)
+			item.Time = expected(d, cidr, own, s.Slow)
 		}
 		items = append(items, item)
 	}
 	return items
 }
 
-func expected(d *check.Declaration, cidr, own string) time.Duration {
+func expected(d *check.Declaration, cidr, own string, slow bool) time.Duration {
 	took, overlap := apiDefault, time.Duration(apiOverlap)
 	if d.Traffic {
 		took, overlap = trafficDefault, trafficOverlap
 	}
-	if records := recorded()[d.Name]; len(records) > 0 {
+	records := recorded()[d.Name]
+	if longer := recorded()[d.Name+SlowSuffix]; slow && longer != nil {
+		records = longer
+	}
+	if len(records) > 0 {
 		took = time.Duration(cmp.Or(records[cmp.Or(cidr, own)], slices.Max(slices.Collect(maps.Values(records))))) * time.Millisecond
 	}
 	if d.SerialOn(cidr, own) {

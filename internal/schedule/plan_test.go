@@ -81,6 +81,28 @@ func TestShardsRunEachCheckOnTheClusterOfTheWholeRun(t *testing.T) {
 	}
 }
 
+func TestAShardCreatesAnotherClusterOnlyForAClearGain(t *testing.T) {
+	unit := func(seconds int) Unit {
+		item := durations.Item{Declaration: &check.Declaration{Traffic: true}, Time: time.Second}
+		return Unit{CarriesTraffic: true, Items: slices.Repeat([]durations.Item{item}, seconds)}
+	}
+	for second, want := range map[int]int{440: 2, 200: 3} {
+		if got := len(slices.Concat(divide([]Unit{unit(500), unit(second)}, 2)...)); got != want {
+			t.Errorf("two shards for 500 s and %d s of checks create %d clusters, want %d", second, got, want)
+		}
+	}
+}
+
+func TestSlowRunsArePlannedWithTheirOwnDurations(t *testing.T) {
+	planned := func(slow bool) time.Duration {
+		u := Unit{Items: durations.Items(runner.Selection{Focus: []string{"alloc-upper-band-first"}, ServiceCIDRs: []string{"10.96.0.0/16"}, Slow: slow})}
+		return u.Time()
+	}
+	if sampled, filled := planned(false), planned(true); filled < sampled+time.Minute {
+		t.Errorf("filling a /16 is planned at %s, and sampling it at %s", filled, sampled)
+	}
+}
+
 func TestTheDigestTellsPlansApart(t *testing.T) {
 	units := defaultUnits(t, "alloc-*")
 	_, first := Shard(units, candidate.Shard{Index: 1, Of: 2})
