@@ -135,9 +135,9 @@ replay: build
 replay-sample: build
 	go run ./hack/replay -conformance $(BIN) -sample 20
 
-## quick-checks: select the checks for --quick from the result of selftest and the published kind report
+## quick-checks: select the checks for --quick from the results of "make selftest-quick kind"
 quick-checks:
-	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest/selftest.json
+	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest-quick/selftest.json -kind $(REPORT_DIR)/kind
 
 ## selftest-complete: run every check against every fault
 # It names each check that a fault changed without having seemed to reach it.

@@ -34,7 +34,7 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	if len(selected) != len(quick.Checks()) {
 		t.Errorf("%d checks are selected, want %d", len(selected), len(quick.Checks()))
 	}
-	for _, id := range quick.Required {
+	for _, id := range quick.Required() {
 		if !slices.Contains(tested, id) {
 			t.Errorf("%s is not tested; run make quick-checks", id)
 		}

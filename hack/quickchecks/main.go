@@ -14,7 +14,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/quick"
 	_ "github.com/service-conformance/conformance/suites/allocation"
@@ -25,8 +24,8 @@ import (
 const target = "internal/quick/checks.yaml"
 
 func main() {
-	selftest := flag.String("selftest", "conformance-report/selftest/selftest.json", "which check catches which fault")
-	kind := flag.String("kind", "reports/kind/v1.37.1/iptables/bundle.tar.gz", "report or bundle of the default matrix on kind")
+	selftest := flag.String("selftest", "conformance-report/selftest-quick/selftest.json", "which check catches which fault")
+	kind := flag.String("kind", "conformance-report/kind", "report of the default matrix on kind, without --slow")
 	budget := flag.Float64("seconds", 275, "time for the checks, without creating the cluster")
 	flag.Parse()
 	if err := generate(*selftest, *kind, *budget); err != nil {
@@ -40,7 +39,7 @@ func generate(selftest, kind string, budget float64) error {
 	if err != nil {
 		return err
 	}
-	measured, err := readReport(kind)
+	measured, err := report.Open(kind)
 	if err != nil {
 		return err
 	}
@@ -57,7 +56,7 @@ func generate(selftest, kind string, budget float64) error {
 	for i := range options {
 		options[i].Catches = catches[options[i].Name]
 	}
-	chosen, err := quick.Choose(options, quick.Required, budget)
+	chosen, err := quick.Choose(options, quick.Required(), budget)
 	if err != nil {
 		return err
 	}
@@ -90,7 +89,7 @@ func readCatches(path string) (catches map[string][]string, faults int, err erro
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, 0, fmt.Errorf("%w; run make selftest first", err)
+		return nil, 0, fmt.Errorf("%w; run make selftest-quick first", err)
 	}
 	if err := json.Unmarshal(data, &card); err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", path, err)
@@ -105,7 +104,7 @@ func readCatches(path string) (catches map[string][]string, faults int, err erro
 		}
 	}
 	if faults == 0 || len(card.NotTried) > 0 {
-		return nil, 0, fmt.Errorf("%s is not the result of a complete self-test; run make selftest", path)
+		return nil, 0, fmt.Errorf("%s is not the result of a complete self-test; run make selftest-quick", path)
 	}
 	return catches, faults, nil
 }
@@ -113,17 +112,6 @@ func readCatches(path string) (catches map[string][]string, faults int, err erro
 func isMust(id spec.ID) bool {
 	r := spec.Default().Get(id)
 	return r != nil && r.Level == spec.Must
-}
-
-func readReport(path string) (*report.Report, error) {
-	if !strings.HasSuffix(path, ".tar.gz") {
-		return report.Open(path)
-	}
-	files, err := bundle.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	return files.Report()
 }
 
 func distinctFaults(checks []quick.Option) int {

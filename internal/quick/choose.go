@@ -18,14 +18,16 @@ type Option struct {
 	Catches []string
 }
 
-// Required are the requirements that a quick run tests whatever they cost.
-var Required = []spec.ID{
-	spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetMaximum, spec.AllocStaticWholeLowerBand,
-	spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocNodePortUpperBandFirst,
-	spec.AllocDuplicateRefused, spec.AllocConcurrentStatic, spec.APINodePortInUse,
-	spec.APITypeValues, spec.APIPortValues, spec.APIClusterIPImmutable,
-	spec.APISessionAffinityTimeoutMaximum, spec.ProxyAffinityTimeout,
-	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalClusterAllEndpoints,
+// Required returns the requirements that a quick run tests whatever they cost: those that define a behavior, and a few more.
+func Required() []spec.ID {
+	ids := []spec.ID{
+		spec.AllocStaticWholeLowerBand, spec.AllocNodePortUpperBandFirst, spec.APINodePortInUse, spec.APIPortValues,
+		spec.APISessionAffinityTimeoutMaximum, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints,
+	}
+	for _, b := range spec.Behaviors() {
+		ids = append(ids, b.DefinedBy...)
+	}
+	return ids
 }
 
 // Choose selects a check for each required requirement, and then the checks that catch the most new faults per second
