@@ -40,9 +40,6 @@ func TestSetupsClaimNoCapabilityThatTheRealClusterLacks(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close(t.Context())
-		if mode == "iptables" { // kind has these, but the catalogue of that report has no name for them
-			published.Candidate.Capabilities = append(published.Candidate.Capabilities, spec.GarbageCollector, spec.DNSSearchList)
-		}
 		for _, capability := range spec.Capabilities {
 			if c.description.Has(capability) && !published.Candidate.Has(capability) {
 				t.Errorf("%s has %s", Setups[i].Name, capability)
