@@ -1,14 +1,29 @@
 #!/usr/bin/env bash
 # What run.sh has the lab do on each node.
 #
-#   node.sh setup|start|remove KUBECONFIG NODE
+#   node.sh setup|start|ready|remove KUBECONFIG NODE
 #   node.sh plug|unplug KUBECONFIG NODE INTERFACE
 #
 # The folders of an agent (/run/cilium, /var/lib/cilium, the BPF file system) are those of its node. The agent sees them in a mount namespace of its own.
 set -euo pipefail
 action=$1 kubeconfig=$2 node=$3
 state=$CILIUM_STATE/$node
+healthy() { # PORT
+  exec 3<>"/dev/tcp/127.0.0.1/$1"
+  printf 'GET /healthz HTTP/1.0\r\nbrief: true\r\n\r\n' >&3
+  grep -q '^HTTP/1.. 200' <&3
+}
 case $action in
+ready)
+  healthy 10256
+  if [ "$CILIUM_MODE" = beside-kube-proxy ]; then
+    healthy 9879 # 10256 is kube-proxy's
+  else
+    # The agent is healthy while it still compiles the programs that serve external traffic. It attaches the egress
+    # program last, as a pinned tcx link or, on older kernels, as a tc filter.
+    [ -e "$state/bpf/cilium/devices/eth0/links/cil_to_netdev" ] || [[ $(tc filter show dev eth0 egress) == *cil_to_netdev* ]]
+  fi
+  ;;
 setup)
   mkdir -p "$state"/{bpf,run,lib}
   cp -r "$CILIUM_HOME/src/bpf" "$state/lib/bpf"

@@ -84,7 +84,6 @@ mkdir "$cgroup" "$state"
 echo $$ >"$cgroup/cgroup.procs"
 
 export CILIUM_MODE=$mode CILIUM_HOME=$home CILIUM_CGROUP=$cgroup CILIUM_STATE=$state PATH=$PWD/hack/candidates/cilium:$PATH
-ready='exec 3<>/dev/tcp/127.0.0.1/10256; printf "GET /healthz HTTP/1.0\r\n\r\n" >&3; grep -q "^HTTP/1.. 200" <&3'
 if [ -n "${BUNDLE-}" ]; then # hack/publish.sh
   judge=(certify --out "$BUNDLE")
 else
@@ -95,8 +94,6 @@ mkdir -p conformance-report
 implementation=implementation.yaml
 if [ "$mode" = beside-kube-proxy ]; then
   implementation=beside-kube-proxy.yaml
-  # Both are to be ready: health of the agent is at a port of its own.
-  ready="$ready && exec 3<>/dev/tcp/127.0.0.1/9879; printf \"GET /healthz HTTP/1.0\\r\\nbrief: true\\r\\n\\r\\n\" >&3; grep -q \"^HTTP/1.. 200\" <&3"
   CILIUM_KUBE_PROXY=$(bin/conformance lab build | sed -n 's/^Kubernetes .*: //p')/kube-proxy
   export CILIUM_KUBE_PROXY
 fi
@@ -105,4 +102,4 @@ bin/conformance "${judge[@]}" --tier lab --implementation "$claims" \
   --node-setup "node.sh setup {kubeconfig} {node}" --proxy-command "node.sh start {kubeconfig} {node}" \
   --node-teardown "node.sh remove {kubeconfig} {node}" \
   --pod-setup "node.sh plug {kubeconfig} {node} {pod-interface}" --pod-teardown "node.sh unplug {kubeconfig} {node} {pod-interface}" \
-  --pod-interface-prefix lxc --proxy-ready "bash -c '$ready'" "$@" 9>&-
+  --pod-interface-prefix lxc --proxy-ready "node.sh ready {kubeconfig} {node}" "$@" 9>&-
