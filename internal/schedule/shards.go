@@ -42,8 +42,8 @@ func divide(units []Unit, n int) [][]Unit {
 	seconds := sort.Search(int(most/time.Second)+1, func(s int) bool { return fill(units, n, time.Duration(s)*time.Second) != nil })
 	fastest := time.Duration(seconds) * time.Second
 	best := fill(units, n, fastest)
-	for percent := time.Duration(1); percent <= tolerancePercent; percent++ {
-		if plan := fill(units, n, fastest+fastest*percent/100); plan != nil && len(slices.Concat(plan...)) < len(slices.Concat(best...)) {
+	for percent := 1; percent <= tolerancePercent; percent++ {
+		if plan := fill(units, n, fastest+fastest*time.Duration(percent)/100); plan != nil && len(slices.Concat(plan...)) < len(slices.Concat(best...)) {
 			best = plan
 		}
 	}

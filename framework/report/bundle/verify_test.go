@@ -181,7 +181,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.36.3/nftables": true} {
 		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
-		r.Revision = 2
+		r.Revision = max(r.Revision, 2)
 		if r.Summary.Checks.KnownDeviations == 0 || len(ofExcuses(r)) == 0 && spec.Published(r.Catalogue).Version <= lastRevision1 {
 			t.Errorf("%s: deviations that are not universal are accepted", path)
 		}
