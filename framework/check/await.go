@@ -38,6 +38,7 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 	p := &polling{Network: n, cases: cases, probes: probes, watch: startStopwatch(), limit: within, interval: n.Patiently(pollInterval), scoutTimeout: firstPatience}
 	defer p.watch.stop()
 	var passed, first time.Duration // on the candidate's clock
+	var forStartup time.Duration
 	var silentBefore map[int][]candidate.Outcome
 	all, held, paced := indexes(len(cases)), 0, false
 	for {
@@ -72,6 +73,7 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 			}
 			if allMet(again, looked) {
 				n.control(ctx, cases)
+				n.noteServed(cases)
 				if within > 0 { // else nothing was waited for
 					record(what, first)
 				}
@@ -84,8 +86,13 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 			n.controlUnanswered(ctx, sent, outcomes)
 			n.controlStrangers(ctx, sent, outcomes)
 			if last && !paced && within > 0 && !n.virtual { // a virtual clock waits for every node
+				if left := n.startupTimeLeft(within, sent, outcomes); left > 0 && forStartup == 0 {
+					forStartup, p.limit = left, p.watch.elapsed()+left
+					Record("startup", "%s: the limit of %s is extended by %.1f s because the proxy may still be starting", what, within, left.Seconds())
+					continue
+				}
 				paced = true
-				if took := n.controlPace(ctx, within, sent, outcomes); took > 0 {
+				if took := n.controlPace(ctx, within, forStartup, sent, outcomes); took > 0 {
 					p.limit = p.watch.elapsed() + took
 					continue
 				}

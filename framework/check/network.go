@@ -49,7 +49,8 @@ type Network struct {
 	features      map[netip.Addr]string      // by which Services of the check have addresses
 	clusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
 	works         map[path]bool              // whether each path that the check has tried works
-	shots         *recorder                  // of a check with a timeline
+	startups      map[string]startup         // by node
+	shots         *recorder // of a check with a timeline
 }
 
 // BackendPort is the port that backends answer on unless the check says otherwise.
@@ -83,7 +84,7 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 	n.journal.obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
 	own, err := candidate.OwnNodes(n.plane)
 	mustOffer(err, "get dedicated nodes")
-	return own
+	return startupRecorder{own, n}
 }
 
 // Aside begins what is no step of the check, such as a Service that tells whether proxies have caught up. The function that it returns ends it. A failure does

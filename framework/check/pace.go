@@ -21,8 +21,9 @@ const paceBounds = 4
 // and waits until these nodes serve it. It returns the time that this took: the demand may take as long, too. Where
 // other nodes meet the demand, and these nodes do not serve the plain Service either, their proxies are starved or not
 // at work. The check is then unknown. Where no node meets the demand, the plain Service has no longer than the demand
-// had, within, and the demand stays unmet.
-func (n *Network) controlPace(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) time.Duration {
+// had, within, and the demand stays unmet. Time already allowed for a startup is deducted, so that the check can fail
+// before it times out.
+func (n *Network) controlPace(ctx context.Context, within, forStartup time.Duration, cases []Case, outcomes [][]candidate.Outcome) time.Duration {
 	ginkgo.GinkgoHelper()
 	behind, elsewhere := n.behind(cases, outcomes)
 	if len(behind) == 0 {
@@ -33,7 +34,7 @@ func (n *Network) controlPace(ctx context.Context, within time.Duration, cases [
 	own := slices.ContainsFunc(behind, func(node string) bool { return !n.shares(node) })
 	bound := within
 	if elsewhere || own {
-		bound *= paceBounds
+		bound = paceBounds*within - forStartup
 	}
 	defer n.journal.aside()()
 	name := n.Name("pace")

@@ -1,0 +1,79 @@
+package check
+
+import (
+	"context"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// startupBound is how long a proxy may take to start. No document promises a startup time, and a proxy can report
+// ready, and serve some kinds of traffic, long before it serves the others.
+const startupBound = paceBounds * ConvergenceBound
+
+// startup is the state of a proxy that the check has started.
+type startup struct {
+	deadline time.Time
+	// served holds the paths on which an assertion has passed since. These get no extra time.
+	served map[path]bool
+}
+
+// startupRecorder tells the Network when a check starts a proxy.
+type startupRecorder struct {
+	candidate.NodeOwner
+	net *Network
+}
+
+func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
+	added, err := r.NodeOwner.AddNode(ctx, node, proxy)
+	if err == nil && !proxy.Absent {
+		r.net.noteStartup(added.Name)
+	}
+	return added, err
+}
+
+func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy candidate.ProxyConfiguration) error {
+	err := r.NodeOwner.StartProxy(ctx, node, proxy)
+	if err == nil && !proxy.Rewrite {
+		r.net.noteStartup(node)
+	}
+	return err
+}
+
+func (n *Network) noteStartup(node string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.startups == nil {
+		n.startups = map[string]startup{}
+	}
+	n.startups[node] = startup{deadline: time.Now().Add(n.Patiently(startupBound)), served: map[path]bool{}}
+}
+
+// noteServed records that the cases have passed. One that expects no response also passes without a proxy.
+func (n *Network) noteServed(cases []Case) {
+	if n.virtual {
+		return
+	}
+	for i := range cases {
+		node, p := n.servedBy(&cases[i]), n.pathOf(&cases[i])
+		n.mu.Lock()
+		if s, ok := n.startups[node]; ok && !cases[i].Want.Silent {
+			s.served[p] = true
+		}
+		n.mu.Unlock()
+	}
+}
+
+// startupTimeLeft is how much longer to wait for failing cases whose proxy may still be starting. It is limited in
+// proportion to within, so that a short wait stays short.
+func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [][]candidate.Outcome) (left time.Duration) {
+	for _, i := range unmetOf(indexes(len(cases)), cases, outcomes) {
+		node, p := n.servedBy(&cases[i]), n.pathOf(&cases[i])
+		n.mu.Lock()
+		if s, ok := n.startups[node]; ok && !s.served[p] {
+			left = max(left, time.Until(s.deadline))
+		}
+		n.mu.Unlock()
+	}
+	return min(left, (paceBounds-1)*within)
+}

@@ -1,0 +1,84 @@
+package check
+
+import (
+	"context"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// restartablePlane accepts requests to start a proxy.
+type restartablePlane struct {
+	candidate.DataPlane
+	candidate.NodeOwner
+}
+
+func (restartablePlane) StartProxy(context.Context, string, candidate.ProxyConfiguration) error {
+	return nil
+}
+
+func (restartablePlane) AddNode(_ context.Context, node candidate.Node, _ candidate.ProxyConfiguration) (candidate.Node, error) {
+	return node, nil
+}
+
+var _ = ginkgo.Describe("a starting proxy", func() {
+	const limit = 400 * time.Millisecond
+	fails := judged{verdict: NonConformant, message: []string{"own"}}
+	for name, c := range map[string]struct {
+		steps string
+		// late proxies serve the case once the limit has passed and the check has run its controls. Others never do.
+		late bool
+		want judged
+	}{
+		"gets extra time on a new node":                  {"add", true, judged{verdict: Conformant}},
+		"gets extra time after a restart":                {"add pass restart", true, judged{verdict: Conformant}},
+		"gets extra time although another path works":    {"add pass-from-pod", true, judged{verdict: Conformant}},
+		"fails if it never serves the path":              {"add", false, fails},
+		"fails if it is late on a path that has worked":  {"add pass", true, fails},
+		"fails if it is late after its startup deadline": {"add expire", true, fails},
+	} {
+		it(name, func(ctx context.Context, net *Network) {
+			net.virtual, net.plane = false, restartablePlane{DataPlane: net.plane}
+			baseline := netip.MustParseAddrPort("10.96.0.9:80")
+			script.virtualIPs = []string{baseline.Addr().String()}
+			serving := true
+			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+				for _, pod := range script.pods {
+					if p.To == baseline && strings.HasPrefix(pod.Name, "pace") {
+						return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort}
+					}
+				}
+				if p.To != vip {
+					serving = serving || c.late
+				} else if serving {
+					return by("backend")
+				}
+				return script.honest(p)
+			}
+			expect := func(from candidate.Client) {
+				net.ExpectWithin(ctx, "the Service changes", limit, Case{From: from, To: vip, Want: AnsweredBy(podNamed("backend"))})
+			}
+			for step := range strings.FieldsSeq(c.steps) {
+				switch step {
+				case "add":
+					_, err := net.OwnNodes().AddNode(ctx, candidate.Node{Name: "own"}, candidate.ProxyConfiguration{})
+					Must(err)
+				case "restart":
+					Must(net.OwnNodes().StartProxy(ctx, "own", candidate.ProxyConfiguration{}))
+				case "pass":
+					expect(Host("own"))
+				case "pass-from-pod":
+					expect(net.ClientPod(ctx, "own"))
+				case "expire":
+					net.startups["own"] = startup{deadline: time.Now()}
+				}
+			}
+			serving = false
+			expect(Host("own"))
+		}, c.want)
+	}
+})
