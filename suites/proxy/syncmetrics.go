@@ -120,7 +120,9 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			}
 			net.Expect(ctx, "the Service is created", call())
 			before := metricsOf(ctx, net, node.Name)
-			pods = append(pods, net.Backends(ctx, "app", net.Node(1))...)
+			// A named pod is new. One from the pool may have become ready before this proxy started, and kube-proxy ignores
+			// such a trigger time (EndpointSliceUpdate in pkg/proxy/endpointschangetracker.go).
+			pods = append(pods, net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "added"}, Node: net.Node(1), Labels: map[string]string{"app": "app"}}))
 			net.Expect(ctx, "an endpoint is added", call())
 			var after *metrics
 			var count float64
