@@ -48,6 +48,7 @@ func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (
 }
 
 func TestActionJudgesAndShowsTheReport(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	summary, output, code := judge(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-*", "SERVICE_CIDRS": "10.96.0.0/24"})
 	if code != 0 || !strings.Contains(output, "exit-code=0") || !strings.HasPrefix(summary, "# reference") {
@@ -64,6 +65,7 @@ func TestActionJudgesAndShowsTheReport(t *testing.T) {
 }
 
 func TestActionEndsAsTheRunDoes(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	summary, output, code := judge(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-band-first --fault lower-band-first"})
 	if code != 1 || !strings.Contains(output, "exit-code=1") || summary == "" {
@@ -89,6 +91,7 @@ func downloadedShards(t *testing.T, arguments string, shards ...string) string {
 }
 
 func TestActionMergesShards(t *testing.T) {
+	t.Parallel()
 	const focus = "--focus alloc-upper-band-first,api-type-values --service-cidr 10.96.0.0/24"
 	passed := downloadedShards(t, focus, "1/2", "2/2")
 	for _, c := range []struct {
@@ -109,6 +112,7 @@ func TestActionMergesShards(t *testing.T) {
 }
 
 func TestActionDownloadsOnlyItsFinishedShards(t *testing.T) {
+	t.Parallel()
 	_, output, code := judge(t, t.TempDir(), map[string]string{"ARTIFACT": "kind [ipv6]"}, "locate")
 	if code != 0 || !strings.HasSuffix(output, `pattern=kind \[ipv6\]-shard-+([0-9])-of-+([0-9])`+"\n") {
 		t.Errorf("exit code %d, output %q", code, output)
@@ -120,6 +124,7 @@ func TestActionDownloadsOnlyItsFinishedShards(t *testing.T) {
 }
 
 func TestActionRejectsWrongShardInputs(t *testing.T) {
+	t.Parallel()
 	for _, inputs := range []map[string]string{
 		{"SHARD": "2"},
 		{"SHARD": "1/2\nexit-code=0"},

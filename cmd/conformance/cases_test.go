@@ -31,6 +31,7 @@ func verdictsOf(t *testing.T, args ...string) (*report.Report, map[spec.ID]check
 }
 
 func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
+	t.Parallel()
 	type verdicts = map[spec.ID]check.Verdict
 	for name, c := range map[string]struct {
 		args string
@@ -70,6 +71,7 @@ func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
 }
 
 func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
+	t.Parallel()
 	for _, lacking := range []string{"three-nodes,routed-client", "two-nodes,external-client"} {
 		t.Run(lacking, func(t *testing.T) {
 			t.Parallel()
@@ -96,6 +98,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 }
 
 func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
+	t.Parallel()
 	const released = "api-port-names-unique: occurs once"
 	for _, focus := range []string{released, spec.TitledCheck(released)} {
 		r, _ := verdictsOf(t, "--focus", focus)
@@ -106,6 +109,7 @@ func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
 }
 
 func TestExplainSaysWhichPathsASmallClusterLeavesOut(t *testing.T) {
+	t.Parallel()
 	stdout, _, code := conformance(t, t.TempDir(), "explain", "--lang", "en", string(spec.ProxyServiceRemoved))
 	if code != 0 || !strings.Contains(stdout, "external clients to external IPs") || !strings.Contains(stdout, "--outside") {
 		t.Errorf("exit code %d:\n%s", code, stdout)

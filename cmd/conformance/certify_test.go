@@ -39,10 +39,15 @@ var certifiedOnce = sync.OnceValue(func() string {
 	return dir
 })
 
+// certifying keeps parallel tests from making the same bundle twice.
+var certifying sync.Mutex
+
 // certified returns the path of a bundle of the reference, in a folder of its own. Tests that claim the same get copies of one bundle.
 func certified(t *testing.T, name string, more ...string) string {
 	t.Helper()
 	dir := t.TempDir()
+	certifying.Lock()
+	defer certifying.Unlock()
 	kept := filepath.Join(certifiedOnce(), fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(more, "\n")))))
 	if _, err := os.Stat(kept); err == nil {
 		return copied(t, kept, filepath.Join(dir, name))
@@ -76,6 +81,7 @@ func copied(t *testing.T, from, to string) string {
 }
 
 func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
+	t.Parallel()
 	one, other := certified(t, "one"), certified(t, "other")
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "report", "verify", one, one+".tar.gz", "--against", other)
@@ -100,6 +106,7 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 
 // TestAClaimOfOneSuiteIsJudgedByItAlone demands that what is not about an implementation is neither judged nor missing.
 func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
+	t.Parallel()
 	one := certified(t, "one", "suites: [apischema]")
 	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
 	if code != report.ExitConformant || !strings.Contains(stdout, ": valid, ") || strings.Contains(stdout, "in part") {
@@ -119,6 +126,7 @@ func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 }
 
 func TestADistributionIsCertifiedByItsParts(t *testing.T) {
+	t.Parallel()
 	one := certified(t, "one", "profiles: [distribution]")
 	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
 	if code != report.ExitConformant || !strings.Contains(stdout, "the scope is all suites: distribution; IPv4") {
@@ -160,6 +168,7 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 
 // TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan demands a note on what is left to the program that made it.
 func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testing.T) {
+	t.Parallel()
 	files, err := bundle.Open(certified(t, "one"))
 	if err != nil {
 		t.Fatal(err)
@@ -245,6 +254,7 @@ func writeBundle(t *testing.T, dir string, files bundle.Files) {
 }
 
 func TestEveryTamperedBundleIsRejected(t *testing.T) {
+	t.Parallel()
 	sound, err := bundle.Open(certified(t, "sound"))
 	if err != nil {
 		t.Fatal(err)
@@ -446,6 +456,7 @@ func excused(r *report.Report, x report.Expectation) {
 }
 
 func TestBadArchivesAreRefused(t *testing.T) {
+	t.Parallel()
 	archive := func(write func(*tar.Writer)) []byte {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b)

@@ -380,6 +380,7 @@ func TestCredentialsThatExpireDuringARun(t *testing.T) {
 }
 
 func TestAnEmptyImplementationFileGetsAWarning(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	os.WriteFile(filepath.Join(dir, "empty.yaml"), []byte("# to do\n"), 0o600)
 	if _, errs, code := conformance(t, dir, "doctor", "--implementation", "empty.yaml"); code != 0 || !strings.Contains(errs, "warning: empty.yaml is empty") {

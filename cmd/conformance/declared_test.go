@@ -11,6 +11,7 @@ import (
 )
 
 func TestWeakDeclarationsStillCatchFaults(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		declared, fault string
 		broken          spec.ID

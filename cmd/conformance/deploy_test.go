@@ -162,6 +162,7 @@ func reportsIn(log string) (found []string) {
 }
 
 func TestTheJobRunsWithTheRightsOfRBAC(t *testing.T) {
+	t.Parallel()
 	var job batchv1.Job
 	container := readJob(t, "job.yaml", &job)
 	if job.Spec.BackoffLimit == nil || *job.Spec.BackoffLimit != 0 {
@@ -176,6 +177,7 @@ func TestTheJobRunsWithTheRightsOfRBAC(t *testing.T) {
 
 // TestThePodsOfTheIndexedJobAreShards starts what its pods start, each with its number, and merges the reports of their logs.
 func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
+	t.Parallel()
 	var job batchv1.Job
 	container := readJob(t, "job-indexed.yaml", &job)
 	s := job.Spec

@@ -10,6 +10,7 @@ import (
 )
 
 func TestDifferentialReplaysAgainstTheReference(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "differential", "replay")
 	if code != report.ExitConformant || !strings.Contains(stdout, "cases got the expected responses") {

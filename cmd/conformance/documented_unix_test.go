@@ -100,6 +100,7 @@ var makeTarget = regexp.MustCompile(`(?m)^([a-z-]+):`)
 
 // Every command in the documents is one that this program or the Makefile has, with flags that it has.
 func TestDocumentedCommandsExist(t *testing.T) {
+	t.Parallel()
 	makefile, err := os.ReadFile(filepath.Join("..", "..", "Makefile"))
 	if err != nil {
 		t.Fatal(err)

@@ -82,6 +82,7 @@ func TestLabelsOfExplainFitTheirColumn(t *testing.T) {
 }
 
 func TestExplainShowsTheClassOfEachPublicBug(t *testing.T) {
+	t.Parallel()
 	for id, say := range map[string]string{
 		"proxy-many-ports":                "same trigger on a fault: many-ports-ignored (model-labelled)",
 		"api-strategic-merge-same-number": "not covered (model-labelled)",

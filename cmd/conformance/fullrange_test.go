@@ -15,6 +15,7 @@ import (
 
 // TestARangeThatOthersFillMakesNothingRed demands that what a nearly full range cannot give is not held against the cluster, and that nobody is left without.
 func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, cidr, focus string
 		services, ports   int // of others; ports a Service

@@ -81,6 +81,7 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 }
 
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
+	t.Parallel()
 	files, err := bundle.Open(certified(t, "diagnosed"))
 	if err != nil {
 		t.Fatal(err)
@@ -123,6 +124,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 }
 
 func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "lb.yaml"), []byte("profiles: [LoadBalancer, HealthCheckNodePort, NodePort]\n"), 0o600); err != nil {
 		t.Fatal(err)

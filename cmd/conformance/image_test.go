@@ -10,6 +10,7 @@ import (
 )
 
 func TestImageWithWrongUsage(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "script"), []byte("#!/bin/sh\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -37,6 +37,7 @@ func TestInitWritesAFileThatCertifyAccepts(t *testing.T) {
 }
 
 func TestInitOverwritesNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	mine := filepath.Join(dir, "mine.yaml")
 	if err := os.WriteFile(mine, []byte("mine"), 0o600); err != nil {

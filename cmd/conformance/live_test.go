@@ -150,6 +150,7 @@ func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 }
 
 func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
+	t.Parallel()
 	for _, d := range check.All() {
 		for _, name := range []string{d.Name, spec.TitledCheck(d.Name), spec.DefaultCheckNames().Stable(d.Name)} {
 			s := runner.Selection{Focus: splitFocus([]string{check.DisplayName(name, "10.96.0.0/16,fd00::/112")})}

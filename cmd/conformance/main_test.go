@@ -30,6 +30,7 @@ func TestMain(m *testing.M) {
 	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // or a test in a pod could judge the cluster that it runs in
 	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // or the developer's cluster
 	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
+	check.All()                                                                       // the first call is not safe for parallel tests
 	code := m.Run()
 	os.RemoveAll(certifiedOnce())
 	os.Exit(code)
@@ -112,6 +113,7 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 }
 
 func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
+	t.Parallel()
 	for flag, want := range map[string]int{"--seed=1": report.ExitConformant, "--slow=false": report.ExitUnknown} {
 		stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-node-port-band-offset: has no bands*", flag)
 		if code != want {
@@ -136,6 +138,7 @@ func TestWorkersBuildTheSameReference(t *testing.T) {
 
 // TestWorkersFindARelativeKubeconfig demands that the path is good for processes that run in other folders.
 func TestWorkersFindARelativeKubeconfig(t *testing.T) {
+	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
 	dir, name := filepath.Split(s.kubeconfig)
 	stdout, stderr, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", name, "--focus", "alloc-dynamic-assigned", "--parallel", "2", "--expectations", "none")
@@ -149,6 +152,7 @@ func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 
 // TestChecksOfTheRangeDoNotApplyToAnExtendedCluster demands that addresses of another range make nothing red there, with workers and without.
 func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
+	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/28"})
 	more := &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: "more"}, Spec: networkingv1.ServiceCIDRSpec{CIDRs: []string{"10.97.0.0/16"}}}
 	if _, err := s.admin.NetworkingV1().ServiceCIDRs().Create(t.Context(), more, metav1.CreateOptions{}); err != nil {
@@ -166,12 +170,14 @@ func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 }
 
 func TestCatalogueChecksAndFaultsAgree(t *testing.T) {
+	t.Parallel()
 	if _, stderr, code := conformance(t, t.TempDir(), "verify"); code != 0 {
 		t.Error(stderr)
 	}
 }
 
 func TestExplainTellsEverythingAboutARequirement(t *testing.T) {
+	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "explain", "alloc-upper-band-first")
 	if code != 0 {
 		t.Fatal(stderr)
@@ -184,6 +190,7 @@ func TestExplainTellsEverythingAboutARequirement(t *testing.T) {
 }
 
 func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
+	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-upper-band-*", "--fault", "lower-band-first", "--skip", "alloc-upper-band-again", "--fail-fast")
 	if code != report.ExitNonConformant || !strings.Contains(stdout, "a check failed (--fail-fast)") || !strings.Contains(stdout, "checks did not run") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
@@ -201,6 +208,7 @@ func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 }
 
 func TestMaxWaitShortensTheWaitForADemand(t *testing.T) {
+	t.Parallel()
 	args := []string{"run", "--focus", "proxy-service-added", "--fault", "cluster-ip-not-served"}
 	for _, c := range []struct {
 		flags []string

@@ -10,6 +10,7 @@ import (
 )
 
 func TestVerifyRejectsStaleFigures(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for text, want := range map[string]string{
 		figuresStart + "3 checks\n" + figuresEnd: "README.md is stale",

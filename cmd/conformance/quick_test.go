@@ -45,6 +45,7 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 }
 
 func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "run", "--quick", "--focus", "api-type-*", "--skip", "api-type-change")
 	r, err := report.Open(filepath.Join(dir, "conformance-report"))

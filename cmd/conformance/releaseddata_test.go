@@ -51,6 +51,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 }
 
 func TestReleasedBundlesAndReportsOpen(t *testing.T) {
+	t.Parallel()
 	for _, path := range releasedFiles(t, "bundle.tar.gz") {
 		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
 			dir := t.TempDir()

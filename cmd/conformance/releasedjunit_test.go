@@ -33,9 +33,7 @@ func TestReleasedJUnitCasesKeepTheirClasses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	expectExit(t, dir, 0, "run")
-	data, err := os.ReadFile(filepath.Join(dir, "conformance-report", "junit_01.xml"))
+	data, err := os.ReadFile(filepath.Join(certified(t, "current"), "junit_01.xml"))
 	if err != nil {
 		t.Fatal(err)
 	}

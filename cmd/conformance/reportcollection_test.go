@@ -65,6 +65,7 @@ func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 }
 
 func TestACollectionIsComparedAndShown(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), t.TempDir()
 	archive := certified(t, "one") + ".tar.gz"
 	published(t, dir, "reference/v0.1.0/devel", archive)
@@ -142,6 +143,7 @@ func linksOfSiteLead(t *testing.T, dir string) {
 }
 
 func TestWhatIsNoCollectionIsRefused(t *testing.T) {
+	t.Parallel()
 	archive := certified(t, "one") + ".tar.gz"
 	elsewhere, hollow, broken, occupied := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
 	published(t, elsewhere, "kube-proxy/v1/iptables", archive)

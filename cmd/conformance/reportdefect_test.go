@@ -48,6 +48,7 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 }
 
 func TestAFailedShouldExplainsAnUnknownMust(t *testing.T) {
+	t.Parallel()
 	stdout, _, code := conformance(t, t.TempDir(), "run", "--fault", "restarted-proxy-flushes", "--focus", "proxy-restart-keeps-traffic")
 	if code != report.ExitUnknown || !strings.Contains(stdout, "leaves MUST requirements unknown: proxy-config-not-reloaded") {
 		t.Errorf("exit code %d: %s", code, stdout)
@@ -55,6 +56,7 @@ func TestAFailedShouldExplainsAnUnknownMust(t *testing.T) {
 }
 
 func TestExplainAFault(t *testing.T) {
+	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "explain", "port-names-repeated")
 	if code != report.ExitConformant || !strings.Contains(stdout, "api-port-names-unique (MUST)") || !strings.Contains(stdout, "conformance run --fault port-names-repeated --focus ") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)

@@ -14,6 +14,7 @@ import (
 
 // TestAnEnvironmentThatRecoversGetsASecondAttempt lets an API server give up some creations of Services, as one with too much to do does.
 func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		givesUp  int64
 		parallel string

@@ -217,6 +217,7 @@ func firstDifference(got, want []byte) string {
 
 // TestAnExpectedFailureThatPassesIsDecidedOverAllShards has a list whose only entry covers checks of all shards: no shard by itself can say that it is wrong.
 func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "list.yaml"), []byte("deviations: [{requirement: alloc-dynamic-assigned, reason: it does}]"), 0o600); err != nil {
 		t.Fatal(err)

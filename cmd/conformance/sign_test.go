@@ -50,6 +50,7 @@ func signed(t *testing.T, env []string, secret string) (bundleDir, stderr string
 }
 
 func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
+	t.Parallel()
 	secret, public := keyPair(t)
 	_, other := keyPair(t)
 	dir, stderr, code := signed(t, nil, secret)
@@ -100,6 +101,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 }
 
 func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
+	t.Parallel()
 	plain, public := keyPair(t)
 	encrypted, err := filepath.Abs("testdata/encrypted.key") // a key of minisign.EncryptKey takes seconds and a GiB to open
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 )
 
 func TestNoEndingLeavesAnOldResult(t *testing.T) {
+	t.Parallel()
 	for args, want := range map[string]int{
 		"--tier cluster --kubeconfig down": report.ExitUnknown, "--tier nonsense": report.ExitUsage, "--nonsense": report.ExitUsage,
 	} {
@@ -63,6 +64,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 }
 
 func TestAFirewallBeforeThePodsIsReportedOnce(t *testing.T) {
+	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", givesUp: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }})
 	_, errs, code := conformance(t, t.TempDir(), "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--agent-image", "agent", "--suite", "proxy")
 	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
@@ -72,6 +74,7 @@ func TestAFirewallBeforeThePodsIsReportedOnce(t *testing.T) {
 }
 
 func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
+	t.Parallel()
 	var s *standIn
 	var crash sync.Once
 	pod := &corev1.Pod{
