@@ -56,6 +56,7 @@ quick:
   balancer-node-ports-dropped: "its check is not selected; only a SHOULD fails"
   bitmap-not-shared: "its check is not selected"
   cluster-ips-family-not-inferred: "its check is not selected; only a SHOULD fails"
+  deleted-formerly-local-served: "its check is not selected"
   dropped-node-port-freed-twice: "its check is not selected"
   dry-run-next-node-port: "its check is not selected"
   endpoints-beyond-5000-lost: "its check is not selected"

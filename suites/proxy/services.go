@@ -15,6 +15,27 @@ import (
 // keeping is the finalizer that some checks hold a Service with.
 const keeping = "conformance.example.com/keep"
 
+// deleteAfterPolicyChange deletes Services whose externalTrafficPolicy has changed, in each direction. A proxy with
+// separate rules for each policy can lose track of some. Other checks test the change itself.
+func deleteAfterPolicyChange(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) {
+	ginkgo.GinkgoHelper()
+	var gone []check.Case
+	expose := func(name string, options ...check.ServiceOption) string {
+		svc := exposeSelectorless(ctx, net, name, append(options, onNodePorts())...)
+		net.CreateSlice(ctx, net.Slice(svc, pods...))
+		gone = append(gone, everyAddress(net, svc, nil, check.NotBy(pods...), clients, slices.Concat(clients, outsiders(net)))...)
+		return svc.Name
+	}
+	wasLocal, wasCluster := expose("was-local", externalLocal), expose("was-cluster")
+	net.Expect(ctx, "more Services are created", caughtUp(ctx, net, pods[0], clients...)...)
+	net.Change(ctx, wasLocal, `{"spec":{"externalTrafficPolicy":"Cluster"}}`)
+	net.Change(ctx, wasCluster, `{"spec":{"externalTrafficPolicy":"Local"}}`)
+	net.Expect(ctx, "their externalTrafficPolicy changes", caughtUp(ctx, net, pods[0], clients...)...)
+	net.Unexpose(ctx, wasLocal)
+	net.Unexpose(ctx, wasCluster)
+	net.Expect(ctx, "Services are deleted after their externalTrafficPolicy changed", once(gone)...)
+}
+
 var _ = ginkgo.Describe("a Service", func() {
 	check.It(spec.ProxyServiceAdded, "serves a new Service whether its EndpointSlice is created before or after it",
 		func(ctx context.Context, net *check.Network) {
@@ -43,6 +64,9 @@ var _ = ginkgo.Describe("a Service", func() {
 			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(pods...))...)
 			net.Unexpose(ctx, svc.Name)
 			net.Expect(ctx, "the Service is deleted", once(paths(check.NotBy(pods...)))...)
+			if net.Claims(spec.FeatureNodePort) {
+				deleteAfterPolicyChange(ctx, net, pods, clients)
+			}
 		})
 
 	check.It(spec.ProxyServiceRemoved, "routes a deleted Service's addresses to the endpoints of the Service that reuses them",

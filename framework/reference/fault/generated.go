@@ -145,6 +145,7 @@ var DeleteKeepsAddress = New("delete-keeps-address", "Deleting a Service does no
 var PortRangeDeleteKeeps = New("delete-keeps-node-ports", "Deleting a Service does not release its node ports.", spec.AllocNodePortDeleteReleases, spec.AllocNodePortExhaustedRefused)
 var DeleteOfMissing = New("delete-of-missing", "Deleting a nonexistent Service succeeds.", spec.APINotFound, spec.APIDeleteRemoves)
 var DeletedAffinityServiceServed = New("deleted-affinity-service-served", "A deleted Service keeps receiving traffic if it had session affinity.", spec.ProxyServiceRemoved)
+var DeletedFormerlyLocalServed = New("deleted-formerly-local-served", "A deleted Service keeps receiving traffic if its externalTrafficPolicy had changed from Local to Cluster.", spec.ProxyServiceRemoved)
 var DeletedServiceServed = New("deleted-service-served", "A deleted Service keeps receiving traffic.", spec.ProxyServiceRemoved)
 var DirectReturnTooBig = New("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.", spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks)
 var DiscoveryWithoutCollection = New("discovery-without-collection", "Discovery does not list deletecollection.", spec.APIDiscoveryVerbs)

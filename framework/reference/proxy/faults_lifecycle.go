@@ -23,6 +23,20 @@ var lifecycleFaults = []wrong{
 		}
 		return now
 	})},
+	{rulebook.Fault("deleted-formerly-local-served", "A deleted Service keeps receiving traffic if its externalTrafficPolicy had changed from Local to Cluster.",
+		spec.ProxyServiceRemoved), func(b *book) {
+		wasLocal := map[types.UID]bool{}
+		seeing(func(before, now []*corev1.Service) []*corev1.Service {
+			for _, old := range before {
+				if policy := old.Spec.ExternalTrafficPolicy; policy == corev1.ServiceExternalTrafficPolicyLocal {
+					wasLocal[old.UID] = true
+				} else if policy != "" && wasLocal[old.UID] && namesake(now, old) < 0 {
+					now = append(now, old)
+				}
+			}
+			return now
+		})(b)
+	}},
 	{rulebook.Fault("recreation-with-same-selector-ignored", "A Service that is deleted and created again at once with the same selector keeps its former addresses.",
 		spec.ProxyServiceRecreated, spec.ProxyServiceRemoved), seeing(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {

@@ -9,7 +9,7 @@ set -euo pipefail
 action=$1 kubeconfig=$2 node=$3
 state=$CILIUM_STATE/$node
 healthy() { # PORT
-  exec 3<>"/dev/tcp/127.0.0.1/$1"
+  { exec 3<>"/dev/tcp/127.0.0.1/$1"; } 2>/dev/null # refused until the agent listens
   printf 'GET /healthz HTTP/1.0\r\nbrief: true\r\n\r\n' >&3
   grep -q '^HTTP/1.. 200' <&3
 }
