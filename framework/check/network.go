@@ -50,7 +50,7 @@ type Network struct {
 	clusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
 	works         map[path]bool              // whether each path that the check has tried works
 	startups      map[string]startup         // by node
-	shots         *recorder // of a check with a timeline
+	shots         *recorder                  // of a check with a timeline
 }
 
 // BackendPort is the port that backends answer on unless the check says otherwise.
