@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -25,20 +26,13 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	}
 	var free, tried []int32
 	var refusal Response
-	var options []RequestOption
-	if claimed(spec.FeatureDryRun) {
-		options = append(options, DryRun())
-	}
 	// Only a request tells whether a port is free: one that the server has leaked belongs to no Service.
 	for _, port := range own {
 		if len(free) == n {
 			break
 		}
-		probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
-		if a := cp.Create(ctx, probe, options...); a.Accepted() {
-			if free = append(free, port); len(options) == 0 {
-				cp.Delete(ctx, probe.Name)
-			}
+		if a := cp.probeNodePort(ctx, port); a.Accepted() {
+			free = append(free, port)
 		} else {
 			tried, refusal = append(tried, port), a
 		}
@@ -47,22 +41,73 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 		return free
 	}
 	used := cp.NodePortsInUse(ctx)
-	if len(free) == 0 && slices.ContainsFunc(tried, func(p int32) bool { return !used[p] }) {
+	if tried = slices.DeleteFunc(tried, func(p int32) bool { return used[p] }); len(free) == 0 && len(tried) > 0 {
+		abortIfLeaked(tried, refusal)
 		ginkgo.Fail("every request for a specific node port in the static band was rejected: " + refusal.String())
 	}
 	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), crowded())
 	return nil
 }
 
-// UnusedNodePort is one of those of FreeNodePorts that no Service has. The server is not asked whether it can be named, for that is what the check is about.
+// UnusedNodePort returns a port of this worker's share of the lower band that no Service has. The server may have leaked
+// it, so prefer RequestUnusedNodePort.
 func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 	ginkgo.GinkgoHelper()
+	return cp.unusedNodePorts(ctx)[0]
+}
+
+// RequestUnusedNodePort sends a request for an UnusedNodePort, and returns the port and the response. It passes over
+// ports that the server has leaked. Unlike FreeNodePorts it sends no probe, so it suits a check of such a request itself.
+func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {
+	ginkgo.GinkgoHelper()
+	unused := cp.unusedNodePorts(ctx)
+	for _, p := range unused {
+		port = int(p)
+		if response = request(port); !alreadyAllocated(response) {
+			return port, response
+		}
+	}
+	abortIfLeaked(unused, response)
+	return port, response
+}
+
+func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
+	ginkgo.GinkgoHelper()
 	own, used := cp.ownNodePorts(), cp.NodePortsInUse(ctx)
-	i := slices.IndexFunc(own, func(p int32) bool { return !used[p] })
-	if i < 0 {
+	unused := slices.DeleteFunc(slices.Clone(own), func(p int32) bool { return used[p] })
+	if len(unused) == 0 {
 		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), crowded())
 	}
-	return own[i]
+	return unused
+}
+
+// leakedPerRun is how many node ports the checks of alloc-cut-update-leaks-nothing can make kube-apiserver leak: one each.
+const leakedPerRun = 3
+
+// abortIfLeaked makes the check unknown if all ports that it could request were rejected, but are so few that leaks explain it.
+func abortIfLeaked(rejected []int32, last Response) {
+	ginkgo.GinkgoHelper()
+	if len(rejected) <= leakedPerRun && alreadyAllocated(last) {
+		Abort("node ports %v are allocated although no Service has them, and this worker has no others; lower --parallel, or rerun after the API server has released them", rejected)
+	}
+}
+
+func alreadyAllocated(r Response) bool {
+	return !r.Accepted() && strings.Contains(r.String(), "already allocated")
+}
+
+// probeNodePort requests a node port, and leaves it free.
+func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response {
+	ginkgo.GinkgoHelper()
+	probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
+	if claimed(spec.FeatureDryRun) {
+		return cp.Create(ctx, probe, DryRun())
+	}
+	response := cp.Create(ctx, probe)
+	if response.Accepted() {
+		cp.Delete(ctx, probe.Name)
+	}
+	return response
 }
 
 // ownNodePorts are the node ports of the lower band that belong to this process, in a random order.

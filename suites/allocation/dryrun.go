@@ -27,10 +27,15 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunCreateKeepsNothing, "leaves a requested clusterIP and a lower-band nodePort free after a dry-run create",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := int(cp.UnusedNodePort(ctx))
+			var port int
+			if cp.Claims(spec.FeatureNodePort) {
+				port, _ = cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
+					return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())
+				})
+			}
 			_, a := onFreeAddress(ctx, cp, func(ip string) check.Response {
 				svc := check.Service("tried", check.WithClusterIP(ip))
-				if cp.Claims(spec.FeatureNodePort) {
+				if port != 0 {
 					onNodePort(port)(svc)
 				}
 				if a := cp.Create(ctx, svc, check.DryRun()); !a.Accepted() {
@@ -80,9 +85,10 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 
 			cp.Arrange(ctx, check.Service("internal"))
-			free := int(cp.UnusedNodePort(ctx))
 			// Whether the dry run is accepted is a requirement of its own. The port must stay free either way.
-			cp.MergePatch(ctx, "internal", fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, free), check.DryRun())
+			free, _ := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
+				return cp.MergePatch(ctx, "internal", fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port), check.DryRun())
+			})
 			Expect(cp.Create(ctx, check.Service("next", onNodePort(free)))).To(check.BeAccepted(), "requesting the node port that only a dry run has requested")
 		})
 

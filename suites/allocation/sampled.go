@@ -184,8 +184,9 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			if check.NodePortBand(first, last) == 0 {
 				check.DoesNotBind("the node port range %d-%d is too small to be split into bands", first, last)
 			}
-			port := int(cp.UnusedNodePort(ctx)) // of the lower band, and no other check's
-			a := cp.Create(ctx, check.Service("lower", onNodePort(port)))
+			port, a := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
+				return cp.Create(ctx, check.Service("lower", onNodePort(port)))
+			})
 			Expect(a).To(check.BeAccepted())
 			Expect(nodePorts(a.Service)).To(Equal([]int{port}))
 			createOnChosenPort(ctx, cp)
