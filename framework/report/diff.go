@@ -22,6 +22,8 @@ const (
 	Fix        Kind = "fix"        // it is better
 	New        Kind = "new"        // it was not judged
 	Gone       Kind = "gone"       // it is not judged any more
+	// Intermittent is a published known deviation that shows only in some runs, and did in one of the two.
+	Intermittent Kind = "intermittent"
 )
 
 // absent stands for the verdict on a requirement that a report does not have.
@@ -57,6 +59,8 @@ func Changes(old, now *Report) (all []Change) {
 			c.Kind = New
 		case n.unjudged():
 			c.Kind = Gone
+		case o.Verdict == check.Conformant && now.failsIntermittently(n), n.Verdict == check.Conformant && old.failsIntermittently(o):
+			c.Kind = Intermittent
 		case n.rank() > o.rank():
 			c.Kind = Regression
 		}
@@ -67,11 +71,27 @@ func Changes(old, now *Report) (all []Change) {
 			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: absent, New: n.Words(), Why: now.Why(id, n.Verdict)})
 		}
 	}
-	order := []Kind{Regression, Fix, New, Gone}
+	order := []Kind{Regression, Fix, New, Gone, Intermittent}
 	slices.SortFunc(all, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)), cmp.Compare(a.Requirement, b.Requirement))
 	})
 	return all
+}
+
+// failsIntermittently reports whether published, intermittent deviations explain every failure of a requirement. A user's
+// own entries do not count, because a baseline marks them all as intermittent.
+func (r *Report) failsIntermittently(v RequirementVerdict) (found bool) {
+	for i := range r.Checks {
+		c := r.Checks[i].For(v.ID)
+		if !slices.Contains(c.Requirements, v.ID) || c.VerdictOn(v.ID) != check.NonConformant {
+			continue
+		}
+		if x := c.KnownDeviation; x == nil || !x.Intermittent || x.Own {
+			return false
+		}
+		found = true
+	}
+	return found && v.KnownDeviation
 }
 
 // ByID are the verdicts by requirement.

@@ -73,3 +73,28 @@ func TestChangesAreInOrderAndCounted(t *testing.T) {
 		t.Errorf("counted: %s", got)
 	}
 }
+
+func TestOnlyAPublishedIntermittentDeviationIsNoRegression(t *testing.T) {
+	passed := ofVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant})
+	race := &Expectation{Intermittent: true}
+	for name, c := range map[string]struct {
+		excuses     []*Expectation
+		comes, goes Kind
+	}{
+		"intermittent":          {[]*Expectation{race}, Intermittent, Intermittent},
+		"beside a constant one": {[]*Expectation{race, {}}, Regression, Fix},
+		"beside a new failure":  {[]*Expectation{race, nil}, Regression, Fix},
+		"from a baseline":       {[]*Expectation{{Intermittent: true, Own: true}}, Regression, Fix},
+	} {
+		failed := ofVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant}, "a")
+		for _, x := range c.excuses {
+			result := CheckVerdict{KnownDeviation: x}
+			result.Requirements, result.Verdict = []spec.ID{"a"}, check.NonConformant
+			failed.Checks = append(failed.Checks, result)
+		}
+		comes, goes := Changes(passed, failed), Changes(failed, passed)
+		if comes[0].Kind != c.comes || goes[0].Kind != c.goes || Regressed(comes) != (c.comes == Regression) {
+			t.Errorf("%s: %v, and in reverse %v", name, comes, goes)
+		}
+	}
+}
