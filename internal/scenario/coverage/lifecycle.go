@@ -58,9 +58,9 @@ func (g *Group) Epilogue(index int, r *Row) []Step {
 	case g.Kind != Update || index >= GroupSize:
 		return []Step{Delete}
 	case index%2 == 0 && r.reversible():
-		return []Step{Revert, Revert}
+		return []Step{Revert, Revert, Delete}
 	case index%4 == 3:
-		return []Step{HandOver, Delete}
+		return []Step{Delete, Recreate, HandOver}
 	}
 	return []Step{Delete, Recreate}
 }
@@ -79,13 +79,14 @@ func (r *Row) reversible() bool {
 // variants differ in their clients, nodes, protocols and order of deletion.
 func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scenario.Scenario {
 	s = scenario.Clone(s)
+	updated := len(s.States) > 1
 	for _, step := range steps {
 		var next scenario.State
 		switch step {
 		case Revert:
 			next = l.revert(s)
 		case Delete:
-			next = l.remove(s, variant, slices.Contains(steps, Recreate))
+			next = l.remove(s, variant, updated || slices.Contains(steps, Recreate))
 		case Recreate:
 			next = objectsOf(&s.States[len(s.States)-2])
 			next.Probes = l.paths(&next, 0, variant)

@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -101,6 +102,23 @@ func TestNoAddressIsRequestedUnlessThatIsAllowed(t *testing.T) {
 	for _, state := range s.States {
 		if slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.Inherits != nil }) {
 			t.Errorf("%+v", state.Services)
+		}
+	}
+}
+
+// A proxy can lose track of rules in an update. That shows only if the Service is deleted while its endpoints remain.
+func TestEveryUpdatedServiceThatAnswersIsDeleted(t *testing.T) {
+	for _, g := range Plan() {
+		for i, r := range rowsOf(t, &g) {
+			s, _ := r.Scenario(func([]spec.ID) bool { return true })
+			if g.Kind != Update || !slices.ContainsFunc(everything.paths(last(s), 0, i), func(p scenario.Probe) bool { return p.To != scenario.ToHealth }) {
+				continue
+			}
+			states := everything.Extend(s, i, g.Epilogue(i, &r)...).States
+			k := slices.IndexFunc(states, func(state scenario.State) bool { return state.Epilogue && state.Service(0) == nil })
+			if k < 0 || !reflect.DeepEqual(objectsOf(&states[k-1]), objectsOf(last(s))) || len(states[k].Slices) != len(last(s).Slices) {
+				t.Errorf("%s: the updated Service is not deleted with its EndpointSlices in place", r.String())
+			}
 		}
 	}
 }
