@@ -189,31 +189,29 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 
 	check.It(spec.ProxyEndpointPortNameMatched, "matches EndpointSlice ports to Service ports by name",
 		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			names := func(a, b string) check.ServiceOption {
-				return check.WithPorts(check.Port(a, corev1.ProtocolTCP, 80, check.BackendPort), check.Port(b, corev1.ProtocolTCP, 81, check.BackendPort))
+			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2), net.Node(2))
+			port := func(name string, number int32) corev1.ServicePort {
+				return check.Port(name, corev1.ProtocolTCP, number, check.BackendPort)
 			}
-			svc := exposeSelectorless(ctx, net, "app", names("a", "b"))
-			offer := func(names check.ServiceOption, pod candidate.Pod, ports ...int) {
-				like := check.Service(svc.Name, names)
-				like.Namespace = svc.Namespace
-				slice := net.Slice(like, pod)
-				slice.Ports = slices.Clone(slice.Ports)
-				var kept []discoveryv1.EndpointPort
-				for _, i := range ports {
-					protocol := corev1.ProtocolTCP
-					kept = append(kept, slice.Ports[i])
-					kept[len(kept)-1].Protocol = &protocol
-				}
-				slice.Ports = kept
+			svc := exposeSelectorless(ctx, net, "app", check.WithPorts(port("a", 80), port("b", 81)))
+			unnamed := exposeSelectorless(ctx, net, "unnamed", check.WithPorts(port("", 80)))
+			offer := func(to *corev1.Service, name string, pod candidate.Pod) {
+				slice := net.Slice(to, pod)
+				slice.Ports = slice.Ports[:1]
+				slice.Ports[0].Name = &name
 				net.CreateSlice(ctx, slice)
 			}
-			offer(names("a", "b"), pods[0], 0)
-			offer(names("a", "b"), pods[1], 1)
-			offer(names("c", "A"), pods[2], 0) // "A" is no name of a port
+			// The empty name is no wildcard on either side. Unmatched ports come first, so that a proxy has seen them once it answers.
+			offer(svc, "c", pods[2])
+			offer(svc, "", pods[3])
+			offer(unnamed, "a", pods[1])
+			offer(svc, "a", pods[0])
+			offer(svc, "b", pods[1])
+			offer(unnamed, "", pods[0])
 			var cases []check.Case
 			for _, c := range append(clients, check.Host(net.Node(0))) {
 				cases = append(cases,
+					check.Case{From: c, To: check.ServiceAddress(unnamed, 80), Want: onlyBy(3, pods[0])},
 					check.Case{From: c, To: check.ServiceAddress(svc, 80), Want: onlyBy(3, pods[0])},
 					check.Case{From: c, To: check.ServiceAddress(svc, 81), Want: onlyBy(3, pods[1])})
 			}

@@ -35,6 +35,10 @@ var endpointFaults = []wrong{
 		spec.ProxyEndpointPortNameMatched, spec.ProxyPortsIndependent), func(b *book) {
 		endpointPort.In(b).Replace(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })
 	}},
+	{rulebook.Fault("unnamed-service-port-matches-any", "An unnamed Service port matches endpoint ports of any name.",
+		spec.ProxyEndpointPortNameMatched), matchingNames(func(service, _ string) bool { return service == "" })},
+	{rulebook.Fault("unnamed-endpoint-port-matches-any", "An unnamed endpoint port matches Service ports of any name.",
+		spec.ProxyEndpointPortNameMatched), matchingNames(func(_, endpoint string) bool { return endpoint == "" })},
 	{rulebook.Fault("target-port-ignored", "Pods receive connections on port instead of targetPort.",
 		spec.ProxyTargetPortNumber, spec.ProxyClusterIPReachable), func(b *book) {
 		targetPort.In(b).Replace(func(sp *servicePort, _ *discoveryv1.EndpointSlice, _ *discoveryv1.EndpointPort) int32 {
@@ -220,4 +224,14 @@ func (o *Objects) find(sp *servicePort) *servicePort {
 		}
 	}
 	return nil
+}
+
+// matchingNames is a fault: some different port names match.
+func matchingNames(match func(service, endpoint string) bool) func(*book) {
+	return func(b *book) {
+		endpointPort.In(b).Replace(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
+			name := ptr.Deref(p.Name, "")
+			return (name == sp.port.Name || match(sp.port.Name, name)) && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == sp.port.Protocol
+		})
+	}
 }
