@@ -80,6 +80,29 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 	}
 }
 
+func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
+	t.Parallel()
+	const policy, expiry = "update of spec.externalTrafficPolicy", "expires session affinity *"
+	for _, c := range []struct {
+		should, focus, must string
+		want                spec.ID
+	}{
+		{"hints-ignored", policy, "deleted-formerly-local-served", spec.ProxyServiceRemoved},
+		{"hints-ignored", "pairs ?", "deleted-affinity-service-served", spec.ProxyServiceRemoved},
+		{"ready-unset-is-not", expiry, "affinity-never-expires", spec.ProxyAffinityTimeout},
+		{"affinity-lost-with-new-endpoints", "update of endpoints.addresses", "no-affinity", spec.ProxyAffinityClientIP},
+	} {
+		for faults, fails := range map[string]bool{c.should: false, c.should + "," + c.must: true} {
+			dir := t.TempDir()
+			stdout, stderr, code := conformance(t, dir, "run", "--seed", "1", "--fault", faults, "--focus", "*generated: "+c.focus, "--report-dir", "out")
+			r, err := report.Open(filepath.Join(dir, "out"))
+			if err != nil || (code != report.ExitConformant) != fails || (r.ByID()[c.want].Verdict == check.NonConformant) != fails {
+				t.Errorf("%s: exit code %d, %v\n%s%s", faults, code, err, stdout, stderr)
+			}
+		}
+	}
+}
+
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	t.Parallel()
 	files, err := bundle.Open(certified(t, "diagnosed"))

@@ -101,6 +101,8 @@ quick:
   search-list-without-domain: "its check is not selected; only a SHOULD fails"
   services-beyond-500-not-served: "its check is not selected"
   status-creates: "its check is not selected"
+  unnamed-endpoint-port-matches-any: "its check is not selected"
+  unnamed-service-port-matches-any: "its check is not selected"
   update-draws-node-port-first: "its check is not selected"
   update-drops-changes: "its check is not selected; only a SHOULD fails"
   update-frees-early: "Kubernetes shows the same symptom; its check is not selected"

@@ -26,16 +26,37 @@ type member struct {
 	control bool
 	// previous has the backend that last answered each probe.
 	previous map[scenario.Probe]int
-	// stopped is set once a state was rejected or a probe has failed, and findings says which.
+	// rejected is set once the API server has rejected a state.
+	rejected bool
+	// stopped is set once a probe has failed, and findings says which.
 	stopped  bool
 	findings []finding
 	// failed has the probes that are not sent again.
 	failed []scenario.Probe
 }
 
-// goesOnTo reports whether the member has a state with an index. An epilogue presumes that all before it worked.
+// goesOnTo reports whether the member has a state with an index. An epilogue presumes that all before it worked,
+// except that a deletion must work whatever SHOULD has failed.
 func (m *member) goesOnTo(index int) bool {
-	return index < len(m.States) && !(m.States[index].Epilogue && len(m.failed) > 0)
+	switch {
+	case index >= len(m.States) || m.rejected:
+		return false
+	case m.States[index].Epilogue && len(m.failed) > 0:
+		return !slices.ContainsFunc(m.findings, func(f finding) bool { return spec.Default().Get(f.requirement).Level == spec.Must }) &&
+			slices.ContainsFunc(m.States[index:], func(s scenario.State) bool { return s.Service(0) == nil })
+	}
+	return !m.stopped
+}
+
+// sends reports whether a probe of a state still means something, after what has failed so far.
+func (m *member) sends(state *scenario.State, p scenario.Probe) bool {
+	switch {
+	case m.rejected || slices.Contains(m.failed, p):
+		return false
+	case state.Epilogue && len(m.failed) > 0:
+		return state.Service(p.Service) == nil
+	}
+	return !m.stopped
 }
 
 // change says what the state with an index does to Service 0, unless that is an update or its first creation.
@@ -63,9 +84,17 @@ type finding struct {
 	control     bool
 	// unanswered is set if no backend answered, and passesAlone if the scenario does not fail on its own.
 	unanswered, passesAlone bool
+	// unreduced is set if shrinking stopped before the scenario was minimal.
+	unreduced bool
 }
 
-func (f *finding) inEpilogue() bool { return f.scenario.States[len(f.scenario.States)-1].Epilogue }
+// phase is 0 for a failure of the planned change, and 1 for one after a later deletion or repetition.
+func (f *finding) phase() int {
+	if f.scenario.States[len(f.scenario.States)-1].Epilogue {
+		return 1
+	}
+	return 0
+}
 
 func (st *stage) member(s scenario.Scenario, control bool) *member {
 	st.slots++
@@ -124,7 +153,7 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
-		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return m.stopped || !m.goesOnTo(index) })
+		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return !m.goesOnTo(index) })
 		if len(active) == 0 {
 			break
 		}
@@ -133,7 +162,7 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 				// Another client may take an address between its release and the request for it.
 				state := &m.States[index]
 				inherits := slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.Inherits != nil })
-				if m.stopped = !st.apply(ctx, m.placement, index, counts && !state.Epilogue && !inherits); m.stopped && counts {
+				if m.rejected = !st.apply(ctx, m.placement, index, counts && !state.Epilogue && !inherits); m.rejected && counts {
 					st.skipped += len(state.Probes)
 				}
 			}
@@ -216,7 +245,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
-			if m.stopped || (p.Flow || p.SamePort) != flows || slices.Contains(m.failed, p) {
+			if (p.Flow || p.SamePort) != flows || !m.sends(&m.States[index], p) {
 				continue
 			}
 			out, specified := st.cluster.Expect(m.Scenario, index, p)

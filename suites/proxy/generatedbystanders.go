@@ -86,7 +86,7 @@ func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.
 // watchService adds new connections to a Service that does not change, and one that stays open, from each node.
 func (b *bystanders) watchService(ctx context.Context, m *member) {
 	ginkgo.GinkgoHelper()
-	if b == nil || m.stopped {
+	if b == nil || m.stopped || m.rejected {
 		return
 	}
 	var all []bystander

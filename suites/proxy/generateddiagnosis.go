@@ -27,6 +27,14 @@ const (
 // bugs depend on the order of generated names, and show only every other time.
 const triesAlone = 6
 
+// cause is a diagnosed finding, with the requirement and the phase that it had before it was reduced.
+type cause struct {
+	finding
+	symptom spec.ID
+	foundIn int
+	known   bool
+}
+
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
 // updated is the requirement of the field that the scenarios update, if there is one.
 func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
@@ -41,25 +49,34 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			all[0].requirement = st.plain
 		}
 	}
-	// What fails before any deletion or repetition is likely to be the cause of what fails after one.
-	if slices.ContainsFunc(all, func(f finding) bool { return !f.inEpilogue() && !knownDeviation(lastProbe(f.scenario), f.requirement) }) {
-		all = slices.DeleteFunc(all, func(f finding) bool { return f.inEpilogue() })
-	}
 	if st.env.AwaitIngress != nil {
 		each = 0 // each attempt would provision a load balancer
 	}
-	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Or(b.weight()-a.weight(), a.detour()-b.detour()) })
-	var tried []spec.ID
+	slices.SortStableFunc(all, func(a, b finding) int {
+		return cmp.Or(b.weight()-a.weight(), a.phase()-b.phase(), a.detour()-b.detour())
+	})
+	// A reported failure stands in for others that it probably causes. It never does for one of a higher level, nor if it
+	// is a known deviation, because the run would then pass.
+	var causes []cause
+	explained := func(f *finding, by func(cause) bool) bool {
+		return slices.ContainsFunc(causes, func(c cause) bool { return !c.known && c.weight() >= f.weight() && by(c) })
+	}
 	for _, f := range all {
 		known := knownDeviation(lastProbe(f.scenario), f.requirement) // every such case is reported, to be compared with the known symptom
-		if slices.Contains(tried, f.requirement) && !known {
+		symptom, phase := f.requirement, f.phase()
+		alike := func(c cause) bool { return c.symptom == symptom }
+		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase }) {
 			continue
 		}
-		tried = append(tried, f.requirement)
 		if each > 0 && !known && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 		}
-		if f.passesAlone && len(diagnosed) > 0 { // which is more likely to be the cause
+		if (f.unreduced || f.passesAlone) && slices.ContainsFunc(causes, alike) {
+			check.Record("not distinguished from a reported failure: "+string(symptom), "%s", f.table)
+			continue
+		}
+		if f.passesAlone && explained(&f, func(cause) bool { return true }) {
+			causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase})
 			check.Record("not reproducible on its own: "+string(f.requirement), "%s", f.table)
 			continue
 		}
@@ -67,11 +84,13 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			f.requirement = spec.ProxyEqualPortsSeparate
 		}
 		id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
+		f.requirement = cmp.Or(id, f.requirement)
+		causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase, known: check.KnownToBreak(id)})
 		if id == "" {
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
 		}
-		if f.requirement = id; known || !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
+		if known || !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
 			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
 			diagnosed = append(diagnosed, check.Finding{
 				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
@@ -183,7 +202,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 			return st.blameAddress(f)
 		}
 	}
-	if !minimal {
+	if f.unreduced = !minimal; f.unreduced {
 		f.table += "\nthe scenario was not fully reduced, so the cause may be another of its settings"
 	}
 	if narrower := oracle.Narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
@@ -242,7 +261,7 @@ func (st *stage) sync(ctx context.Context) bool {
 	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
 		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})
-	return !control.stopped
+	return !control.stopped && !control.rejected
 }
 
 // featuresOf lists the optional features that a scenario uses.

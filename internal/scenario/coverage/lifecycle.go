@@ -336,6 +336,14 @@ func (l *Lifecycle) Expiring(supported func(needs []spec.ID) bool) (scenarios []
 
 func (l *Lifecycle) expire(state *scenario.State) bool {
 	state.Service(0).AffinityTimeout = scenario.ShortTimeout
+	// A client needs another backend to move to, and using one whose ready condition is unset is only a SHOULD.
+	for _, slice := range state.Slices {
+		for i := range slice.Endpoints {
+			if e := &slice.Endpoints[i]; e.Ready == nil {
+				e.Ready = new(true)
+			}
+		}
+	}
 	planned, candidates, seen := len(state.Probes), slices.Concat(state.Probes, probesOf(state, false)), map[scenario.Probe]bool{}
 	state.Probes = nil
 	for i, p := range candidates {

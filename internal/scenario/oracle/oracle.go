@@ -107,7 +107,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	switch {
 	case unchanged && before.Affinity && !returning && before.Backends&^out.Backends == 0 && before.Port == out.Port && !v.InternalLocal && !v.ExternalLocal && v.Distribution == "":
 		out.SameBackend = true
-		if out.Backends != before.Backends {
+		if out.Backends != before.Backends || countEndpoints(state, p.Service) > countEndpoints(previous, p.Service) {
 			out.spread = spec.ProxyAffinityBackendAdded
 		}
 	case !p.Flow:
@@ -325,4 +325,14 @@ func (a *address) filtered(v *scenario.Service, p scenario.Probe) spec.ID {
 		return spec.ProxyLoadBalancerSourceRangesInCluster
 	}
 	return spec.ProxyLoadBalancerSourceRanges
+}
+
+// countEndpoints counts those of a Service in all IP families.
+func countEndpoints(state *scenario.State, service int) (n int) {
+	for _, l := range state.Slices {
+		if l.Service == service {
+			n += len(l.Endpoints)
+		}
+	}
+	return n
 }
