@@ -237,12 +237,17 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 				return err
 			}
 		}
-		if s, err = dial(ctx, in, probe, from, probe.To, probe.Timeout); err == nil {
+		connect := func() (*socket, error) { return dial(ctx, in, probe, from, probe.To, probe.Timeout) }
+		if source.Port() == 0 {
+			s, err = connect()
+		} else {
+			s, err = oncePortIsFree(ctx, connect)
+		}
+		if err == nil {
 			break
 		}
 		p.release(c)
-		taken := errors.Is(err, unix.EADDRINUSE) || errors.Is(err, networkError{unix.EADDRNOTAVAIL}) // at bind, at connect
-		if !taken || source.Port() != 0 || try == triesForPort {
+		if !portInUse(err) || source.Port() != 0 || try == triesForPort {
 			return err
 		}
 	}

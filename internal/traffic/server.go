@@ -5,6 +5,7 @@ package traffic
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -39,7 +40,8 @@ func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) 
 	files := make([]*os.File, len(ports))
 	err := in.do(func() (err error) {
 		for i, p := range ports {
-			if files[i], err = listen(p.Protocol, p.Number); err != nil {
+			files[i], err = oncePortIsFree(context.Background(), func() (*os.File, error) { return listen(p.Protocol, p.Number) })
+			if err != nil {
 				return fmt.Errorf("open port %d/%s of pod %s: %w", p.Number, p.Protocol, identity, err)
 			}
 		}

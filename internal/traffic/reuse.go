@@ -1,0 +1,32 @@
+//go:build linux
+
+package traffic
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// releaseTimeout is how long a closed socket may keep its port. A child process holds a copy of every socket between
+// fork and exec, and the lab starts processes while it sends traffic.
+const releaseTimeout = 2 * time.Second
+
+// portInUse reports whether bind or connect failed because another socket has the port.
+func portInUse(err error) bool {
+	return errors.Is(err, unix.EADDRINUSE) || errors.Is(err, networkError{unix.EADDRNOTAVAIL})
+}
+
+// oncePortIsFree calls open until its port is free, for at most releaseTimeout. A failed attempt sends no packet.
+func oncePortIsFree[T any](ctx context.Context, open func() (T, error)) (T, error) {
+	deadline := time.Now().Add(releaseTimeout)
+	for {
+		last := time.Now().After(deadline) || ctx.Err() != nil
+		if opened, err := open(); last || !portInUse(err) {
+			return opened, err
+		}
+		pause(ctx, 5*time.Millisecond)
+	}
+}

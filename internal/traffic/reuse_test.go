@@ -1,0 +1,63 @@
+//go:build linux
+
+package traffic
+
+import (
+	"os/exec"
+	"sync"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// duringForks repeats f while this process starts others, as the lab does.
+func duringForks(t *testing.T, f func()) {
+	t.Helper()
+	var forking sync.WaitGroup
+	defer forking.Wait()
+	done := make(chan struct{})
+	forking.Go(func() {
+		defer close(done)
+		for range 200 {
+			if err := exec.Command("true").Run(); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for !t.Failed() {
+		f()
+		select {
+		case <-done:
+			return
+		default:
+		}
+	}
+}
+
+func TestSourcePortIsReusableDuringForks(t *testing.T) {
+	_, ports := serve(t, tcp, udp)
+	for name, probe := range map[string]candidate.Probe{
+		"TCP":             {To: to(loopback4, ports[0]), Protocol: tcp},
+		"UDP":             {To: to(loopback4, ports[1]), Protocol: udp},
+		"unconnected UDP": {To: to(loopback4, ports[1]), Protocol: udp, Unconnected: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newProber(t)
+			probe.SourcePort, probe.Count = freePort(t), 2
+			duringForks(t, func() { want(t, send(t, p, probe), candidate.Answered) })
+		})
+	}
+}
+
+func TestBackendPortIsReusableDuringForks(t *testing.T) {
+	first, _ := serve(t, tcp, udp)
+	first.Close()
+	duringForks(t, func() {
+		s, err := Serve(pod, first.Ports(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Close()
+	})
+}
