@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
@@ -103,6 +104,68 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 	}
 }
 
+// The second fault needs another Service, so its scenarios pass on their own. Both faults leave a load balancer IP unanswered.
+func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
+	t.Parallel()
+	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  reason: Known.\n"
+	for faults, want := range map[string]int{
+		"pod-far-balancer":                         report.ExitConformant,
+		"pod-far-balancer,source-ranges-of-others": report.ExitUnknown,
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(known), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		run := []string{"run", "--seed", "1", "--fault", faults, "--expectations", "known.yaml", "--focus", "*generated: pairs 1", "--report-dir", "out"}
+		stdout, stderr, code := conformance(t, dir, run...)
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil || code != want || r.ExitCode() != want {
+			t.Fatalf("%s: exit code %d, want %d; %v\n%s%s", faults, code, want, err, stdout, stderr)
+		}
+		outputs := map[string]string{"the terminal": stdout}
+		for _, name := range []string{"junit_01.xml", "report.md", "report.html"} {
+			text, err := os.ReadFile(filepath.Join(dir, "out", name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			outputs[name] = string(text)
+		}
+		for name, text := range outputs {
+			if explains := strings.Contains(text, "the check cannot tell whether"); explains != (want == report.ExitUnknown) {
+				t.Errorf("%s: %s explains an unknown result: %t", faults, name, explains)
+			}
+		}
+		baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
+		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(baseline), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if stdout, stderr, code := conformance(t, dir, run...); code != report.ExitConformant {
+			t.Errorf("%s: exit code %d with its own baseline\n%s%s%s", faults, code, baseline, stdout, stderr)
+		}
+	}
+}
+
+func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	run := func(want int, args ...string) {
+		t.Helper()
+		args = append([]string{"run", "--focus", "*generated: update of spec.sessionAffinity", "--report-dir", "out"}, args...)
+		if stdout, stderr, code := conformance(t, dir, args...); code != want {
+			t.Fatalf("%q: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
+		}
+	}
+	run(report.ExitNonConformant, "--seed", "1", "--fault", "no-affinity")
+	baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
+	if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(baseline), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run(report.ExitConformant, "--seed", "2", "--expectations", "baseline.yaml", "--fault", "no-affinity")
+	for _, other := range []string{"load-balancer-not-served", "dual-stack-ignored", "deleted-affinity-service-served"} {
+		run(report.ExitNonConformant, "--seed", "2", "--expectations", "baseline.yaml", "--fault", "no-affinity,"+other)
+	}
+}
+
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	t.Parallel()
 	files, err := bundle.Open(certified(t, "diagnosed"))
@@ -114,6 +177,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 		t.Fatal(err)
 	}
 	violated := []spec.ID{spec.ProxyHairpin, spec.ProxyExternalLocalDrops}
+	var undeclared []check.Outcome
 	build := func(diagnosed bool, expected ...spec.ID) *report.Report {
 		r, err := report.Decode(files[report.JSONFile])
 		if err != nil {
@@ -128,6 +192,9 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 			if strings.HasSuffix(c.Check, "generated: pairs 1") {
 				c.Result.Verdict, c.Requirements = check.NonConformant, slices.Concat(c.Requirements, violated)
 				c.Failure = &check.Failure{Message: "two failures", Location: "suites/x.go:1", Violated: violated, Diagnosed: diagnosed}
+				if undeclared != nil {
+					c.Result = c.WithOutcomes(append(c.Recorded(), undeclared...))
+				}
 			}
 			results = append(results, c.Result)
 		}
@@ -142,6 +209,13 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	for diagnosed, valid := range map[bool]bool{true: true, false: false} {
 		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(diagnosed)), suite); (len(findings) == 0) != valid {
 			t.Errorf("diagnosed=%t: findings %q", diagnosed, findings)
+		}
+	}
+	// A check can leave a requirement unknown that it did not declare, but cannot pass it.
+	for state, valid := range map[verdict.State]bool{verdict.Inconclusive: true, verdict.Held: false} {
+		undeclared = []check.Outcome{{Requirement: spec.ProxyUDPForwarded, State: state, Evidence: "a probe failed"}}
+		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(true)), suite); (len(findings) == 0) != valid {
+			t.Errorf("%s: findings %q", state, findings)
 		}
 	}
 }

@@ -27,6 +27,8 @@ type ledger struct {
 	omitted []Omission
 	// bounded says of some requirements why their assertions prove them only in part.
 	bounded map[spec.ID]string
+	// inconclusive says of some requirements why the check could neither pass nor fail them.
+	inconclusive map[spec.ID]string
 	// stopped is set if findings have kept the check from its own requirements.
 	stopped bool
 	// findings are failures after which the check went on.
@@ -117,6 +119,16 @@ func InPart(why string, ids ...spec.ID) {
 		for _, id := range ids {
 			l.bounded[id] = why
 		}
+	})
+}
+
+// Inconclusive makes a requirement unknown, unless the check also fails it. The check goes on, and need not have declared it.
+func Inconclusive(id spec.ID, why string) {
+	note(func(l *ledger) {
+		if l.inconclusive == nil {
+			l.inconclusive = map[spec.ID]string{}
+		}
+		l.inconclusive[id] = why
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -68,7 +69,8 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	if len(outcomes) > 0 {
 		r.result.Failure = r.describe(outcomes, end, location(report.Failure.Location))
 	}
-	for _, id := range r.declared.Requirements {
+	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusive)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
+	for _, id := range slices.Concat(r.declared.Requirements, inconclusive) {
 		if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Requirement == id }) {
 			o := r.outcomeOf(id, end)
 			o.Requirement = id
@@ -105,12 +107,14 @@ func (r *running) failures(end Outcome) (all []Outcome) {
 	return all
 }
 
-// outcomeOf returns the outcome of a declared requirement that has not failed.
+// outcomeOf returns the outcome of a requirement that has not failed.
 func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	gap := slices.IndexFunc(r.gaps, func(g Gap) bool { return g.Requirement == id })
 	switch {
 	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
 		return Outcome{State: verdict.Inapplicable, Evidence: setup.unclaimed(id)}
+	case r.inconclusive[id] != "":
+		return Outcome{State: verdict.Inconclusive, Evidence: r.inconclusive[id]}
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:

@@ -38,10 +38,13 @@ func (r *Report) Baseline() ([]byte, error) {
 			switch {
 			case known != nil && !known.Own:
 				continue
-			case o.State == verdict.Inconclusive && (known != nil || len(c.BlockedBy) > 0):
+			case o.State == verdict.Inconclusive && (known != nil || len(c.BlockedBy) > 0 || c.Failure != nil && c.Failure.Diagnosed):
 				x.Inconclusive, x.Reason, o.Cases = true, "Another failure kept it from reaching a verdict in the baseline run.", []string{o.Evidence}
 			case o.State != verdict.Violated:
 				continue
+			case o.Incidental && !o.SetUp:
+				// The check reported one example. Once the failure is known, it reports each case, at whichever step.
+				o.Cases = nil
 			}
 			if _, listed := symptoms[x]; !listed {
 				file.Deviations, symptoms[x] = append(file.Deviations, x), nil

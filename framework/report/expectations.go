@@ -311,7 +311,7 @@ func (e *Expectations) Failing(declarations []check.Declaration, c *candidate.De
 func (e *Expectations) Known(c *candidate.Description, at time.Time) map[spec.ID][]string {
 	known := map[spec.ID][]string{}
 	for i := range e.Deviations {
-		if x := &e.Deviations[i]; !x.Universal && x.excludes(c) == "" && e.inForce(x, at) {
+		if x := &e.Deviations[i]; !x.Universal && !x.Inconclusive && x.excludes(c) == "" && e.inForce(x, at) {
 			known[x.Requirement] = append(known[x.Requirement], cmp.Or(x.Check, "*"))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/verdict"
 )
 
 // This file describes one failed check at three lengths: a line, a block for the terminal, and in full.
@@ -32,6 +33,9 @@ func failureText(c *CheckVerdict) string {
 		if x.Source != "" {
 			fmt.Fprintf(&b, "source: %s\n", x.Source)
 		}
+	}
+	if why := c.alsoUnknown(c.Requirements...); why != "" {
+		fmt.Fprintf(&b, "also unknown: %s\n", why)
 	}
 	fmt.Fprintf(&b, "asserted at %s\n", c.Failure.Location)
 	if len(c.Failure.Reproduce) > 0 {
@@ -62,6 +66,18 @@ func (c *CheckVerdict) requirementLines() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// alsoUnknown returns why a failed check left one of these requirements unknown, unless it merely stopped at its failure.
+func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
+	for _, o := range c.Outcomes {
+		if c.Failure != nil && o.State == verdict.Inconclusive && slices.Contains(ids, o.Requirement) && c.VerdictOn(o.Requirement) == check.Unknown {
+			if _, excused := c.Excused[o.Requirement]; !excused {
+				return o.Evidence
+			}
+		}
+	}
+	return ""
 }
 
 // unverifiedLines explains why a run in which only a SHOULD failed can end as unknown.

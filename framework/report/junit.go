@@ -118,7 +118,8 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	case must == check.NonConformant:
 		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(c.junitBody())}
 	case must == check.Unknown:
-		j.Error = &junitMessage{Message: printable(c.Line()), Type: string(check.Unknown), Text: printable(c.junitBody())}
+		why := cmp.Or(oneLine(c.alsoUnknown(c.Requirements...)), c.Line())
+		j.Error = &junitMessage{Message: printable(why), Type: string(check.Unknown), Text: printable(c.junitBody())}
 	case c.KnownDeviation != nil:
 		skipped("known deviation: "+oneLine(c.KnownDeviation.Reason), c.junitBody())
 	case c.Verdict == check.NonConformant:

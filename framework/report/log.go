@@ -84,11 +84,13 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 		index := map[string]int{}
 		for i := range r.Checks {
 			c := &r.Checks[i]
-			if c.Verdict != verdict {
-				continue
-			}
 			reason := c.Reason
-			if verdict == check.Blocked {
+			switch also := c.alsoUnknown(c.Requirements...); {
+			case verdict == check.Unknown && also != "":
+				reason = also
+			case c.Verdict != verdict:
+				continue
+			case verdict == check.Blocked:
 				reason = blockedText(c)
 			}
 			if k, ok := index[kindOf(reason)]; ok {

@@ -132,6 +132,9 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		if !slices.Contains(c.Requirements, id) {
 			continue
 		}
+		if why := c.alsoUnknown(id); verdict == check.Unknown && why != "" {
+			return oneLine(why)
+		}
 		// In reports of before, what a check did not come to is unknown whatever it ended at.
 		gives := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
 		if !gives || unexcused && c.KnownDeviation != nil {

@@ -36,13 +36,13 @@ type member struct {
 }
 
 // goesOnTo reports whether the member has a state with an index. An epilogue presumes that all before it worked,
-// except that a deletion must work whatever SHOULD has failed.
+// except that a deletion must work after a failed SHOULD or a known deviation.
 func (m *member) goesOnTo(index int) bool {
 	switch {
 	case index >= len(m.States) || m.rejected:
 		return false
 	case m.States[index].Epilogue && len(m.failed) > 0:
-		return !slices.ContainsFunc(m.findings, func(f finding) bool { return spec.Default().Get(f.requirement).Level == spec.Must }) &&
+		return !slices.ContainsFunc(m.findings, func(f finding) bool { return spec.Default().Get(f.requirement).Level == spec.Must && !f.known() }) &&
 			slices.ContainsFunc(m.States[index:], func(s scenario.State) bool { return s.Service(0) == nil })
 	}
 	return !m.stopped

@@ -62,7 +62,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		return slices.ContainsFunc(causes, func(c cause) bool { return !c.known && c.weight() >= f.weight() && by(c) })
 	}
 	for _, f := range all {
-		known := knownDeviation(lastProbe(f.scenario), f.requirement) // every such case is reported, to be compared with the known symptom
+		known := f.known() // every such case is reported, to be compared with the known symptom
 		symptom, phase := f.requirement, f.phase()
 		alike := func(c cause) bool { return c.symptom == symptom }
 		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase }) {
@@ -70,10 +70,6 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		}
 		if each > 0 && !known && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
-		}
-		if (f.unreduced || f.passesAlone) && slices.ContainsFunc(causes, alike) {
-			check.Record("not distinguished from a reported failure: "+string(symptom), "%s", f.table)
-			continue
 		}
 		if f.passesAlone && explained(&f, func(cause) bool { return true }) {
 			causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase})
@@ -85,7 +81,13 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		}
 		id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
 		f.requirement = cmp.Or(id, f.requirement)
-		causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase, known: check.KnownToBreak(id)})
+		known = check.KnownToBreak(id)
+		if i := slices.IndexFunc(causes, alike); i >= 0 && (f.unreduced || f.passesAlone) && id != "" && !known {
+			check.Record("failed probe of "+string(id), "%s", f.table)
+			check.Inconclusive(id, fmt.Sprintf("a probe failed, and the check cannot tell whether the failure of %s explains it", causes[i].requirement))
+			continue
+		}
+		causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase, known: known})
 		if id == "" {
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
@@ -125,6 +127,8 @@ func removesEndpoint(s scenario.Scenario) bool {
 func knownDeviation(p scenario.Probe, broken spec.ID) bool {
 	return broken != "" && check.KnownToBreak(oracle.OutsideCore(p, broken))
 }
+
+func (f *finding) known() bool { return knownDeviation(lastProbe(f.scenario), f.requirement) }
 
 func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
@@ -175,6 +179,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) {
 				switch g := &m.findings[0]; {
 				case oracle.AboutLifecycle(f.requirement) && g.requirement != f.requirement && len(m.States) > 1: // another failure
+				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
 				case g.weight() == f.weight():
 					result = g
 				case g.weight() > f.weight():

@@ -117,11 +117,13 @@ func (a *audit) wronglyInapplicable(o check.Outcome) bool {
 	return o.State == verdict.Inapplicable && a.includes(o.Requirement) && a.rejection(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
-// sameRequirements reports whether a result has the declared requirements, followed only by those that it diagnosed.
+// sameRequirements reports whether a result has the declared requirements, followed only by those that it diagnosed
+// as failed or unknown.
 func (a *audit) sameRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
 	n := min(len(declared), len(c.Requirements))
 	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
-		return c.Failure == nil || !c.Failure.Diagnosed || !slices.Contains(c.Failure.Violated, id) || a.index.Requirements.Get(id) == nil
+		failed := c.Failure != nil && c.Failure.Diagnosed && slices.Contains(c.Failure.Violated, id)
+		return !failed && c.Result.VerdictOn(id) != check.Unknown || a.index.Requirements.Get(id) == nil
 	})
 }
 
