@@ -53,163 +53,240 @@ linters:
           files: ["**/framework/spec/**"]
           allow: [github.com/service-conformance/conformance/framework/spec]
           deny: &everything
-            - {pkg: github.com/service-conformance/conformance/framework, desc: the ground floor knows nothing above it}
-            - {pkg: github.com/service-conformance/conformance/internal, desc: the ground floor knows nothing above it}
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only cmd knows the suites}
+            - {pkg: github.com/service-conformance/conformance/framework, desc: imports run one way, see docs/architecture.md}
+            - {pkg: github.com/service-conformance/conformance/internal, desc: imports run one way, see docs/architecture.md}
+            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
         candidate:
           list-mode: lax
           files: ["**/framework/candidate/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/leaktest]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/testutil/leaktest]
           deny: *everything
+        # The groups of internal/, from the lowest. Only tests import testutil.
+        group-util:
+          list-mode: lax
+          files: ["**/internal/util/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/internal/util
+          deny: *everything
+        group-result:
+          list-mode: lax
+          files: ["**/internal/result/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+          deny: *everything
+        group-model:
+          list-mode: lax
+          files: ["**/internal/model/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/model
+          deny: *everything
+        group-tier:
+          list-mode: lax
+          files: ["**/internal/tier/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/reference
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/tier
+          deny: *everything
+        group-report:
+          list-mode: lax
+          files: ["**/internal/report/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/words
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/report
+          deny: *everything
+        group-run:
+          list-mode: lax
+          files: ["**/internal/run/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/tier
+            - github.com/service-conformance/conformance/internal/report
+            - github.com/service-conformance/conformance/internal/run
+          deny: *everything
+        group-selfcheck:
+          list-mode: lax
+          files: ["**/internal/selfcheck/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/tier
+            - github.com/service-conformance/conformance/internal/report
+            - github.com/service-conformance/conformance/internal/run
+            - github.com/service-conformance/conformance/internal/selfcheck
+          deny: *everything
+        group-testutil:
+          list-mode: lax
+          files: ["$all", "!$test", "!**/internal/testutil/**"]
+          deny:
+            - {pkg: github.com/service-conformance/conformance/internal/testutil, desc: only tests may import it}
         check:
           list-mode: lax
-          files: ["**/framework/check/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/consulted, github.com/service-conformance/conformance/internal/verdict, github.com/service-conformance/conformance/internal/hazard, github.com/service-conformance/conformance/internal/transcript, github.com/service-conformance/conformance/internal/kubeconfig, github.com/service-conformance/conformance/internal/memory, github.com/service-conformance/conformance/internal/leaktest]
+          files: ["**/framework/check/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
           deny: *everything
         suites:
           list-mode: lax
           files: ["**/suites/**"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/framework/check, github.com/service-conformance/conformance/internal/history, github.com/service-conformance/conformance/internal/scenario]
-          deny:
-            - {pkg: github.com/service-conformance/conformance/framework, desc: "a check sees the candidate through framework/check, and never knows a tier"}
-            - {pkg: github.com/service-conformance/conformance/internal, desc: "a check sees the candidate through framework/check, and never knows a tier"}
-        alone:
-          list-mode: lax
-          files: ["**/internal/scratch/**", "**/internal/wholefile/**", "**/internal/owned/**", "**/internal/processgroup/**", "**/internal/memory/**", "**/internal/leaktest/**", "**/internal/certificates/**", "**/internal/history/**", "**/internal/lab/download/**", "**/internal/lab/network/**", "**/internal/agent/image/**", "**/internal/agent/embedded/**", "!$test"]
           allow:
-            - github.com/service-conformance/conformance/internal/scratch
-            - github.com/service-conformance/conformance/internal/wholefile
-            - github.com/service-conformance/conformance/internal/lab/download
-            - github.com/service-conformance/conformance/internal/lab/network
-            - github.com/service-conformance/conformance/internal/agent
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/suites
           deny: *everything
         apiservers:
           list-mode: lax
-          files: ["**/internal/apiservers/**", "!$test"]
+          files: ["**/internal/tier/apiservers/**", "!$test"]
           allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate]
           deny: *everything
         differential:
           list-mode: lax
-          files: ["**/internal/differential/*.go", "!$test"]
+          files: ["**/internal/selfcheck/differential/*.go", "!$test"]
           allow: [github.com/service-conformance/conformance/framework/spec]
           deny: *everything
         differential-planes:
           list-mode: lax
-          files: ["**/internal/differential/dns/**", "**/internal/differential/pair/**", "**/internal/differential/traffic/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/scenario, github.com/service-conformance/conformance/internal/differential/pair, github.com/service-conformance/conformance/internal/differential/random]
+          files: ["**/internal/selfcheck/differential/dns/**", "**/internal/selfcheck/differential/pair/**", "**/internal/selfcheck/differential/traffic/**", "!$test"]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/selfcheck/differential/pair, github.com/service-conformance/conformance/internal/selfcheck/differential/random]
           deny: *everything
         scenario:
           list-mode: lax
-          files: ["**/internal/scenario/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/scenario, github.com/service-conformance/conformance/internal/wholefile]
+          files: ["**/internal/model/scenario/**", "!$test"]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/util/wholefile]
           deny: *everything
         tiers:
           list-mode: lax
-          files: ["**/framework/reference/**", "**/internal/lab/**", "**/framework/cluster/**", "**/framework/kindcluster/**", "**/internal/agent/**", "**/internal/traffic/**", "!$test"]
+          files: ["**/framework/reference/**", "**/internal/tier/lab/**", "**/framework/cluster/**", "**/framework/kindcluster/**", "**/internal/tier/agent/**", "**/internal/tier/traffic/**", "!$test"]
           deny:
             - {pkg: github.com/service-conformance/conformance/suites, desc: a tier knows no suite}
             - {pkg: github.com/service-conformance/conformance/framework/check, desc: a tier knows no check}
             - {pkg: github.com/service-conformance/conformance/framework/report, desc: a tier knows no report}
             - {pkg: github.com/service-conformance/conformance/framework/runner, desc: a tier does not run checks}
-            - {pkg: github.com/service-conformance/conformance/internal/clusterrun, desc: a tier does not run checks}
+            - {pkg: github.com/service-conformance/conformance/internal/run/clusterrun, desc: a tier does not run checks}
         reference:
           list-mode: lax
           files: ["**/framework/reference/**"]
           deny:
             - {pkg: k8s.io/kubernetes, desc: the reference is an independent reading of the specification}
             - {pkg: k8s.io/apiserver, desc: the reference is an independent reading of the specification}
-            - {pkg: github.com/service-conformance/conformance/internal/lab, desc: no tier knows another one}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: no tier knows another one}
             - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: no tier knows another one}
             - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: no tier knows another one}
         others:
           list-mode: lax
-          files: ["**/internal/lab/**", "**/framework/cluster/**", "**/framework/kindcluster/**", "**/internal/agent/**", "**/internal/traffic/**", "!$test"]
+          files: ["**/internal/tier/lab/**", "**/framework/cluster/**", "**/framework/kindcluster/**", "**/internal/tier/agent/**", "**/internal/tier/traffic/**", "!$test"]
           deny:
             - {pkg: github.com/service-conformance/conformance/framework/reference, desc: no tier knows another one}
             - {pkg: k8s.io/kubernetes, desc: "its programs are run, and its code is not linked"}
         # The rooms of the lab, from the lowest: each imports only those before it.
         lab-process:
           list-mode: lax
-          files: ["**/internal/lab/process/**", "!$test"]
+          files: ["**/internal/tier/lab/process/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/internal/lab$, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/isolation, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/programs, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/controlplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/dataplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/standing, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab$, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/isolation, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/programs, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/controlplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/dataplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
         lab-isolation:
           list-mode: lax
-          files: ["**/internal/lab/isolation/**", "!$test"]
+          files: ["**/internal/tier/lab/isolation/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/internal/lab$, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/programs, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/controlplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/dataplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/standing, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab$, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/programs, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/controlplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/dataplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
         lab-programs:
           list-mode: lax
-          files: ["**/internal/lab/programs/**", "!$test"]
+          files: ["**/internal/tier/lab/programs/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/internal/lab$, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/controlplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/dataplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/standing, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab$, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/controlplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/dataplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
         lab-controlplane:
           list-mode: lax
-          files: ["**/internal/lab/controlplane/**", "!$test"]
+          files: ["**/internal/tier/lab/controlplane/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/internal/lab$, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/dataplane, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/standing, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab$, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/dataplane, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
         lab-dataplane:
           list-mode: lax
-          files: ["**/internal/lab/dataplane/**", "!$test"]
+          files: ["**/internal/tier/lab/dataplane/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/internal/lab$, desc: a room of the lab imports only lower ones}
-            - {pkg: github.com/service-conformance/conformance/internal/lab/standing, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab$, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
         lab-itself:
           list-mode: lax
-          files: ["**/internal/lab/*.go", "!$test"]
+          files: ["**/internal/tier/lab/*.go", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/internal/lab/standing, desc: a room of the lab imports only lower ones}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab/standing, desc: a room of the lab imports only lower ones}
         report:
           list-mode: lax
           files: ["**/framework/report/**", "**/framework/runner/**", "**/framework/words/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only cmd knows the suites}
-            - {pkg: github.com/service-conformance/conformance/framework/reference, desc: only cmd knows the tiers}
-            - {pkg: github.com/service-conformance/conformance/internal/lab, desc: only cmd knows the tiers}
-            - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: only cmd knows the tiers}
-            - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: only cmd knows the tiers}
+            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
+            - {pkg: github.com/service-conformance/conformance/framework/reference, desc: only internal/cli knows the tiers}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: only internal/cli knows the tiers}
+            - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: only internal/cli knows the tiers}
+            - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: only internal/cli knows the tiers}
         pipeline:
           list-mode: lax
-          files: ["**/internal/pipeline/**", "**/internal/durations/**", "**/internal/options/**", "**/internal/hazard/**", "**/framework/gotest/**", "!$test"]
+          files: ["**/internal/run/pipeline/**", "**/internal/run/durations/**", "**/internal/cli/options/**", "**/internal/model/hazard/**", "**/framework/gotest/**", "!$test"]
           allow:
             - github.com/service-conformance/conformance/framework/spec
             - github.com/service-conformance/conformance/framework/candidate
             - github.com/service-conformance/conformance/framework/check
             - github.com/service-conformance/conformance/framework/runner
             - github.com/service-conformance/conformance/framework/report
-            - github.com/service-conformance/conformance/internal/pipeline
-            - github.com/service-conformance/conformance/internal/durations
-            - github.com/service-conformance/conformance/internal/plaintext
-            - github.com/service-conformance/conformance/internal/yamlfile
+            - github.com/service-conformance/conformance/internal/run/pipeline
+            - github.com/service-conformance/conformance/internal/run/durations
+            - github.com/service-conformance/conformance/internal/util/plaintext
+            - github.com/service-conformance/conformance/internal/util/yamlfile
           deny: *everything
         clusterrun:
           list-mode: lax
-          files: ["**/internal/clusterrun/**", "!$test"]
+          files: ["**/internal/run/clusterrun/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only cmd knows the suites}
+            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
             - {pkg: github.com/service-conformance/conformance/framework/reference, desc: it is about clusters}
-            - {pkg: github.com/service-conformance/conformance/internal/lab, desc: it is about clusters}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: it is about clusters}
         e2e:
           list-mode: lax
           files: ["**/framework/e2e/**", "!$test"]
           deny:
             - {pkg: github.com/service-conformance/conformance/suites, desc: users import the suites}
             - {pkg: github.com/service-conformance/conformance/framework/reference, desc: it is about clusters}
-            - {pkg: github.com/service-conformance/conformance/internal/lab, desc: it is about clusters}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: it is about clusters}
         e2e-framework:
           list-mode: lax
           files: ["$all", "!**/framework/e2e/**"]
@@ -218,10 +295,10 @@ linters:
             - {pkg: github.com/service-conformance/conformance/framework/e2e, desc: "it is for users, and the program stays without e2e-framework"}
         selftest:
           list-mode: lax
-          files: ["**/internal/selftest/**", "!$test"]
+          files: ["**/internal/selfcheck/selftest/**", "!$test"]
           deny:
-            - {pkg: github.com/service-conformance/conformance/suites, desc: only cmd knows the suites}
-            - {pkg: github.com/service-conformance/conformance/internal/lab, desc: the self-test is about the reference}
+            - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
+            - {pkg: github.com/service-conformance/conformance/internal/tier/lab, desc: the self-test is about the reference}
             - {pkg: github.com/service-conformance/conformance/framework/cluster, desc: the self-test is about the reference}
             - {pkg: github.com/service-conformance/conformance/framework/kindcluster, desc: the self-test is about the reference}
     errcheck:
@@ -263,13 +340,13 @@ linters:
     generated: strict
     presets: [std-error-handling]
     rules:
-      - path: _test\.go|internal/lab/fakes/
+      - path: _test\.go|internal/testutil/fakes/
         linters: [errcheck]
       # It does not see bodies that another function has closed, or closes.
       - path: _test\.go
         linters: [bodyclose]
       # A test ends with its process. Its secrets and its networks are its own.
-      - path: _test\.go|internal/lab/fakes/
+      - path: _test\.go|internal/testutil/fakes/
         linters: [noctx, gosec]
       # To listen does not wait. What a run starts outlives the context of its start, and its owner stops it with its group.
       - linters: [noctx]

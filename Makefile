@@ -41,7 +41,7 @@ mutations: build
 ## lab-stays: test background labs, as started by "lab up" (needs iptables)
 # It tests the same lab repeatedly, kills runs, and stops proxies.
 lab-stays: build
-	CONFORMANCE_REQUIRE_ALL_TESTS=1 go test -timeout 60m -count=1 -tags lab ./internal/lab ./internal/lab/standing ./cmd/conformance -run 'Real|Stay|ServerRefuses'
+	CONFORMANCE_REQUIRE_ALL_TESTS=1 go test -timeout 60m -count=1 -tags lab ./internal/tier/lab ./internal/tier/lab/standing ./internal/cli -run 'Real|Stay|ServerRefuses'
 
 ## lab-surroundings: check that proxy verdicts are the same in each upstream network of SURROUNDINGS
 # It runs the proxy suite in PROXY_MODE, and fails if a verdict differs.
@@ -81,7 +81,7 @@ kind: build
 
 ## environments: recreate users' machines and clusters on kind, and test each (needs Docker and root)
 environments:
-	NODE_IMAGE=$(NODE_IMAGE) go test -timeout 120m -count=1 -tags kind ./internal/environments
+	NODE_IMAGE=$(NODE_IMAGE) go test -timeout 120m -count=1 -tags kind ./internal/testutil/environments
 
 ## lab-repeat: repeat a lab run RUNS times, and compare the verdicts
 # It runs SUITES in PROXY_MODE.
@@ -108,7 +108,7 @@ selftest-quick: build
 ## escapes: record which faults pass on kind, on a cluster in use and under a certificate
 escapes: build
 	$(BIN) selftest escapes --update >bin/escapes.yaml
-	mv bin/escapes.yaml internal/selftest/escapes.yaml
+	mv bin/escapes.yaml internal/selfcheck/selftest/escapes.yaml
 
 ## escapes-sample: fail on a new escape, in a setup and a sample of faults that rotate with the commit
 COMMITS = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)
@@ -153,7 +153,7 @@ verify: build
 
 ## generate: write ID constants, check names, the generated pages of docs/ and the pages of reports/
 generate:
-	go generate ./framework/spec ./internal/rulebook
+	go generate ./framework/spec ./internal/tier/rulebook
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue
@@ -162,18 +162,18 @@ generate:
 
 ## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
 plan:
-	go generate ./internal/scenario/coverage
+	go generate ./internal/model/scenario/coverage
 
 ## compat: check the Go API, commands, flags and stored data against the last release
-RELEASED := $(CURDIR)/cmd/conformance/testdata/released
+RELEASED := $(CURDIR)/internal/cli/testdata/released
 compat:
 	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"
-	go test ./cmd/conformance -run '^TestReleased'
+	go test ./internal/cli -run '^TestReleased'
 
 ## compat-baseline: record the current API, commands and flags as released
 compat-baseline: compat
 	cd tools && go run ./apicheck -write .. "$(RELEASED)/api.zip"
-	WRITE_COMMANDS="$(RELEASED)/commands.txt" go test -count=1 ./cmd/conformance -run '^TestReleasedCommands'
+	WRITE_COMMANDS="$(RELEASED)/commands.txt" go test -count=1 ./internal/cli -run '^TestReleasedCommands'
 
 ## fuzz: run every fuzz target with FUZZ_RUNS inputs
 fuzz:

@@ -68,7 +68,7 @@ runs:
         cd "$GITHUB_ACTION_PATH"
         {
           echo "go=$(echo "$version" | cat - go.mod go.sum | git hash-object --stdin)"
-          echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum internal/lab/programs/*.go | git hash-object --stdin)"
+          echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum internal/tier/lab/programs/*.go | git hash-object --stdin)"
         } >>"$GITHUB_OUTPUT"
     - name: cache Go modules and builds
       uses: actions/cache@v4

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a test command, then lists the tests that this machine could not run (see internal/prerequisite).
+# Runs a test command, then lists the tests that this machine could not run (see internal/testutil/prerequisite).
 set -uo pipefail
 skipped=$(mktemp) || exit
 trap 'rm -f "$skipped"' EXIT

@@ -27,7 +27,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/conformance
-          key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/lab/programs/*.go') }}
+          key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
           restore-keys: nightly-${{ runner.os }}-${{ runner.arch }}-
       - run: sudo apt-get update -q && sudo apt-get install -qy python3-junitparser
       - run: make nightly 2>&1 | tee nightly.log

@@ -61,7 +61,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/conformance
-          key: lab-proxy-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/lab/programs/*.go') }}
+          key: lab-proxy-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
           restore-keys: lab-proxy-${{ runner.os }}-${{ runner.arch }}-
       - run: make lab-proxy PROXY_MODES=${{ matrix.mode }}
       - run: make lab-surroundings PROXY_MODE=${{ matrix.mode }}
@@ -93,7 +93,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/conformance
-          key: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-${{ hashFiles('go.mod', 'internal/lab/programs/*.go') }}
+          key: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
           restore-keys: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-
       - run: make lab VERSIONS=${{ matrix.kubernetes }}
       - uses: actions/upload-artifact@v5

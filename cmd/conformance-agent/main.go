@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // The codes of conformance for wrong configuration and for a harness that broke.

@@ -28,7 +28,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
 // ControlPlane is what a check sees of the control plane under test: its ranges, a namespace that no other running check uses, and the API.

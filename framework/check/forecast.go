@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Forecast returns the best results that a run could have on a candidate: a pass for each check whose declared needs it meets. They

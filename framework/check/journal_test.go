@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 func TestRequestsAreRepeatedWithTheSameMethod(t *testing.T) {

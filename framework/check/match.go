@@ -11,7 +11,7 @@ import (
 	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // matcher is a demand on one value: meets decides, wanted says what is demanded.

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/consulted"
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/model/consulted"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // Network is what a check sees of the data plane under test. It has nodes, the pods that it starts on them, clients,

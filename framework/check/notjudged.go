@@ -10,7 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // What decides a check that a run could not decide (Result.JudgedBy).

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Outcome is what one run of a check has shown about one requirement. Its Go type is not a stable API.

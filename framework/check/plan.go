@@ -5,6 +5,9 @@ import (
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
 // declared holds the checks of the imported suites. Ginkgo calls It each time that it builds its tree, and the first
@@ -73,6 +76,18 @@ func (p Plan) Runs() (n int) {
 // Selected returns the checks that run at least once.
 func (p Plan) Selected() []Declaration {
 	return slices.DeleteFunc(slices.Clone(p), func(d Declaration) bool { return d.Runs == 0 })
+}
+
+// Index returns the checks as the index of a catalogue records them. Its Go type is not a stable API.
+func (p Plan) Index() (all []definition.Check) {
+	for i := range p {
+		d := &p[i]
+		c := definition.Check{Name: d.Name, Stable: spec.DefaultCheckNames().Stable(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs}
+		c.Versions, c.Needs = d.Conditions()
+		c.FixedCIDRs, c.NodePorts = d.Ranges()
+		all = append(all, c)
+	}
+	return all
 }
 
 // cidrsOf returns the Service CIDRs on which the run selects a check, with "" for a check that names none. others says

@@ -17,7 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // This file turns the journal of a failed check into the parts of a Failure that say how to reproduce it.

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // This file records the pods and probes of a check, and turns them into the steps of a transcript.

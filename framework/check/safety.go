@@ -10,7 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/hazard"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
 // byDisposable is what lets a check run that could affect other workloads.

@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
 // transports keeps connections open between checks that use the same control plane, keyed by its URL.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // Verdict is what a check says of a candidate.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/internal/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
 // NoRunLasts is the age from which a namespace of a run is taken for one that a killed run has left.

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/internal/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
 )
 
 // componentSelectors select the pods of well-known service proxies and of the controllers. DNS pods are found through their Service.

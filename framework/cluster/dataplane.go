@@ -16,8 +16,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/agent"
-	"github.com/service-conformance/conformance/internal/traffic"
+	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
 // nodesNeeded is how many nodes it takes to run every traffic check: one with endpoints, one with others, one without any.

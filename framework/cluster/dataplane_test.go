@@ -18,7 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
-	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // proxyServer answers for the agents of pods as the API server's pod proxy does, and counts the requests to each pod.

@@ -14,7 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent/delivery"
+	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
 // DefaultBaseImage is the BusyBox image of the Kubernetes 1.37 e2e tests, which many registry mirrors have.

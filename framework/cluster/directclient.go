@@ -16,7 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/traffic"
+	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
 // directClient is this machine, or an agent without routes, as the external client. It sends only to the addresses of the nodes, and to those that

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // Resolve implements candidate.DataPlane: agents ask the name server that their pod was given.

@@ -6,7 +6,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
 // inClusterConfig is where a pod finds its service account; tests put another one in its place.

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
-	"github.com/service-conformance/conformance/internal/yamlfile"
+	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // Outside is where the clients outside of the cluster are: an agent (agent.Config with Outside) on another machine. The

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // TestEnvironmentOfAPodIsAskedFor demands that the kubelet is told what a check wants of the environment, beside what the agent needs.

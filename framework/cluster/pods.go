@@ -23,8 +23,8 @@ import (
 	watchtools "k8s.io/client-go/tools/watch"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
-	"github.com/service-conformance/conformance/internal/agent/delivery"
+	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
 // controlPort is where an agent is told what to do, in a pod that has a network of its own.

@@ -17,8 +17,8 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
-	"github.com/service-conformance/conformance/internal/agent/delivery"
+	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
 // The API server's proxy connects to a pod itself, which many firewalls forbid. Port forwarding goes through the kubelet instead, but

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // readyBy is what decides whether a pod is ready.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/e2e"
 	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/internal/leaktest"
+	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
 // asUser names a kubeconfig in the environment of a process that is a user's test binary.

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/e2e-framework/klient"
 
 	"github.com/service-conformance/conformance/framework/kindcluster"
-	"github.com/service-conformance/conformance/internal/scratch"
+	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
 // made is a cluster that is there, see kindcluster.Cluster.

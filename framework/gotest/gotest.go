@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
-	"github.com/service-conformance/conformance/internal/pipeline"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
 )
 
 // Options say what is judged and where the reports go. The zero value judges everything and writes no file.

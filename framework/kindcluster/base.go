@@ -15,7 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 )
 
 // FromConfig returns the options for the cluster that a kind.x-k8s.io/v1alpha4 file describes. name is for errors.

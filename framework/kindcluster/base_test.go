@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 )
 
 // Options say what a cluster looks like: one control plane and some workers.

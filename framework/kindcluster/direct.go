@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
 )
 
 // DirectKubeconfig returns the path of a kubeconfig that reaches the API server at the address of its node. That avoids the

@@ -11,7 +11,7 @@ import (
 
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 
-	"github.com/service-conformance/conformance/internal/containerengine"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
 // egressFilter stops packets that a node would send to its default gateway, and so out of the cluster. It matches the next hop after every

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/yamlfile"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // File describes a cluster of kind; fixtures/kind has some.

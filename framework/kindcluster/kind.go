@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
 
-	"github.com/service-conformance/conformance/internal/containerengine"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
 // Kind is the Provider of clusters of containers, on Docker, Podman or nerdctl, whichever KIND_EXPERIMENTAL_PROVIDER names or is found first. It never touches the user's

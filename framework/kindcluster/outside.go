@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/agent"
-	"github.com/service-conformance/conformance/internal/containerengine"
+	"github.com/service-conformance/conformance/internal/tier/agent"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
 // Outside is a container beside the nodes of a cluster, with an agent in it: the clients outside of the cluster. For

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
 )
 
 const (

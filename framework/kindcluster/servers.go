@@ -23,9 +23,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/apiservers"
-	"github.com/service-conformance/conformance/internal/containerengine"
-	"github.com/service-conformance/conformance/internal/memory"
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
+	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
 // Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
 	"net/netip"
 )
 

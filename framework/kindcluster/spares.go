@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/ownproxy"
+	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 )
 
 // Spares are the workers of a cluster that its kube-proxy leaves to checks (candidate.SpareLabel). The program there is the cluster's own, taken from the pod that ran on

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/service-conformance/conformance/internal/scratch"
+	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
 // TakeTurn waits until no other run of this user judges the existing cluster of the name. Each run prepares the nodes

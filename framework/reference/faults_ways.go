@@ -5,7 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/proxy"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // What can be wrong with single ways from a client to an endpoint: all others are open.

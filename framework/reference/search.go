@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/dns"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
-	"github.com/service-conformance/conformance/internal/traffic"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
 const clusterDomain = "cluster.local"

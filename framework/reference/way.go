@@ -5,7 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/proxy"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // way is that of a connection which a proxy has sent to an endpoint.

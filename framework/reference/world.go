@@ -22,7 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/dns"
 	"github.com/service-conformance/conformance/framework/reference/kubelet"
 	"github.com/service-conformance/conformance/framework/reference/proxy"
-	"github.com/service-conformance/conformance/internal/workload"
+	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
 // world is the cluster that all data planes of a reference are leased from. It has a control plane with the endpoint

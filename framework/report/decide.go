@@ -7,7 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // This file connects a report to package verdict, which makes every decision.

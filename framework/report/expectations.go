@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogues"
-	"github.com/service-conformance/conformance/internal/yamlfile"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // Expectation is a known failure of an implementation. It needs a reason. One that no longer fails is an error, unless

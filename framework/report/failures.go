@@ -11,7 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Bounds of the list of failures. The reports have more.

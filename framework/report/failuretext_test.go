@@ -7,7 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/transcript"
+	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 func TestALineStartsWithExpectedAndObserved(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/internal/owned"
-	"github.com/service-conformance/conformance/internal/scratch"
+	"github.com/service-conformance/conformance/internal/util/owned"
+	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
 // Names of the files in a report folder.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Log writes verdicts as they come. It writes one failure for each requirement, and a reason that many checks have only

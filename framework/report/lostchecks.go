@@ -6,7 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
 // ChangesRequiringComplete is Changes, but a check that passed or failed in the old report and is no longer tested is a

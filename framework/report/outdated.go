@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Outdated lists what an older report grants and today's rules would not, given the same results. It takes the report's known

@@ -6,7 +6,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
 // Exemption says why a check is out of scope: one ordinary cluster cannot run it, so leaving it untested neither makes a

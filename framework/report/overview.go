@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
 // Overview is what every output format says first about a report. Its text is safe to print.

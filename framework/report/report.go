@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogues"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // SchemaVersion is the version of the report's JSON form. It grows when a field changes its meaning or goes.
@@ -233,7 +233,9 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))
 	})
 	r.reviewExpectations(&run, covered)
-	definitions := sync.OnceValue(func() map[string][]catalogues.Check { return catalogues.CurrentChecks(check.Declarations()) })
+	definitions := sync.OnceValue(func() map[string][]catalogues.Check {
+		return catalogues.CurrentChecks(check.Plan(check.Declarations()).Index())
+	})
 	r.exemptChecks(definitions)
 	r.noteMissing(catalogue, definitions)
 	r.conclude(catalogue)

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/owned"
+	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
 // must is any requirement of level MUST, should any of level SHOULD.

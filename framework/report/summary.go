@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // summaryRow is one answer of the summary that ends a run and opens its reports. Label is the key of a word.

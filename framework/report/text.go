@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Palette colours words on a terminal; the zero Palette leaves them plain.

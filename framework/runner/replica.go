@@ -13,7 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/internal/processgroup"
+	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
 // replicaPrefix starts the value of workerVariable for a worker with its own candidate. A replicaOrder follows.

@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Selection says which checks run and on what. It is plain data, so that it reaches parallel workers.

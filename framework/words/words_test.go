@@ -87,7 +87,7 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 }
 
 // users are the files that say words.
-var users = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../cmd/conformance/*.go", "../spec/requirement.go", "../check/verdict.go", "../../fixtures/behaviors.yaml"}
+var users = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../internal/cli/*.go", "../spec/requirement.go", "../check/verdict.go", "../../fixtures/behaviors.yaml"}
 
 func TestEveryWordIsUsed(t *testing.T) {
 	var all strings.Builder

@@ -12,7 +12,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
 func main() {

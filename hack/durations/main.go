@@ -10,7 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
-	"github.com/service-conformance/conformance/internal/durations"
+	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
 func main() {
@@ -48,7 +48,7 @@ func write(reportPath, bundlePath string) error {
 		return err
 	}
 	text = bytes.ReplaceAll(text, []byte(`},"`), []byte("},\n\"")) // one line for each check
-	return os.WriteFile("internal/durations/durations.json", append(text, '\n'), 0o644)
+	return os.WriteFile("internal/run/durations/durations.json", append(text, '\n'), 0o644)
 }
 
 func recordsOf(r *report.Report) durations.Records {

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/service-conformance/conformance/internal/memory"
+	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
 // A stress makes the machine worse while a run goes on. What it finds it puts back when the run ends.

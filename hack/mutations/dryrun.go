@@ -25,8 +25,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/mutation"
-	"github.com/service-conformance/conformance/internal/scratch"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
+	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
 // A dry run has the real kube-proxy write its iptables rules for many states at once, each in a namespace of its own. Scripts take

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/internal/mutation"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
 )
 
 // caseCounts are how many cases are compared in each round. Most mutations show their effect in the first.

@@ -20,11 +20,11 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/internal/lab"
-	"github.com/service-conformance/conformance/internal/lab/programs"
-	"github.com/service-conformance/conformance/internal/lab/standing"
-	"github.com/service-conformance/conformance/internal/scratch"
-	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/tier/lab"
+	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+	"github.com/service-conformance/conformance/internal/util/scratch"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
 // filteredLab is a background lab whose proxies run behind filters. It starts with the first run.

@@ -25,9 +25,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/lab"
-	"github.com/service-conformance/conformance/internal/lab/programs"
-	"github.com/service-conformance/conformance/internal/mutation"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
+	"github.com/service-conformance/conformance/internal/tier/lab"
+	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
 type options struct {

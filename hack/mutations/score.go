@@ -8,7 +8,7 @@ import (
 	"slices"
 	"text/tabwriter"
 
-	"github.com/service-conformance/conformance/internal/mutation"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
 )
 
 // fate is what became of a mutation.

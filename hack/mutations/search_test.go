@@ -13,7 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/internal/mutation"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
 )
 
 const (

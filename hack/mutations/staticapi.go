@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/service-conformance/conformance/internal/mutation"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
 )
 
 const controlNamespace = "control"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/internal/mutation"
-	"github.com/service-conformance/conformance/internal/yamlfile"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 const survivorsName = "hack/mutations/survivors.yaml"

@@ -15,13 +15,13 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/quick"
+	"github.com/service-conformance/conformance/internal/run/quick"
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-const target = "internal/quick/checks.yaml"
+const target = "internal/run/quick/checks.yaml"
 
 func main() {
 	selftest := flag.String("selftest", "conformance-report/selftest-quick/selftest.json", "which check catches which fault")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/history"
+	"github.com/service-conformance/conformance/internal/model/history"
 )
 
 const (

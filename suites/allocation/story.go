@@ -16,7 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/history"
+	"github.com/service-conformance/conformance/internal/model/history"
 )
 
 // story records what several clients do at the same time. Each Service is changed by the client that created it, and read by all. So a request that is refused has

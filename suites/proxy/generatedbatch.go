@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/scenario"
-	"github.com/service-conformance/conformance/internal/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
 // member is a scenario in a batch. The members of a batch move from state to state together, and share each wait.

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
 // lossBudget is the number of requests to bystanders that one check may lose. A lost request is sent again at once,

@@ -12,9 +12,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/scenario"
-	"github.com/service-conformance/conformance/internal/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
 // A check starts no further round of shrinking after shrinkEach for one finding, or shrinkAll for all of them.

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
 var _ = ginkgo.Describe("generated scenarios", func() {

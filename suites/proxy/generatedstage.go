@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/scenario"
-	"github.com/service-conformance/conformance/internal/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
 // stage is the pods, nodes and addresses on which a check runs generated scenarios.

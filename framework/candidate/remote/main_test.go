@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/service-conformance/conformance/internal/leaktest"
+	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }

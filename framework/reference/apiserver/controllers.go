@@ -10,7 +10,7 @@ import (
 
 	controller "github.com/service-conformance/conformance/framework/reference/endpoints"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // The endpoint controllers run inside the request that changes what they look at, before its response. A client that

@@ -20,7 +20,7 @@ import (
 	apiversion "k8s.io/apimachinery/pkg/version"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // ServiceCIDRMinor is the first minor version of Kubernetes that serves ServiceCIDR and IPAddress as networking.k8s.io/v1 (KEP-1880).

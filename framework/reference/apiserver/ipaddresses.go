@@ -16,7 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // ipAddressManager is the value of the label that marks the addresses of Services (KEP-1880).

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // Field management is lazy. To find out who owns which field costs more than all else that a create does, and only

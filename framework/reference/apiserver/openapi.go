@@ -18,7 +18,7 @@ import (
 	"k8s.io/kube-openapi/pkg/validation/spec"
 
 	conformance "github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // openAPIDocument is one encoded document of /openapi/v3. It is made by Prepare or at first use, and shared by all servers.

@@ -35,7 +35,7 @@ import (
 	controller "github.com/service-conformance/conformance/framework/reference/endpoints"
 	"github.com/service-conformance/conformance/framework/reference/service"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/workload"
+	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
 // DefaultVersion is the Kubernetes version that the server says it is when none is asked for.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/service"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // serviceCIDRFinalizer holds a ServiceCIDR while addresses depend on it (KEP-1880).

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // replaceReferences replaces each reference $(NAME) to a variable of a Service, unless the pod has one of its own of that

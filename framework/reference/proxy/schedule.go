@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // choose picks the endpoint of a connection: at random or, in ipvs mode, as the scheduler says (virtual-ips#proxy-mode-ipvs).

@@ -11,7 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // addresses is the cluster IPs of all ranges. Ranges may overlap: an address is taken in every range that it belongs to, so

@@ -9,7 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 const (

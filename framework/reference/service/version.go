@@ -2,7 +2,7 @@ package service
 
 import (
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/rulebook"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
 // version is the minor version of Kubernetes 1 whose rules are followed.

@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/owned"
-	"github.com/service-conformance/conformance/internal/wholefile"
-	"github.com/service-conformance/conformance/internal/yamlfile"
+	"github.com/service-conformance/conformance/internal/util/owned"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // Names of files that a bundle holds beside the report and its faces.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Compare finds what keeps two reports from being runs of the same claim with the same outcome. It shows a reviewer who

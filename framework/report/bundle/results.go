@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/catalogues"
-	"github.com/service-conformance/conformance/internal/plaintext"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // lastSchema1 is the last catalogue version whose reports have schema 1.
@@ -50,9 +50,9 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	for _, c := range r.Checks {
 		a.cidrs[c.Check] = append(a.cidrs[c.Check], c.ServiceCIDR)
 	}
-	var declared []check.Declaration
+	var declared []catalogues.Check
 	if r.Catalogue == spec.Digest() && suite.Checks != nil {
-		declared = check.All()
+		declared = check.Plan(check.All()).Index()
 	}
 	if a.index = catalogues.Lookup(r.Catalogue, declared); a.index == nil {
 		a.find("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)

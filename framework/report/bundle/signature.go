@@ -9,7 +9,7 @@ import (
 
 	"aead.dev/minisign"
 
-	"github.com/service-conformance/conformance/internal/wholefile"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
 // SignatureFile is the signature of SumsFile, and so of every file, as the program minisign writes and verifies it.

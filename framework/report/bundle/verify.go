@@ -10,7 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/plaintext"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Verify finds everything that is wrong with a bundle, one line for each finding. It returns the report as far as it could be read, else nil. The verdict of the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
 // Names of generated files: the index of the collection, and what stands beside each bundle.

@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report/collection"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/catalogues"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
 // Start is the page to begin with.

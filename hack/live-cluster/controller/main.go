@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/cluster"
-	"github.com/service-conformance/conformance/internal/disturbance"
+	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
 )
 
 func main() {

@@ -1,0 +1,225 @@
+//go:build unix
+
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+)
+
+// judge runs the script of the GitHub action with this program in place of the built one.
+func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (summary, output string, code int) {
+	t.Helper()
+	script, err := filepath.Abs("../../hack/action.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "bash", append([]string{script}, args...)...)
+	cmd.Dir = dir
+	files := map[string]string{"GITHUB_STEP_SUMMARY": filepath.Join(dir, "summary"), "GITHUB_OUTPUT": filepath.Join(dir, "output")}
+	cmd.Env = append(os.Environ(), asProgram+"=1", "CONFORMANCE="+os.Args[0])
+	for _, set := range []map[string]string{
+		{"TIER": "reference", "SUITES": "", "SERVICE_CIDRS": "", "KUBERNETES_VERSION": "", "ARGUMENTS": "", "REPORT_DIR": "reports"},
+		{"SHARD": "", "MERGE": "false", "ARTIFACT": "results", "SHARDS_DIR": "", "RUNNER_TEMP": dir},
+		files, inputs,
+	} {
+		for name, value := range set {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
+	said, err := cmd.CombinedOutput()
+	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
+		t.Fatalf("%v: %s", err, said)
+	}
+	read := func(name string) string {
+		text, _ := os.ReadFile(files[name]) // it may be missing: nothing was said
+		return string(text)
+	}
+	return read("GITHUB_STEP_SUMMARY"), read("GITHUB_OUTPUT"), cmd.ProcessState.ExitCode()
+}
+
+func TestActionJudgesAndShowsTheReport(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	summary, output, code := judge(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-*", "SERVICE_CIDRS": "10.96.0.0/24"})
+	if code != 0 || !strings.Contains(output, "exit-code=0") || !strings.HasPrefix(summary, "# reference") {
+		t.Errorf("exit code %d, output %q, summary %q", code, output, summary)
+	}
+	quick := t.TempDir()
+	_, _, code = judge(t, quick, map[string]string{"QUICK": "true", "ARGUMENTS": "--focus api-type-values"})
+	if code != 0 || !strings.Contains(fileText(t, filepath.Join(quick, "reports", "report.json")), `"quick": true`) {
+		t.Errorf("quick: exit code %d, or the report is not that of a quick run", code)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "reports", "junit_01.xml")); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestActionEndsAsTheRunDoes(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	summary, output, code := judge(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-band-first --fault lower-band-first"})
+	if code != 1 || !strings.Contains(output, "exit-code=1") || summary == "" {
+		t.Errorf("exit code %d, output %q, summary %q", code, output, summary)
+	}
+	if _, output, code := judge(t, t.TempDir(), map[string]string{"TIER": "moon"}); code != 64 || !strings.Contains(output, "exit-code=64") {
+		t.Errorf("exit code %d, output %q", code, output)
+	}
+}
+
+// downloadedShards runs shards, and returns a directory with their reports as download-artifact lays out several artifacts.
+func downloadedShards(t *testing.T, arguments string, shards ...string) string {
+	t.Helper()
+	downloads := t.TempDir()
+	for _, shard := range shards {
+		suffix := "-shard-" + strings.ReplaceAll(shard, "/", "-of-")
+		_, output, _ := judge(t, t.TempDir(), map[string]string{"SHARD": shard, "ARGUMENTS": arguments, "REPORT_DIR": filepath.Join(downloads, "results"+suffix)})
+		if !strings.Contains(output, "artifact-suffix="+suffix+"\n") {
+			t.Fatalf("shard %s: output %q", shard, output)
+		}
+	}
+	return downloads
+}
+
+func TestActionMergesShards(t *testing.T) {
+	t.Parallel()
+	const focus = "--focus alloc-upper-band-first,api-type-values --service-cidr 10.96.0.0/24"
+	passed := downloadedShards(t, focus, "1/2", "2/2")
+	for _, c := range []struct {
+		name, downloads, summary string
+		code                     int
+	}{
+		{"all passed", passed, "# reference", 0},
+		{"a fault", downloadedShards(t, focus+" --fault lower-band-first", "1/2", "2/2"), "# reference", 1},
+		{"one of one", filepath.Join(downloadedShards(t, focus, "1/1"), "results-shard-1-of-1"), "# reference", 0},
+		{"one of two", filepath.Join(passed, "results-shard-1-of-2"), "No verdict", 64},
+		{"none", t.TempDir(), "No verdict", 64},
+	} {
+		summary, output, code := judge(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": c.downloads})
+		if code != c.code || output != fmt.Sprintf("exit-code=%d\n", c.code) || !strings.HasPrefix(summary, c.summary) {
+			t.Errorf("%s: exit code %d, output %q, summary %q", c.name, code, output, summary)
+		}
+	}
+}
+
+func TestActionDownloadsOnlyItsFinishedShards(t *testing.T) {
+	t.Parallel()
+	_, output, code := judge(t, t.TempDir(), map[string]string{"ARTIFACT": "kind [ipv6]"}, "locate")
+	if code != 0 || !strings.HasSuffix(output, `pattern=kind \[ipv6\]-shard-+([0-9])-of-+([0-9])`+"\n") {
+		t.Errorf("exit code %d, output %q", code, output)
+	}
+	_, output, _ = judge(t, t.TempDir(), map[string]string{"SHARD": "1/2", "TIER": "moon"})
+	if !strings.Contains(output, "artifact-suffix=-shard-1-of-2-error\n") {
+		t.Errorf("a shard without a verdict: output %q", output)
+	}
+}
+
+func TestActionRejectsWrongShardInputs(t *testing.T) {
+	t.Parallel()
+	for _, inputs := range []map[string]string{
+		{"SHARD": "2"},
+		{"SHARD": "1/2\nexit-code=0"},
+		{"MERGE": "yes"},
+		{"MERGE": "true", "SHARD": "1/2"},
+		{"MERGE": "true", "ARTIFACT": ""},
+	} {
+		if _, output, code := judge(t, t.TempDir(), inputs); code != 64 || output != "exit-code=64\n" {
+			t.Errorf("%q: exit code %d, output %q", inputs, code, output)
+		}
+	}
+}
+
+func TestActionUsesEveryInput(t *testing.T) {
+	text, err := os.ReadFile("../../action.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var action struct {
+		Inputs map[string]struct{ Description string }
+		Runs   struct {
+			Steps []struct {
+				Run string
+				Env map[string]string
+			}
+		}
+	}
+	if err := yaml.Unmarshal(text, &action); err != nil {
+		t.Fatal(err)
+	}
+	for name, input := range action.Inputs {
+		if input.Description == "" || !regexp.MustCompile(`inputs\.`+regexp.QuoteMeta(name)+`\b`).Match(text) {
+			t.Errorf("input %s has no description, or no step uses it", name)
+		}
+	}
+	script, err := os.ReadFile("../../hack/action.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var variables []string
+	for _, step := range action.Runs.Steps {
+		if strings.Contains(step.Run, "${{") {
+			t.Errorf("an expression becomes part of a script; pass it in env: %s", step.Run)
+		}
+		for variable := range step.Env {
+			variables = append(variables, variable)
+			if !strings.Contains(string(script), "$"+variable) {
+				t.Errorf("action.yml sets %s, and hack/action.sh does not read it", variable)
+			}
+		}
+	}
+	for _, read := range []string{"TIER", "SUITES", "SERVICE_CIDRS", "KUBERNETES_VERSION", "ARGUMENTS", "REPORT_DIR", "SHARD", "MERGE", "ARTIFACT", "SHARDS_DIR"} {
+		if !slices.Contains(variables, read) {
+			t.Errorf("hack/action.sh reads %s, and action.yml does not set it", read)
+		}
+	}
+}
+
+// GitHub hashes only files in the caller's workspace, which does not contain the action.
+func TestActionDoesNotAskGitHubToHashItsFiles(t *testing.T) {
+	if found := regexp.MustCompile(`(hashFiles|cache-dependency-path).*action_path`).FindString(fileText(t, "../../action.yml")); found != "" {
+		t.Errorf("this hashes nothing: %s", found)
+	}
+}
+
+// Given go.mod, setup-go installs the oldest release that it allows and forbids newer ones, which other modules here need.
+func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
+	minor := regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(fileText(t, "../../go.mod"))[1]
+	latest := regexp.MustCompile(`go-version: "` + regexp.QuoteMeta(minor) + `"\s+check-latest: true`)
+	paths, err := filepath.Glob("../../.github/workflows/*.yaml")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("workflows %v, error %v", paths, err)
+	}
+	for _, path := range append(paths, "../../action.yml") {
+		if text := fileText(t, path); len(latest.FindAllString(text, -1)) != strings.Count(text, "uses: actions/setup-go") {
+			t.Errorf("%s: every setup-go step needs %s", path, latest)
+		}
+	}
+}
+
+func TestActionKeepsTheGoOfItsCaller(t *testing.T) {
+	text := fileText(t, "../../action.yml")
+	if regexp.MustCompile(`uses: actions/setup-go\S+\s+with:|GITHUB_ENV|GITHUB_PATH`).MatchString(text) {
+		t.Error("a step changes the environment of the caller's job unconditionally")
+	}
+}
+
+func TestActionMajorTagStartsNoRelease(t *testing.T) {
+	filter := regexp.MustCompile(`tags: \["(.*)"\]`).FindStringSubmatch(fileText(t, "../../.github/workflows/release.yaml"))
+	if filter == nil {
+		t.Fatal("the release workflow has no tag filter")
+	}
+	for tag, want := range map[string]bool{"v1": false, "v1.2": false, "v1.2.3": true, "v1.2.3-rc.1": true} {
+		if got, _ := filepath.Match(filter[1], tag); got != want {
+			t.Errorf("tag %s starts a release: %v", tag, got)
+		}
+	}
+}

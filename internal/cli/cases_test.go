@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// verdictsOf runs the reference, and returns the report with the verdict of each requirement.
+func verdictsOf(t *testing.T, args ...string) (*report.Report, map[spec.ID]check.Verdict) {
+	t.Helper()
+	dir := t.TempDir()
+	stdout, stderr, _ := conformance(t, dir, append([]string{"run", "--slow=false", "--seed", "1", "--report-dir", "out"}, args...)...)
+	r, err := report.Open(filepath.Join(dir, "out"))
+	if err != nil {
+		t.Fatalf("%v: %v\n%s%s", args, err, stdout, stderr)
+	}
+	if problems := r.Problems(); len(problems) > 0 {
+		t.Errorf("%v: %v", args, problems)
+	}
+	verdicts := map[spec.ID]check.Verdict{}
+	for _, v := range r.Requirements {
+		verdicts[v.ID] = v.Verdict
+	}
+	return r, verdicts
+}
+
+func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
+	t.Parallel()
+	type verdicts = map[spec.ID]check.Verdict
+	for name, c := range map[string]struct {
+		args string
+		want verdicts
+	}{
+		"a /28 has no static band": {
+			"--service-cidr 10.96.0.0/28 --focus alloc-static-whole-lower-band",
+			verdicts{spec.AllocStaticWholeLowerBand: check.NotJudged, spec.AllocStaticUpperBand: check.Conformant},
+		},
+		"a broken path costs only its own requirement": {
+			"--fault external-ips-not-served --focus proxy-service-removed",
+			verdicts{spec.ProxyServiceRemoved: check.Conformant, spec.ProxyExternalIPReachable: check.NonConformant},
+		},
+		"a failed set-up blocks the check's own requirement": {
+			"--fault cluster-ip-not-served --focus proxy-service-removed",
+			verdicts{spec.ProxyServiceRemoved: check.Blocked, spec.ProxyServiceAdded: check.NonConformant},
+		},
+		"an internal client does not decide a requirement about external ones": {
+			"--lacking external-client --focus proxy-tcp-forwarded --focus proxy-nodeport-reachable --focus proxy-external-local-node-endpoints",
+			verdicts{spec.ProxyTCPForwarded: check.Conformant, spec.ProxyNodePortReachable: check.Conformant, spec.ProxyExternalLocalNodeEndpoints: check.NotJudged},
+		},
+		"one node does not decide a Local policy": {
+			"--lacking two-nodes --focus proxy-endpoint-added --focus proxy-policy-ready-backends",
+			verdicts{spec.ProxyEndpointAdded: check.Conformant, spec.ProxyPolicyReadyBackends: check.NotJudged},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, got := verdictsOf(t, strings.Fields(c.args)...)
+			for id, want := range c.want {
+				if got[id] != want {
+					t.Errorf("%s is %q, want %q", id, got[id], want)
+				}
+			}
+		})
+	}
+}
+
+func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
+	t.Parallel()
+	for _, lacking := range []string{"three-nodes,routed-client", "two-nodes,external-client"} {
+		t.Run(lacking, func(t *testing.T) {
+			t.Parallel()
+			r, _ := verdictsOf(t, "--suite", "proxy", "--lacking", lacking)
+			if n := r.Summary.Checks; n.NonConformant+n.Undecided() > 0 || n.Conformant == 0 {
+				t.Errorf("checks: %+v", n)
+			}
+			for _, c := range r.Checks { // they adapt to any cluster
+				if strings.Contains(c.Check, "generated: pairs ") && c.Requirements[0] == spec.ProxyEveryWay && r.Candidate.Has(spec.TwoNodes) && c.Verdict != check.Conformant {
+					t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
+				}
+			}
+			omitted := check.Omissions(&r.Candidate)
+			for _, o := range omitted {
+				if !slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return slices.Contains(c.Omitted, o) }) {
+					t.Errorf("no check says that it left out %s", o.Path)
+				}
+			}
+			if len(omitted) < 2 {
+				t.Errorf("left out: %v", omitted)
+			}
+		})
+	}
+}
+
+func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
+	t.Parallel()
+	const released = "api-port-names-unique: occurs once"
+	for _, focus := range []string{released, spec.TitledCheck(released)} {
+		r, _ := verdictsOf(t, "--focus", focus)
+		if len(r.Checks) != 1 || r.Checks[0].Check != released || r.Checks[0].Title == "occurs once" {
+			t.Errorf("--focus %q: %+v", focus, r.Checks)
+		}
+	}
+}
+
+func TestExplainSaysWhichPathsASmallClusterLeavesOut(t *testing.T) {
+	t.Parallel()
+	stdout, _, code := conformance(t, t.TempDir(), "explain", "--lang", "en", string(spec.ProxyServiceRemoved))
+	if code != 0 || !strings.Contains(stdout, "external clients to external IPs") || !strings.Contains(stdout, "--outside") {
+		t.Errorf("exit code %d:\n%s", code, stdout)
+	}
+}

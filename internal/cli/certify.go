@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/util/owned"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
+)
+
+func newCertify() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "certify --implementation FILE",
+		Short: "test everything an implementation claims, and write a certification bundle",
+		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
+The bundle holds the reports, the implementation file, logs, versions and checksums. Use "conformance report verify" to verify it.
+
+All checks run, including the slow ones. A failure is a known deviation only if Kubernetes of the same release fails that check in
+its default configuration. The implementation file must set organization, project, version, url and contact. A Kubernetes
+distribution claims "profiles: [distribution]", which one disposable cluster with two workers completes.
+
+The exit codes are those of run, except that an untested MUST requirement of a claimed profile exits 2, unless it is out of
+scope: it needs another Service CIDR, node port range or IP family, a third node, or control of the cluster's components.`,
+		Example: `  conformance certify --implementation implementation.yaml --tier kind --out example-proxy-1.2.0
+  conformance certify --implementation implementation.yaml --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
+		Args: noArguments,
+	}
+	out := cmd.Flags().String("out", "conformance-bundle", "directory for the bundle, which must not exist; the archive is written next to it")
+	sign := cmd.Flags().String("sign", "", "minisign secret key to sign the bundle with; its password is read from "+passwordVariable)
+	f := newRunFlags(cmd)
+	for _, o := range f.table {
+		if o.Traits&options.NoCertify != 0 {
+			f.given.Lookup(o.Name).Hidden = true
+		}
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ending.withReader()
+		if err := f.readConfig(); err != nil {
+			return err
+		}
+		return f.certify(cmd.Context(), cmd.OutOrStdout(), *out, *sign)
+	}
+	return cmd
+}
+
+func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string) error {
+	for _, o := range f.table {
+		if o.Traits&options.NoCertify != 0 && f.given.Changed(o.Name) {
+			return usage("--%s cannot be used with certify, which tests the whole claim with the built-in known deviations", o.Name)
+		}
+	}
+	if f.declared == "" {
+		return usage("certify requires --implementation (see fixtures/implementation.example.yaml)")
+	}
+	says, err := readImplementation(f.declared)
+	switch {
+	case err != nil:
+		return usage("%w", err)
+	case says.Submitter == nil:
+		return usage("%s: add organization, project, version, url and contact to identify the submitter", f.declared)
+	}
+	if _, err := os.Stat(dir); err == nil && !f.resume {
+		return usage("--out %s exists; specify a new directory, or continue an unfinished run with --resume", dir)
+	}
+	var key *bundle.Key
+	if sign != "" {
+		if key, err = bundle.ReadKey(sign, passwordOfKey); err != nil {
+			return usage("--sign: %w", err)
+		}
+	}
+	claim, err := os.ReadFile(f.declared)
+	if err != nil {
+		return usage("%w", err)
+	}
+	f.ReportDir, f.Certificate = dir, true
+	f.pin("slow", true) // a MUST that only a slow check judges is a part of its profile
+	program, err := digestOfProgram()
+	if err != nil {
+		return harness("%w", err)
+	}
+	var log strings.Builder
+	makeRoom := owned.Bundle.SetAside
+	if f.resume {
+		earlier, _ := os.ReadFile(filepath.Join(dir, bundle.LogFile)) // a killed run has none
+		log.Write(earlier)
+		makeRoom = owned.Bundle.Check
+	}
+	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
+		return usage("--out: %w", err)
+	}
+	judging := f.run(ctx, io.MultiWriter(out, &log))
+	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reported {
+		return judging // nothing was judged, and the error says why; or the process in namespaces of its own has made the bundle
+	}
+	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {
+		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
+			return harness("%w", err)
+		}
+	}
+	if err := f.kind.addToBundle(out, dir); err != nil {
+		return harness("%w", err)
+	}
+	archive, err := bundle.Seal(dir, bundle.Manifest{
+		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: spec.Digest(), Reproduce: commandLine(f.Arguments),
+	}, key)
+	if err != nil {
+		return harness("%w", err)
+	}
+	fmt.Fprintf(out, "bundle: %s\n", archive)
+	if judging != nil {
+		return judging
+	}
+	return covers(out, dir)
+}
+
+// covers says which profiles a bundle does not certify, for a MUST of them was not judged.
+func covers(out io.Writer, dir string) error {
+	r, err := report.Open(dir)
+	if err != nil {
+		return harness("%w", err)
+	}
+	uncovered := bundle.Uncovered(r)
+	if len(uncovered) == 0 {
+		return nil
+	}
+	for _, line := range uncovered {
+		fmt.Fprintf(out, "not certified: %s\n", line)
+	}
+	fmt.Fprintln(out, "`conformance report verify` will reject this bundle; test the missing requirements, or claim fewer profiles in the implementation file")
+	return &exitError{code: report.ExitUnknown}
+}
+
+// passwordVariable is the environment variable with the password of the key of --sign.
+const passwordVariable = "CONFORMANCE_SIGN_PASSWORD"
+
+func passwordOfKey() (string, error) {
+	if password, there := os.LookupEnv(passwordVariable); there {
+		return password, nil
+	}
+	return "", fmt.Errorf("the key is encrypted: put its password into %s", passwordVariable)
+}
+
+// digestOfProgram is the SHA-256 digest of this program's file.
+func digestOfProgram() (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	file, err := os.Open(self)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	h := sha256.New()
+	if _, err := io.Copy(h, file); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("sha256:%x", h.Sum(nil)), nil
+}

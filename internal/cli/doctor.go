@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/tier/agent/binary"
+	"github.com/service-conformance/conformance/internal/util/scratch"
+)
+
+func newDoctor() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "check that a run can work here",
+		Long: `Check the prerequisites of a run, given the same flags as run. Print how many checks will run, what will be
+created, and how to fix each problem. Exit 2 if the run cannot work.
+
+With --tier cluster, it dry-runs each kind of object and starts test pods, in namespaces that it deletes again.`,
+		Example: `  conformance doctor --tier kind
+  conformance doctor --tier cluster --context staging`,
+		Args: noArguments,
+	}
+	f := newRunFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := f.readConfig(); err != nil {
+			return err
+		}
+		p, err := f.plan(cmd.OutOrStdout())
+		if err != nil {
+			return err
+		}
+		findings, err := f.chosen().diagnose(cmd.Context(), f, p)
+		if err != nil {
+			return err
+		}
+		for _, finding := range findings {
+			fmt.Fprintf(p.Out, "%-8s %s\n", finding.Severity, finding)
+		}
+		if preflight.Err(findings) != nil {
+			return &exitError{code: report.ExitUnknown}
+		}
+		return nil
+	}
+	return cmd
+}
+
+// finding is a problem if err is set, and otherwise says what is fine.
+func finding(name, fine string, err error) preflight.Finding {
+	if err != nil {
+		return preflight.Finding{Name: name, Severity: preflight.Problem, Detail: err.Error()}
+	}
+	return preflight.Finding{Name: name, Detail: fine}
+}
+
+// checksFinding counts the checks of a plan. what describes the implementation, or is nil if it does not exist yet.
+func checksFinding(p *pipeline.Plan, what *candidate.Description) preflight.Finding {
+	var runnable int
+	if what != nil {
+		runnable = p.Runnable(what).Runs()
+	} else {
+		runnable = slices.DeleteFunc(slices.Clone(p.Declarations), func(d check.Declaration) bool { return d.Slow && !p.Slow }).Runs()
+	}
+	return finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnable), nil)
+}
+
+// agentFinding checks that there is an agent for the pods of a kind cluster, without waiting for one to compile.
+func agentFinding(ctx context.Context) preflight.Finding {
+	dir, err := scratch.New("doctor")
+	if err != nil {
+		return finding("agent", "", err)
+	}
+	defer dir.Remove()
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if _, err = binary.Get(ctx, dir.Path, runtime.GOARCH, io.Discard); ctx.Err() != nil {
+		return finding("agent", "the first run compiles it with the installed Go toolchain", nil)
+	}
+	return finding("agent", "available", err)
+}
+
+// heed prints the warnings among the findings, and returns the problems.
+func heed(out io.Writer, findings []preflight.Finding) error {
+	for _, f := range findings {
+		if f.Severity == preflight.Warning {
+			fmt.Fprintln(out, "warning:", f)
+		}
+	}
+	return preflight.Err(findings)
+}

@@ -1,0 +1,204 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+)
+
+func newExplain() *cobra.Command {
+	language, requests := "", false
+	cmd := &cobra.Command{
+		Use:   "explain ID|FAULT",
+		Short: "show a requirement with its sources, checks, reference rules and faults, or a fault with what it breaks",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return usage("specify exactly one requirement, such as alloc-upper-band-first; see `conformance list`")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, _, _ := strings.Cut(spec.DefaultCheckNames().Resolve(args[0]), ": ")
+			r := spec.Default().Get(spec.ID(id))
+			if i := slices.IndexFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == args[0] }); r == nil && i >= 0 {
+				explainFault(cmd.OutOrStdout(), fault.All()[i])
+				return nil
+			}
+			if r == nil {
+				return usage("unknown requirement %q%s; `conformance list` shows them", args[0], similar(args[0]))
+			}
+			if language == "" {
+				language = languageOf(os.Getenv)
+			} else if !slices.Contains(spec.Languages, language) {
+				return usage("--lang %s: must be one of %s", language, strings.Join(spec.Languages, ", "))
+			}
+			explain(cmd.OutOrStdout(), r, language)
+			if requests && r.Unchecked == "" {
+				return byHand(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
+			}
+			if slices.Contains(r.Needs, spec.DataPlane) && r.Unchecked == "" {
+				return explainPaths(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&requests, "requests", false, "also print the API requests that the checks send to the reference, as kubectl commands")
+	cmd.Flags().StringVar(&language, "lang", "", "output language: "+strings.Join(spec.Languages, ", ")+" (default: from LC_ALL, LC_MESSAGES or LANG)")
+	return cmd
+}
+
+// explainFault shows the requirements that a fault breaks, and the command that makes their checks fail.
+func explainFault(out io.Writer, f *fault.Fault) {
+	fmt.Fprintf(out, "%s (fault)\n  %s\n\n", f.Name, f.Description)
+	var ids []string
+	for _, id := range f.Breaks {
+		r := spec.Default().Get(id)
+		fmt.Fprintf(out, "%s %s (%s): %s\n", inColumns("breaks", labelWidth), id, r.Level, r.Statement)
+		ids = append(ids, string(id))
+	}
+	run := []string{"run", "--fault", f.Name, "--focus", strings.Join(ids, ",")}
+	if f.Slow {
+		run = append(run, "--slow")
+	}
+	fmt.Fprintf(out, "%s %s\n", inColumns("try it", labelWidth), commandLine(run))
+}
+
+// languageOf is the one of spec.Languages that the environment asks for (locale(7)); English if it asks for another one.
+func languageOf(variable func(string) string) string {
+	for _, name := range []string{"LC_ALL", "LC_MESSAGES", "LANG"} {
+		if value := variable(name); value != "" {
+			language, _, _ := strings.Cut(strings.ToLower(value), "_")
+			if language, _, _ = strings.Cut(language, "."); slices.Contains(spec.Languages, language) {
+				return language
+			}
+			break
+		}
+	}
+	return spec.Languages[0]
+}
+
+func similar(name string) string {
+	var near []string
+	for _, r := range spec.Default().Requirements {
+		if strings.Contains(string(r.ID), strings.ToLower(name)) && len(near) < 3 {
+			near = append(near, string(r.ID))
+		}
+	}
+	if len(near) == 0 {
+		return ""
+	}
+	return " (did you mean " + strings.Join(near, " or ") + "?)"
+}
+
+func explain(out io.Writer, r *spec.Requirement, language string) {
+	field := func(key, value string) {
+		if value != "" {
+			fmt.Fprintf(out, "%s %s\n", inColumns(words.In(language, key), labelWidth), value)
+		}
+	}
+	under := inColumns("", labelWidth) + " "
+	fmt.Fprintf(out, "%s (%s)\n  %s\n", r.ID, r.Level, r.In(language))
+	if language != spec.Languages[0] {
+		fmt.Fprintf(out, "  %s\n", r.Statement) // the sentence that counts
+	}
+	fmt.Fprintln(out)
+	for _, source := range spec.Default().References(r) {
+		label, section := "explain-source", ""
+		if source.Section != "" {
+			section = ", " + words.In(language, "explain-section") + " " + source.Section
+		}
+		if id, place, _ := strings.Cut(r.PromisedBy, "#"); id == source.Document.ID && place == source.Section {
+			label = "explain-promised-by"
+		}
+		field(label, source.Document.Title+section+"\n"+under+source.URL)
+	}
+	field("explain-inferred", r.InferredFrom)
+	field("explain-level", r.LevelReason)
+	if r.Basis != "" {
+		field("explain-basis", words.In(language, "basis-"+string(r.Basis)))
+	}
+	field("explain-feature", r.Feature)
+	field("explain-profile", string(r.Profile))
+	field("explain-versions", r.Versions)
+	var needs []string
+	for _, n := range r.Needs {
+		needs = append(needs, string(n))
+	}
+	field("explain-needs", strings.Join(needs, ", "))
+	for _, d := range checksByRequirement()[r.ID] {
+		on := ""
+		if len(d.ServiceCIDRs) > 0 {
+			on = "\n" + under + words.In(language, "explain-on") + " " + strings.Join(d.ServiceCIDRs, ", ")
+		}
+		field("explain-check", fmt.Sprintf("%s (%s)%s", d.Title, d.Location, on))
+	}
+	for _, f := range r.BuildsOn {
+		field("explain-builds-on", fmt.Sprintf("%s: %s", f.ID, f.Because))
+	}
+	field("explain-unchecked", r.Unchecked)
+	var rules []string
+	for _, e := range reference.Rules() {
+		if slices.Contains(e.Cites, r.ID) {
+			rules = append(rules, e.Name)
+		}
+	}
+	field("explain-rule", strings.Join(rules, ", "))
+	for _, f := range fault.All() {
+		if slices.Contains(f.Breaks, r.ID) {
+			field("explain-fault", f.Name+": "+f.Description)
+		}
+	}
+	for _, b := range spec.RealBugs(r.ID) {
+		class := words.In(language, "bug-"+string(b.Class))
+		if b.Class == spec.BugSameTrigger {
+			class += ": " + b.Fault
+		}
+		lines := []string{b.About, b.URL(), class + " (" + words.In(language, "model-labelled") + ")"}
+		if b.Note != "" {
+			lines = append(lines, b.Note)
+		}
+		field("explain-real-bug", strings.Join(lines, "\n"+under))
+	}
+	field("explain-notes", r.Notes)
+	for _, d := range r.Deviations {
+		versions := ""
+		if d.Versions != "" {
+			versions = " " + d.Versions
+		}
+		text := fmt.Sprintf("%s%s: %s (%s)", d.Implementation, versions, d.Behavior, d.Source)
+		if class, ok := deviationClassWords[d.Class]; ok {
+			text += fmt.Sprintf("\n%s%s (%s)", under, words.In(language, class), words.In(language, "model-labelled"))
+		}
+		field("explain-deviation", text)
+	}
+}
+
+// deviationClassWords has the key of the words that describe each class.
+var deviationClassWords = map[spec.DeviationClass]string{
+	spec.DeviationBug: "deviation-bug", spec.DeviationIntended: "deviation-intended", spec.DeviationUndocumented: "deviation-undocumented",
+}
+
+// labelWidth is how wide labels are, in columns of a terminal.
+const labelWidth = 12
+
+// inColumns fills a label up to a width. Letters of Chinese and Japanese take two columns.
+func inColumns(label string, width int) string {
+	for _, r := range label {
+		if width--; r >= firstWide {
+			width--
+		}
+	}
+	return label + strings.Repeat(" ", max(0, width))
+}
+
+// firstWide is where the scripts of Chinese and Japanese begin in Unicode.
+const firstWide = '\u2e80'

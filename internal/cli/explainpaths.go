@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+)
+
+// explainPaths says what the checks of a traffic requirement leave out on a cluster with two nodes and only a kubeconfig.
+// It finds out by running them on the reference.
+func explainPaths(ctx context.Context, out io.Writer, id spec.ID, language string) error {
+	c, err := reference.New(reference.Options{Seed: 1, Lacks: []spec.Capability{spec.ThreeNodes, spec.RoutedClient}})
+	if err != nil {
+		return harness("%w", err)
+	}
+	var omitted []check.Omission
+	err = runner.Run(ctx, runner.Options{
+		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(),
+		Sink: func(e check.Event) {
+			if e.Result == nil {
+				return
+			}
+			for _, o := range e.Result.Omitted {
+				if !slices.Contains(omitted, o) {
+					omitted = append(omitted, o)
+				}
+			}
+		},
+	})
+	if len(omitted) > 0 {
+		fmt.Fprintln(out, "\n"+words.In(language, "explain-left-out"))
+	}
+	for _, o := range omitted {
+		fmt.Fprintf(out, "  %s: %s (%s)\n", o.Path, o.Reason, o.TestedBy)
+	}
+	return errors.Join(err, c.Close(context.WithoutCancel(ctx)))
+}

@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+const figuresStart, figuresEnd = "<!-- figures: written by make generate -->\n", "<!-- end of figures -->"
+
+// withFigures returns a hand-written page with the current counts between its markers.
+func withFigures(page string) (string, error) {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		return "", usage("%w", err)
+	}
+	before, rest, _ := strings.Cut(string(text), figuresStart)
+	_, after, found := strings.Cut(rest, figuresEnd)
+	if !found {
+		return "", usage("%s has no place for the figures: add %q", page, figuresStart+figuresEnd)
+	}
+	checked := len(checksByRequirement())
+	figures := fmt.Sprintf("The specification has **%d requirements**. **%d checks** test %d of them, and the others state why they have no check.\n"+
+		"The checks are themselves tested against **%d faults**, deliberate bugs in the reference.\n",
+		len(spec.Default().Requirements), len(check.All()), checked, len(fault.All()))
+	return before + figuresStart + figures + figuresEnd + after, nil
+}

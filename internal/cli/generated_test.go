@@ -1,0 +1,239 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
+	t.Parallel()
+	for fault, want := range map[string]struct {
+		broken spec.ID
+		// needed is in the commands that reproduce it, and patches is the number of updates among them.
+		needed  string
+		patches int
+	}{
+		"source-ranges-added-ignored": {spec.ProxyLoadBalancerSourceRanges, `-p '{"spec":{"loadBalancerSourceRanges":`, 1},
+		"source-ranges-of-ipv4-only":  {spec.ProxyLoadBalancerSourceRanges, `"addressType":"IPv6"`, 0},
+		"node-port-outlives-type":     {spec.ProxyAddressWithdrawn, "former nodePort", 1},
+	} {
+		dir := t.TempDir()
+		stdout, stderr, code := conformance(t, dir, "run", "--fault", fault, "--focus", "*generated: update of spec.*", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil || code != report.ExitNonConformant {
+			t.Fatalf("%s: %v, exit code %d\n%s%s", fault, err, code, stdout, stderr)
+		}
+		// Source ranges have a second requirement, for clients in the cluster.
+		if len(r.Roots) == 0 || r.Roots[0].Requirement != want.broken || len(r.Roots) > 2 || len(r.Roots) == 2 && r.Roots[1].Requirement != want.broken+"-in-cluster" {
+			t.Errorf("%s: %s", fault, r.RootsLine())
+		}
+		for _, c := range r.Checks {
+			if c.Failure == nil {
+				continue
+			}
+			commands := strings.Join(c.Failure.Reproduce, "\n")
+			patches := strings.Count(commands, "kubectl patch") - strings.Count(commands, "--subresource=status")
+			if !strings.Contains(commands, want.needed) || patches != want.patches*len(c.Failure.Violated) || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
+				t.Errorf("%s: %s:\n%s", fault, c.Check, commands)
+			}
+			if c.Requirements[0] != want.broken && !strings.Contains(stdout, "--focus '"+string(want.broken)+",") {
+				t.Errorf("%s: the rerun command selects no check that diagnosed it:\n%s", fault, stdout)
+			}
+		}
+	}
+}
+
+func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
+	t.Parallel()
+	for faults, want := range map[string][]spec.ID{
+		// A relabeled EndpointSlice, an unset condition or a second port is in the failing scenario, but is not the cause.
+		"local-pod-external-ip": {spec.ProxyExternalLocalFromCluster},
+		"pod-far-balancer":      {spec.ProxyLoadBalancerFromCluster},
+		// Plain Services are reachable.
+		"app-protocol-not-served": {spec.ProxyAppProtocolForwarded},
+		// A path that never works does not hide a lost update of the same Service.
+		"external-ips-not-served,node-port-outlives-type": {spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable},
+	} {
+		dir := t.TempDir()
+		stdout, stderr, _ := conformance(t, dir, "run", "--fault", faults, "--focus", "*generated: update of *", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil {
+			t.Fatalf("%s: %v\n%s%s", faults, err, stdout, stderr)
+		}
+		var blamed []spec.ID
+		for _, c := range r.Checks {
+			if c.Failure != nil {
+				blamed = append(blamed, c.Failure.Violated...)
+			}
+		}
+		if blamed = slices.Compact(slices.Sorted(slices.Values(blamed))); !slices.Equal(blamed, want) {
+			t.Errorf("%s: blamed %v, want %v", faults, blamed, want)
+		}
+	}
+}
+
+func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
+	t.Parallel()
+	const policy, expiry = "update of spec.externalTrafficPolicy", "expires session affinity *"
+	for _, c := range []struct {
+		should, focus, must string
+		want                spec.ID
+	}{
+		{"hints-ignored", policy, "deleted-formerly-local-served", spec.ProxyServiceRemoved},
+		{"hints-ignored", "pairs ?", "deleted-affinity-service-served", spec.ProxyServiceRemoved},
+		{"ready-unset-is-not", expiry, "affinity-never-expires", spec.ProxyAffinityTimeout},
+		{"affinity-lost-with-new-endpoints", "update of endpoints.addresses", "no-affinity", spec.ProxyAffinityClientIP},
+	} {
+		for faults, fails := range map[string]bool{c.should: false, c.should + "," + c.must: true} {
+			dir := t.TempDir()
+			stdout, stderr, code := conformance(t, dir, "run", "--seed", "1", "--fault", faults, "--focus", "*generated: "+c.focus, "--report-dir", "out")
+			r, err := report.Open(filepath.Join(dir, "out"))
+			if err != nil || (code != report.ExitConformant) != fails || (r.ByID()[c.want].Verdict == check.NonConformant) != fails {
+				t.Errorf("%s: exit code %d, %v\n%s%s", faults, code, err, stdout, stderr)
+			}
+		}
+	}
+}
+
+// The second fault needs another Service, so its scenarios pass on their own. Both faults leave a load balancer IP unanswered.
+func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
+	t.Parallel()
+	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  reason: Known.\n"
+	for faults, want := range map[string]int{
+		"pod-far-balancer":                         report.ExitConformant,
+		"pod-far-balancer,source-ranges-of-others": report.ExitUnknown,
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(known), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		run := []string{"run", "--seed", "1", "--fault", faults, "--expectations", "known.yaml", "--focus", "*generated: pairs 1", "--report-dir", "out"}
+		stdout, stderr, code := conformance(t, dir, run...)
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil || code != want || r.ExitCode() != want {
+			t.Fatalf("%s: exit code %d, want %d; %v\n%s%s", faults, code, want, err, stdout, stderr)
+		}
+		outputs := map[string]string{"the terminal": stdout}
+		for _, name := range []string{"junit_01.xml", "report.md", "report.html"} {
+			text, err := os.ReadFile(filepath.Join(dir, "out", name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			outputs[name] = string(text)
+		}
+		for name, text := range outputs {
+			if explains := strings.Contains(text, "the check cannot tell whether"); explains != (want == report.ExitUnknown) {
+				t.Errorf("%s: %s explains an unknown result: %t", faults, name, explains)
+			}
+		}
+		baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
+		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(baseline), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if stdout, stderr, code := conformance(t, dir, run...); code != report.ExitConformant {
+			t.Errorf("%s: exit code %d with its own baseline\n%s%s%s", faults, code, baseline, stdout, stderr)
+		}
+	}
+}
+
+func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	run := func(want int, args ...string) {
+		t.Helper()
+		args = append([]string{"run", "--focus", "*generated: update of spec.sessionAffinity", "--report-dir", "out"}, args...)
+		if stdout, stderr, code := conformance(t, dir, args...); code != want {
+			t.Fatalf("%q: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
+		}
+	}
+	run(report.ExitNonConformant, "--seed", "1", "--fault", "no-affinity")
+	baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
+	if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(baseline), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run(report.ExitConformant, "--seed", "2", "--expectations", "baseline.yaml", "--fault", "no-affinity")
+	for _, other := range []string{"load-balancer-not-served", "dual-stack-ignored", "deleted-affinity-service-served"} {
+		run(report.ExitNonConformant, "--seed", "2", "--expectations", "baseline.yaml", "--fault", "no-affinity,"+other)
+	}
+}
+
+func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
+	t.Parallel()
+	files, err := bundle.Open(certified(t, "diagnosed"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	suite, err := suiteOfProgram()
+	if err != nil {
+		t.Fatal(err)
+	}
+	violated := []spec.ID{spec.ProxyHairpin, spec.ProxyExternalLocalDrops}
+	var undeclared []check.Outcome
+	build := func(diagnosed bool, expected ...spec.ID) *report.Report {
+		r, err := report.Decode(files[report.JSONFile])
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := report.Run{SuiteVersion: r.SuiteVersion, Candidate: r.Candidate, Started: r.Started, Seed: r.Seed, Planned: len(r.Checks), Selection: r.Selection, Submitter: r.Submitter}
+		for _, id := range expected {
+			run.Expectations.Deviations = append(run.Expectations.Deviations, report.Expectation{Requirement: id, Check: "*: generated: *", Reason: "Known."})
+		}
+		var results []check.Result
+		for _, c := range r.Checks {
+			if strings.HasSuffix(c.Check, "generated: pairs 1") {
+				c.Result.Verdict, c.Requirements = check.NonConformant, slices.Concat(c.Requirements, violated)
+				c.Failure = &check.Failure{Message: "two failures", Location: "suites/x.go:1", Violated: violated, Diagnosed: diagnosed}
+				if undeclared != nil {
+					c.Result = c.WithOutcomes(append(c.Recorded(), undeclared...))
+				}
+			}
+			results = append(results, c.Result)
+		}
+		return report.Build(run, results)
+	}
+	if code := build(true, violated[0]).ExitCode(); code != report.ExitNonConformant {
+		t.Errorf("one expected failure hid the other: exit code %d", code)
+	}
+	if code := build(true, violated...).ExitCode(); code != report.ExitConformant {
+		t.Errorf("both failures are expected: exit code %d", code)
+	}
+	for diagnosed, valid := range map[bool]bool{true: true, false: false} {
+		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(diagnosed)), suite); (len(findings) == 0) != valid {
+			t.Errorf("diagnosed=%t: findings %q", diagnosed, findings)
+		}
+	}
+	// A check can leave a requirement unknown that it did not declare, but cannot pass it.
+	for state, valid := range map[verdict.State]bool{verdict.Inconclusive: true, verdict.Held: false} {
+		undeclared = []check.Outcome{{Requirement: spec.ProxyUDPForwarded, State: state, Evidence: "a probe failed"}}
+		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(true)), suite); (len(findings) == 0) != valid {
+			t.Errorf("%s: findings %q", state, findings)
+		}
+	}
+}
+
+func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "lb.yaml"), []byte("profiles: [LoadBalancer, HealthCheckNodePort, NodePort]\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	stdout, stderr, code := conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *", "--report-dir", "out")
+	r, err := report.Open(filepath.Join(dir, "out"))
+	if code != report.ExitConformant || err != nil || len(r.Checks) == 0 {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
+	}
+	for _, c := range r.Checks {
+		if c.Verdict != check.Conformant {
+			t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
+		}
+	}
+}

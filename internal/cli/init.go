@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/observe"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/util/scratch"
+)
+
+// notForInit are the options of run that select checks or treat their results.
+var notForInit = []string{
+	"suite", "focus", "skip", "quick", "slow", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
+	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "sonobuoy", "resume", "rerun",
+}
+
+func newInit() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "observe an implementation, and write a first implementation file",
+		Long: `Observe how an implementation behaves where the specification leaves a choice, and which optional features work.
+Write the result as a commented implementation file for run and certify. An existing file is never overwritten.
+
+It takes the tier flags of run, and has the same safeguards on a cluster in use. What it cannot observe is left out,
+with a comment that says why. It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
+		Example: `  conformance init --tier cluster --context staging --out implementation.yaml
+  conformance init --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
+		Args: noArguments,
+	}
+	out := cmd.Flags().String("out", "implementation.yaml", "file to write, which must not exist")
+	f := newRunFlags(cmd)
+	for _, name := range notForInit {
+		f.given.Lookup(name).Hidden = true
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ending.withReader()
+		if err := f.readConfig(); err != nil {
+			return err
+		}
+		return f.initialize(cmd.Context(), cmd.OutOrStdout(), *out)
+	}
+	return cmd
+}
+
+func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) error {
+	if i := slices.IndexFunc(notForInit, f.given.Changed); i >= 0 {
+		return usage("--%s cannot be used with init, which chooses its own checks", notForInit[i])
+	}
+	if !f.given.Changed("tier") {
+		return usage("init requires --tier, such as --tier cluster for the cluster of your kubeconfig")
+	}
+	if err := checkNewFile(path); err != nil {
+		return usage("--out: %w", err)
+	}
+	f.forecast = true
+	result, err := f.observe(ctx, out)
+	if err != nil {
+		return err
+	}
+	found := observe.Read(result)
+	if len(found.Working) == 0 && len(found.Declarations) == 0 {
+		return &exitError{report.ExitUnknown, fmt.Errorf("nothing could be observed, so %s was not written; core: %s", path, found.Missing[spec.ProfileCore])}
+	}
+	if err := writeNewFile(path, found.File(declaredOf), 0o644); err != nil {
+		return usage("--out: %w", err)
+	}
+	fmt.Fprintf(out, "wrote %s: %d of %d declarations observed, claiming %v\n", path, len(found.Declarations), len(spec.Declarables), found.Profiles())
+	fmt.Fprintln(out, "review it and fill in the submitter, then pass it to run or certify with --implementation")
+	return nil
+}
+
+// observe runs the observers, and prints none of their verdicts.
+func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, error) {
+	if err := observe.Enable(); err != nil {
+		return nil, harness("%w", err)
+	}
+	for _, pattern := range observe.Focus() {
+		f.pin("focus", pattern)
+	}
+	if !f.given.Changed("report-dir") {
+		dir, err := scratch.New("init")
+		if err != nil {
+			return nil, harness("%w", err)
+		}
+		defer dir.Remove()
+		f.ReportDir = filepath.Join(dir.Path, "report")
+	}
+	p, err := f.plan(out)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.SetAside(); err != nil {
+		return nil, usage("%w", err)
+	}
+	if done, err := f.lab.enter(ctx, f, p); done || err != nil {
+		return nil, cmp.Or[error](err, &exitError{}) // another process has done the work
+	}
+	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
+		target, err := f.chosen().provision(ctx, f, p)
+		if err == nil {
+			fmt.Fprintf(out, "observing with %d checks\n", p.Checks)
+			done := 0
+			p.OnVerdict = func(*report.CheckVerdict) {
+				if done++; done%10 == 0 {
+					fmt.Fprintf(out, "%d/%d checks\n", done, p.Checks)
+				}
+			}
+		}
+		p.Out = io.Discard
+		return target, err
+	})
+	switch {
+	case err != nil || ctx.Err() != nil:
+		return nil, exitOf(ctx, &p.Config, result, errors.Join(err, ctx.Err()))
+	case len(result.Ended) > 0:
+		return nil, &exitError{report.ExitUnknown, fmt.Errorf("%s failed: %s", result.Ended[0].Program, result.Ended[0].How)}
+	}
+	return result, nil
+}

@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestInitWritesAFileThatCertifyAccepts(t *testing.T) {
+	t.Parallel()
+	for without, distribution := range map[string]bool{"SCTP": true, "proxy:SessionAffinity": false, "proxy:NodePort": false} {
+		dir := t.TempDir()
+		if stdout, stderr, code := conformance(t, dir, "init", "--tier", "reference", "--without", without); code != 0 {
+			t.Fatalf("without %s: exit code %d\n%s%s", without, code, stdout, stderr)
+		}
+		text, err := os.ReadFile(filepath.Join(dir, "implementation.yaml"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		filled := regexp.MustCompile(`(?m)^# (organization|project|version|url|contact):`).ReplaceAll(text, []byte("$1:"))
+		i, err := parseImplementation("implementation.yaml", filled)
+		if err != nil {
+			t.Fatalf("without %s: %v\n%s", without, err, filled)
+		}
+		claimed := spec.ExpandProfiles(i.Profiles)
+		if i.Submitter == nil || slices.Contains(claimed, spec.ProfileDistribution) != distribution || !slices.Contains(claimed, spec.FeatureUDP) ||
+			slices.Contains(claimed, spec.Profile(strings.TrimPrefix(without, "proxy:"))) || distribution && len(i.Declarations) != len(spec.Declarables) {
+			t.Errorf("without %s:\n%s", without, text)
+		}
+	}
+}
+
+func TestInitOverwritesNothing(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	mine := filepath.Join(dir, "mine.yaml")
+	if err := os.WriteFile(mine, []byte("mine"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, stderr, code := conformance(t, dir, "init", "--tier", "reference", "--out", "mine.yaml"); code != report.ExitUsage {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+	if text, _ := os.ReadFile(mine); string(text) != "mine" {
+		t.Errorf("the file now has %q", text)
+	}
+}

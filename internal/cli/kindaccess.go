@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+)
+
+// openKind gives checks what only a kind cluster offers: API servers, nodes and links of their own, and control over
+// its proxies and controllers. If one of these should work but fails, the checks that need it become unknown.
+func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
+	o.SetupErrors = map[spec.Capability]string{}
+	opened := func(what string, err error, provides ...spec.Capability) bool {
+		if err != nil && !candidate.IsUnavailable(err) {
+			fmt.Fprintf(p.Out, "warning: cannot set up %s: %v\n", what, err)
+			for _, capability := range provides {
+				o.SetupErrors[capability] = fmt.Sprintf("%s: %v", what, err)
+			}
+		}
+		return err == nil
+	}
+	servers, err := kindcluster.OpenServers(ctx, t.ofKind, runner.NewRunID(), filepath.Dir(t.kubeconfig))
+	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.SmallServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {
+		o.Servers = servers
+	}
+	if links, err := kindcluster.OpenLinks(t.ofKind); opened("low-MTU links", err, spec.NarrowLinks) {
+		o.Links = links
+	}
+	if !t.disposable {
+		return
+	}
+	if controllers, err := kindcluster.OpenControllers(ctx, t.ofKind); opened("controller restarts", err, spec.RestartControllers) {
+		o.Controllers = controllers
+	}
+	if spares, err := kindcluster.OpenSpares(ctx, t.ofKind); opened("spare nodes", err, spec.OwnNodes, spec.ProxyConfiguration) && spares != nil {
+		o.Spares = spares
+	} else if proxies, err := kindcluster.OpenProxies(ctx, t.ofKind); opened("proxy restarts", err, spec.ProxyStops) {
+		o.Proxies = proxies
+	}
+}

@@ -1,0 +1,182 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/quick"
+	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
+)
+
+// clusters returns the clusters that the flags describe: one for each file or Service CIDR.
+func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err error) {
+	t.read = nil
+	switch {
+	case t.config != "":
+		clusters, err = t.fromConfig(f)
+	case len(t.files) > 0:
+		clusters, err = t.fromFiles(f)
+	default:
+		clusters, err = t.fromFlags(f)
+	}
+	for i := 0; err == nil && i < len(clusters); i++ {
+		clusters[i].SetUp, clusters[i].Lasting = t.setUp, f.keep
+		err = clusters[i].Validate()
+	}
+	if err != nil {
+		return nil, usage("%w", err)
+	}
+	return clusters, nil
+}
+
+// fromFlags returns a cluster for each --service-cidr, or the default matrix.
+func (t *kindTier) fromFlags(f *runFlags) (clusters []kindcluster.Options, err error) {
+	files := slices.DeleteFunc(kindcluster.Matrix(), func(file kindcluster.File) bool {
+		return len(f.ServiceCIDRs) > 0 || f.quick && file.ServiceCIDR != quick.ServiceCIDR()
+	})
+	for _, cidr := range f.ServiceCIDRs {
+		files = append(files, kindcluster.File{ServiceCIDR: cidr})
+	}
+	for _, file := range files {
+		file.ProxyMode = f.proxyMode
+		o, err := t.optionsOf(file)
+		if err != nil {
+			return nil, err
+		}
+		clusters = append(clusters, o)
+	}
+	return clusters, nil
+}
+
+func (t *kindTier) optionsOf(file kindcluster.File) (o kindcluster.Options, err error) {
+	o = kindcluster.Options{NodeImage: cmp.Or(file.NodeImage, t.nodeImage), ProxyMode: file.ProxyMode, NoNetwork: file.NoNetwork(), Workers: ptr.Deref(file.Workers, t.workers)}
+	o.ServiceCIDRs, err = spec.ParseServiceCIDRs(file.ServiceCIDR)
+	return o, err
+}
+
+// fromConfig returns the cluster of --kind-config, or one like it for each --service-cidr.
+func (t *kindTier) fromConfig(f *runFlags) (clusters []kindcluster.Options, err error) {
+	data, err := t.readFile(t.config)
+	var o kindcluster.Options
+	if err == nil {
+		o, err = kindcluster.FromConfig(t.config, data, t.nodeImage)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--kind-config: %w", err)
+	}
+	o.ProxyMode = cmp.Or(f.proxyMode, o.ProxyMode)
+	if len(f.ServiceCIDRs) == 0 {
+		return []kindcluster.Options{o}, nil
+	}
+	for _, cidr := range f.ServiceCIDRs {
+		if o.ServiceCIDRs, err = spec.ParseServiceCIDRs(cidr); err != nil {
+			return nil, err
+		}
+		clusters = append(clusters, o)
+	}
+	return clusters, nil
+}
+
+// fromFiles returns the clusters of --kind-cluster.
+func (t *kindTier) fromFiles(f *runFlags) (clusters []kindcluster.Options, err error) {
+	if len(f.ServiceCIDRs) > 0 {
+		return nil, errors.New("--service-cidr: with --kind-cluster, set serviceCIDR in the file, or use --kind-config for a template")
+	}
+	var summaries []kindcluster.File
+	for _, path := range t.files {
+		o, err := t.fromFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("--kind-cluster: %w", err)
+		}
+		summary := kindcluster.File{ServiceCIDR: spec.ServiceCIDRs(o.ServiceCIDRs).String(), ProxyMode: o.ProxyMode, NodeImage: strings.Join(o.Images(), " ")}
+		if o.NoNetwork {
+			summary.Network = "none"
+		}
+		clusters, summaries = append(clusters, o), append(summaries, summary)
+	}
+	if err := kindcluster.Compatible(summaries); err != nil {
+		return nil, fmt.Errorf("--kind-cluster: %w", err)
+	}
+	return clusters, nil
+}
+
+// fromFile reads a file in our format or in kind's.
+func (t *kindTier) fromFile(path string) (o kindcluster.Options, err error) {
+	data, err := t.readFile(path)
+	if err != nil {
+		return o, err
+	}
+	if kindconfig.Is(data) {
+		return kindcluster.FromConfig(path, data, t.nodeImage)
+	}
+	file, err := kindcluster.ParseFile(path, data)
+	if err != nil {
+		return o, err
+	}
+	return t.optionsOf(file)
+}
+
+// readFile reads a file once, as it may be a pipe, and remembers the content for a bundle.
+func (t *kindTier) readFile(path string) (data []byte, err error) {
+	file := io.NopCloser(os.Stdin)
+	if path != "-" {
+		file, err = os.Open(path)
+	}
+	if err == nil {
+		defer file.Close()
+		data, err = io.ReadAll(io.LimitReader(file, yamlfile.MaxSize+1)) // the parsers reject more
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the cluster file: %w", err)
+	}
+	t.read = append(t.read, data)
+	return data, nil
+}
+
+// credential matches the keys under which containerd and kubeadm take secrets.
+var credential = regexp.MustCompile(`(?i)\b(password|auth|identitytoken|token)"?\s*[=:]`)
+
+// addToBundle copies the files that described the clusters into the directory of a bundle.
+func (t *kindTier) addToBundle(out io.Writer, dir string) error {
+	for i, data := range t.read {
+		name := "kind-config.yaml"
+		if i > 0 {
+			name = fmt.Sprintf("kind-config-%d.yaml", i+1)
+		}
+		if credential.Match(data) {
+			fmt.Fprintf(out, "warning: %s in the bundle seems to contain a credential; check it before you publish the bundle\n", name)
+		}
+		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkHostPorts refuses clusters that would publish the same host port while they exist together.
+func checkHostPorts(clusters []kindcluster.Options) error {
+	var taken []kindconfig.HostPort
+	for _, c := range clusters {
+		ports := kindconfig.HostPorts(c.Base)
+		for _, p := range ports {
+			if slices.ContainsFunc(taken, p.Conflicts) {
+				return usage("two clusters would share host port %s; remove that hostPort or apiServerPort from the file, or use --kind-parallel 1 without --keep", p)
+			}
+		}
+		taken = append(taken, ports...)
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/clusterrun"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/run/schedule"
+)
+
+// planned plans the run, and returns the clusters that it will create, in order.
+func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) (clusters []kindcluster.Options, err error) {
+	if t.reuse != "" {
+		return nil, nil
+	}
+	all, err := t.clusters(f)
+	if err != nil {
+		return nil, err
+	}
+	t.units = schedule.Units(p.Selection, all)
+	if t.matrix = len(t.units) > 1; p.Shard.Of > 0 {
+		t.units, p.ShardPlan = schedule.Shard(t.units, p.Shard)
+	}
+	if len(t.units) == 0 {
+		return nil, harness("no selected check was assigned to a cluster")
+	}
+	var unused []string
+	for _, c := range all {
+		if !slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return slices.Equal(u.Cluster.ServiceCIDRs, c.ServiceCIDRs) }) {
+			unused = append(unused, spec.ServiceCIDRs(c.ServiceCIDRs).String())
+		}
+	}
+	if len(unused) > 0 {
+		fmt.Fprintf(p.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(unused, " or "))
+	}
+	t.fitMachine(f, p.Out)
+	for _, u := range t.units {
+		clusters = append(clusters, u.Options())
+	}
+	if t.most > 1 || f.keep {
+		err = checkHostPorts(clusters)
+	}
+	return clusters, err
+}
+
+// fitMachine orders the units, and decides how many clusters exist at once. On a large machine it spreads the checks
+// over copies of their clusters, unless the user configures or keeps these: a copy could clash with the original.
+func (t *kindTier) fitMachine(f *runFlags, out io.Writer) {
+	t.units, t.machine = schedule.Ordered(t.units), schedule.Machine{Cores: runtime.GOMAXPROCS(0), Clusters: t.most}
+	large, chosen := t.machine, f.given.Changed("kind-parallel")
+	if !chosen {
+		large.Clusters = large.Cores
+	}
+	fits := func(units []schedule.Unit) bool {
+		var nodes []int
+		for _, u := range units {
+			nodes = append(nodes, u.Nodes())
+		}
+		_, short := clusterrun.Fitting(large.Clusters, units)
+		return short == "" && (chosen || preflight.InotifyAllows(nodes))
+	}
+	custom := f.keep || t.setUp != "" || slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
+	if !custom && large.Cores > defaultMost && fits(t.units) {
+		t.units, t.machine = large.Spread(t.units, fits), large
+		return
+	}
+	var why string
+	if t.machine.Clusters, why = clusterrun.Fitting(t.most, t.units); why != "" {
+		fmt.Fprintln(out, why)
+	}
+}

@@ -1,0 +1,229 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/tier/lab"
+	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
+	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
+	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+)
+
+func newLab() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "lab",
+		Short: "manage a local lab of real Kubernetes components",
+		Args:  noArguments,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newLabBuild(), newLabFetch(), newLabUp(), newLabList(), newLabShell(), newLabRestartProxy(), newLabDown())
+	return cmd
+}
+
+func newLabBuild() *cobra.Command {
+	version := programs.DefaultVersion
+	cmd := &cobra.Command{
+		Use:   "build",
+		Short: "build the lab's binaries from Go modules and cache them",
+		Args:  noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			shown := newLabProgress(cmd.OutOrStdout())
+			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: shown.building})
+			shown.end()
+			if err != nil {
+				return labError(cmd.Context(), err)
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "Kubernetes %s, etcd %s: %s\n", b.Version, b.EtcdVersion, b.Dir)
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&version, "kubernetes-version", version, "Kubernetes version")
+	return cmd
+}
+
+func newLabDown() *cobra.Command {
+	var name string
+	cmd := &cobra.Command{
+		Use:   "down",
+		Short: "stop a lab and remove its files",
+		Args:  noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			running, err := standing.Down(cmd.Context(), "", name)
+			if err != nil {
+				return labError(cmd.Context(), err)
+			}
+			if running == nil {
+				fmt.Fprintf(cmd.OutOrStdout(), "%v\n", standing.NotUp("", name))
+				return nil
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "stopped lab %q (Kubernetes %s at %s)\n", running.Name, running.Version, running.URL)
+			return nil
+		},
+	}
+	registerLabName(cmd, &name)
+	return cmd
+}
+
+func newLabList() *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "list running labs and any components that have exited",
+		Args:  noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			up, err := standing.List("")
+			if err != nil {
+				return usage("%w", err)
+			}
+			out := cmd.OutOrStdout()
+			if len(up) == 0 {
+				fmt.Fprintln(out, "no lab is running")
+				return nil
+			}
+			table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+			fmt.Fprintln(table, "NAME\tKUBERNETES\tNODES\tPROXY\tSERVICE CIDR\tKUBECONFIG")
+			for _, r := range up {
+				proxy := r.Proxy
+				if proxy == "" {
+					proxy = "-"
+				}
+				fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Version, len(r.Nodes), proxy, strings.Join(r.ServiceCIDRs, ","), r.Kubeconfig)
+			}
+			if err := table.Flush(); err != nil {
+				return harness("%w", err)
+			}
+			for _, r := range up {
+				if died := r.Died(); died != "" {
+					fmt.Fprintf(out, "in %s: %s\n", r.Name, died)
+				}
+			}
+			return nil
+		},
+	}
+}
+
+// registerLabName adds the flag that names a lab.
+func registerLabName(cmd *cobra.Command, name *string) {
+	cmd.Flags().StringVar(name, "name", standing.DefaultName, "lab name; labs with different names can run at the same time")
+}
+
+// noTraffic refuses a run: checks of traffic that were asked for and cannot be made are no pass of the rest.
+func noTraffic(reason error) error {
+	return usage("cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema", reason)
+}
+
+// openLab makes a lab. One with nodes is made in namespaces of its own, see isolate.
+func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candidate, error) {
+	shown, err := obtaining(out, &o)
+	if err != nil {
+		return nil, err
+	}
+	l, err := lab.New(ctx, o)
+	shown.end()
+	if err != nil {
+		return nil, labError(ctx, err)
+	}
+	if reason := l.WithoutDataPlane(); o.DataPlane && reason != nil {
+		_ = l.Close(ctx) // nothing has started
+		return nil, noTraffic(reason)
+	}
+	return l, nil
+}
+
+// keepLogs keeps the logs of programs that are none of the lab's own, and of those that ended by themselves, and returns the latter.
+func keepLogs(out io.Writer, l runsPrograms, folder string) (ended []report.EndedProgram) {
+	staging := filepath.Join(filepath.Dir(folder), ".conformance-logs-"+rand.Text())
+	defer os.RemoveAll(staging)
+	logs, err := l.KeepLogs(staging)
+	for _, one := range logs {
+		if one.Died != nil {
+			ended = append(ended, report.EndedProgram{Program: one.Program(), How: one.Died.Error(), Log: filepath.ToSlash(filepath.Join(filepath.Base(folder), one.File))})
+		}
+	}
+	if err = errors.Join(err, copyLogs(staging, filepath.Dir(folder), filepath.Base(folder), ended)); err != nil {
+		fmt.Fprintln(os.Stderr, "conformance: cannot save the logs:", err)
+	}
+	if len(logs) > 0 {
+		fmt.Fprintf(out, "logs: %s\n", folder)
+	}
+	return ended
+}
+
+// spent is what the programs of a lab of the run's own took.
+func spent(c candidate.Candidate) (programs []report.Program) {
+	l, own := c.(*lab.Lab)
+	if !own {
+		return nil
+	}
+	for _, s := range l.Spent() {
+		programs = append(programs, report.Program{Program: s.Program, Processes: s.Processes, ProcessorSeconds: math.Round(100*s.Processor.Seconds()) / 100})
+	}
+	return programs
+}
+
+// isolate runs this program anew in namespaces of its own, unless it runs there already. It reports whether it did, and returns what the other process ends with. The programs are built before: in the namespaces there is no network.
+func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err error) {
+	if isolation.Isolated() {
+		return false, nil
+	}
+	if err := dataplane.NodesWork(o.Proxy); err != nil { // what a build of minutes would not help
+		return false, noTraffic(err)
+	}
+	warnOfSendBuffer(o.Proxy)
+	shown, err := obtaining(out, &o)
+	if err != nil {
+		return false, err
+	}
+	_, _, err = lab.ProgramsOf(ctx, o)
+	shown.end()
+	if err != nil {
+		return false, labError(ctx, err)
+	}
+	if o.Proxy.NeedsGuest() {
+		fmt.Fprintln(out, "this kernel has no IPVS, so the lab will run in user-mode-linux, which is much slower")
+		code, err := passingSignals(ctx, isolation.RunInGuest)
+		if err != nil {
+			return false, labError(ctx, err)
+		}
+		return true, &exitError{code: code}
+	}
+	code, err := passingSignals(ctx, isolation.Isolate)
+	if err != nil {
+		if e := interrupted(ctx, err); e != nil {
+			return false, e
+		}
+		return false, harness("%w", err)
+	}
+	return true, &exitError{code: code}
+}
+
+// passingSignals has another process do the work of this one, and heed its signals.
+func passingSignals(ctx context.Context, run func(<-chan os.Signal) (int, error)) (int, error) {
+	signals, done, ok := ending.passOn()
+	if !ok {
+		return 0, context.Cause(ctx)
+	}
+	defer done()
+	return run(signals)
+}
+
+// labError gives an error of the lab its exit code: a tier that cannot run is a matter of configuration.
+func labError(ctx context.Context, err error) error {
+	if e := interrupted(ctx, err); e != nil {
+		return e
+	}
+	return usage("%w", err)
+}

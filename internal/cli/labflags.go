@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
+	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
+)
+
+func proxyModeOption(mode *string) options.Table {
+	return options.Table{{Name: "proxy-mode", Value: mode, Help: "kube-proxy mode: iptables (default), nftables or ipvs"}}
+}
+
+// proxyOptions configure what runs on the nodes of the lab.
+func proxyOptions(o *dataplane.ProxyOptions) options.Table {
+	const placeholders = "; same placeholders as --proxy-command"
+	return options.Table{
+		{Name: "proxy-configuration", Value: &o.Configuration, Help: "file with KubeProxyConfiguration fields to override, such as nodePortAddresses: [primary]"},
+		{Name: "proxy-command", Value: &o.Command, Help: "shell command to run on each node in place of kube-proxy; placeholders: {kubeconfig}, {node}, {pod-cidr}, {cgroup}"},
+		{Name: "proxy-ready", Value: &o.Ready, Help: "shell command that succeeds on a node once its proxy is ready" + placeholders},
+		{Name: "proxy-ipvs", Value: &o.UsesIPVS, Help: "the proxy needs IPVS; if the kernel lacks it, the lab runs in user-mode-linux, which is much slower"},
+		{Name: "node-setup", Value: &o.Setup, Help: "shell command to run on each node before its proxy starts" + placeholders},
+		{Name: "node-teardown", Value: &o.Teardown, Help: "shell command that undoes a successful --node-setup after the proxy stops" + placeholders},
+		{Name: "pod-setup", Value: &o.PodSetup, Help: "shell command to run on the node of each new pod, like a CNI plugin; placeholders: {pod-interface}, {pod-namespace}, {pod-name}"},
+		{Name: "pod-teardown", Value: &o.PodTeardown, Help: "shell command to run on the node of each pod before it is deleted; same placeholders as --pod-setup"},
+		{Name: "pod-interface-prefix", Value: &o.PodInterfaces, Help: "name prefix of the pod interfaces on a node, for a proxy that matches on it (default pod)"},
+	}
+}
+
+// readProxyConfiguration puts the content of the file in the place of its name.
+func readProxyConfiguration(o *dataplane.ProxyOptions) error {
+	if o.Configuration == "" {
+		return nil
+	}
+	text, err := os.ReadFile(o.Configuration)
+	if err == nil {
+		_, err = yamlfile.Parse(o.Configuration, text)
+	}
+	if err == nil {
+		if _, err = candidate.KubeProxyChanges(string(text)); err != nil {
+			err = fmt.Errorf("%s: %w", o.Configuration, err)
+		}
+	}
+	if err != nil {
+		return usage("--proxy-configuration: %w", err)
+	}
+	o.Configuration = string(text)
+	return nil
+}
+
+// serverOptions replace the storage and the API server of the lab.
+func serverOptions(o *programs.ServerOptions) options.Table {
+	return options.Table{
+		{Name: "etcd-command", Value: &o.EtcdCommand, Help: "shell command to run in place of etcd; placeholders: {endpoint} (the URL to listen on), {data} (a directory)"},
+		{Name: "kube-apiserver-command", Value: &o.APIServerCommand, Help: "shell command to run in place of kube-apiserver; it receives the same flags and must support --version"},
+		{Name: "kube-apiserver-flag", Value: &o.APIServerFlags, Traits: options.Repeated, Help: "extra API server flag, as in --kube-apiserver-flag=--enable-admission-plugins=DenyServiceExternalIPs; repeat it for more"},
+	}
+}
+
+func validateServers(o programs.ServerOptions) error {
+	for _, f := range o.APIServerFlags {
+		if !strings.HasPrefix(f, "--") {
+			return usage("--kube-apiserver-flag %q: write the flag as kube-apiserver takes it, with its dashes: --kube-apiserver-flag=--NAME=VALUE", f)
+		}
+	}
+	return nil
+}
+
+// validateProxy is to be called once: it reads the file of --proxy-configuration.
+func validateProxy(o *dataplane.ProxyOptions) error {
+	switch {
+	case o.Mode != "" && o.Command != "":
+		return usage("--proxy-mode configures kube-proxy, which --proxy-command replaces; specify only one of them")
+	case o.Configuration != "" && o.Command != "":
+		return usage("--proxy-configuration configures kube-proxy, which --proxy-command replaces; specify only one of them")
+	case o.Ready != "" && o.Command == "":
+		return usage("--proxy-ready requires --proxy-command")
+	case o.UsesIPVS && o.Command == "":
+		return usage("--proxy-ipvs requires --proxy-command")
+	case o.PodInterfaces != "" && o.Command == "":
+		return usage("--pod-interface-prefix requires --proxy-command")
+	case o.Teardown != "" && o.Setup == "":
+		return usage("--node-teardown requires --node-setup")
+	case o.PodSetup != "" && o.Command == "":
+		return usage("--pod-setup requires --proxy-command")
+	case o.PodTeardown != "" && o.PodSetup == "":
+		return usage("--pod-teardown requires --pod-setup")
+	}
+	if err := o.CheckPodInterfaces(); err != nil {
+		return usage("--pod-interface-prefix: %w", err)
+	}
+	if err := candidate.CheckProxyMode(o.Mode); err != nil {
+		return usage("%w", err)
+	}
+	return readProxyConfiguration(o)
+}

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"fmt"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+// kube-apiserver leaks the node port of an interrupted update. That must fail no other requirement, and hide no bug.
+func TestLeakedNodePorts(t *testing.T) {
+	t.Parallel()
+	const (
+		band    = 86
+		create  = "alloc-dry-run-create-keeps-nothing: *lower-band nodePort*"
+		update  = "alloc-dry-run-update-keeps-nothing: *a node port*"
+		request = "alloc-node-port-static-any-band: *either the lower or the upper*"
+		probed  = "alloc-node-port-concurrent-static: *lower-band*"
+	)
+	for _, c := range []struct {
+		name         string
+		used, leaked int32
+		faults       []*fault.Fault
+		checks       []string
+		want         int
+	}{
+		{"one port is left", 0, band - 1, nil, []string{create, update, request, probed}, 0},
+		{"a dry run reserves it", 0, band - 1, []*fault.Fault{fault.DryRunReserves}, []string{create, update}, 1},
+		{"no port of the band can be requested", 0, band, nil, []string{request}, 1},
+		{"the only unused ports have leaked", band - 2, 2, nil, []string{request, probed}, report.ExitUnknown},
+	} {
+		for _, focus := range c.checks {
+			t.Run(c.name+"/"+focus, func(t *testing.T) {
+				s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: fault.Of(fault.PortRangeDeleteKeeps).With(c.faults...)})
+				services := s.admin.CoreV1().Services(metav1.NamespaceDefault)
+				for i := range c.used + c.leaked {
+					svc := check.Service(fmt.Sprint("other-", i), check.OfType(corev1.ServiceTypeNodePort), check.WithPorts(corev1.ServicePort{Port: 80, NodePort: 30000 + i}))
+					_, err := services.Create(t.Context(), svc, metav1.CreateOptions{})
+					if err == nil && i < c.leaked {
+						err = services.Delete(t.Context(), svc.Name, metav1.DeleteOptions{})
+					}
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+				stdout, stderr, code := conformance(t, t.TempDir(), append(s.arguments("run"), "--focus", focus, "--expectations", "none", "--parallel", "1", "--seed", "1")...)
+				if code != c.want {
+					t.Errorf("exit code %d, want %d\n%s%s", code, c.want, stdout, stderr)
+				}
+			})
+		}
+	}
+}

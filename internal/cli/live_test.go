@@ -1,0 +1,194 @@
+package cli
+
+import (
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func reportOf(t *testing.T, dir string) *report.Report {
+	t.Helper()
+	r, err := report.Open(filepath.Join(dir, "conformance-report"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func (s *standIn) line(args string) string { return strings.Join(s.arguments(args), " ") }
+
+func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
+	t.Parallel()
+	const run = "run --focus api-port-* --parallel 1 --seed 1"
+	var broke atomic.Bool
+	kill, killed := killAfter(t, 20, "-api-")
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: kill, answers: func(w http.ResponseWriter, r *http.Request) bool {
+		return fromCheck(r) && r.Method == http.MethodPost && !broke.Swap(true) && respond(w, http.StatusTeapot, metav1.Status{})
+	}}), t.TempDir()
+	before := s.inventory(t)
+	killed(dir, s.arguments(run)...)
+	for args, want := range map[string]string{
+		startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).line(run): "another cluster", s.line(run + " --profile core"): "another claim",
+	} {
+		if said := expectExit(t, dir, report.ExitUsage, args+" --resume"); !strings.Contains(said, want) {
+			t.Errorf("got %q, want %q", said, want)
+		}
+	}
+	expectExit(t, dir, report.ExitNonConformant, s.line(run+" --resume"))
+	r := reportOf(t, dir)
+	if len(r.Parts) != 2 || r.Parts[0].Results == 0 || r.Parts[1].Results == 0 || r.NotRun > 0 || len(r.Problems()) > 0 || !slices.Equal(before, s.inventory(t)) {
+		t.Errorf("parts %+v, %d not run, problems %v, objects %v", r.Parts, r.NotRun, r.Problems(), s.inventory(t))
+	}
+	expectExit(t, dir, 0, s.line("run --rerun conformance-report"))
+	if n := len(reportOf(t, dir).Checks); n != 1 {
+		t.Errorf("--rerun ran %d checks, want the one that failed", n)
+	}
+}
+
+func TestABaselineCoversItsBugAndNoOther(t *testing.T) {
+	t.Parallel()
+	const run = "run --slow=false --focus api-cluster-ip*,alloc-static-*,alloc-duplicate-refused,alloc-upper-band-first --service-cidr 10.96.0.0/26 --fault cluster-ip-replaced"
+	dir := t.TempDir()
+	expectExit(t, dir, 1, run+" --seed 1")
+	baseline, _, _ := conformance(t, dir, "report", "baseline", "conformance-report")
+	putFile(t, filepath.Join(dir, "baseline.yaml"), baseline)
+	expectExit(t, dir, 0, run+" --seed 2 --expectations baseline.yaml")
+	expectExit(t, dir, 1, run+",lower-band-first --seed 2 --expectations baseline.yaml")
+}
+
+func TestASecondRunRefusesAtTheStart(t *testing.T) {
+	t.Parallel()
+	const run = "run --focus api-port-name* "
+	for _, c := range []struct {
+		first, second string
+		refused       bool
+	}{
+		{"", "", true},
+		{"--shard 1/2", "--shard 2/2", false},
+		{"--shard 1/2 --disposable", "--shard 2/2", true},
+		{"--shard 1/2", "--shard 2/2 --disposable", true},
+	} {
+		var s *standIn
+		var started atomic.Bool
+		ended := make(chan struct{})
+		s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
+			if !fromCheck(r) || started.Swap(true) {
+				return
+			}
+			defer close(ended)
+			_, said, code := conformance(t, t.TempDir(), s.arguments(run+c.second)...)
+			if refused := code == report.ExitUnknown && strings.Contains(said, cluster.ErrAnotherRun.Error()); refused != c.refused || !refused && code != 0 {
+				t.Errorf("%+v: the second run exited %d: %s", c, code, said)
+			}
+		}})
+		if expectExit(t, t.TempDir(), 0, s.line(run+c.first)); !started.Load() {
+			t.Fatal("the first run sent no request")
+		}
+		<-ended
+	}
+}
+
+func TestAnAddOnManagerMayRecreateTheDNSService(t *testing.T) {
+	t.Parallel()
+	var s *standIn
+	var dns *corev1.Service
+	var recreated atomic.Bool
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", after: func(r *http.Request, _ int) {
+		if fromCheck(r) && !recreated.Load() {
+			_, err := s.admin.CoreV1().Services(metav1.NamespaceSystem).Create(t.Context(), dns, metav1.CreateOptions{})
+			recreated.CompareAndSwap(false, err == nil)
+		}
+	}})
+	services := s.admin.CoreV1().Services(metav1.NamespaceSystem)
+	dns = &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "kube-dns"}, Spec: corev1.ServiceSpec{ClusterIP: "10.96.0.10", Ports: []corev1.ServicePort{{Port: 53}}}}
+	deleting := services.Delete(t.Context(), dns.Name, metav1.DeleteOptions{})
+	if _, err := services.Create(t.Context(), dns, metav1.CreateOptions{}); err != nil || deleting != nil {
+		t.Fatal(deleting, err)
+	}
+	before, dir := s.inventory(t), t.TempDir()
+	expectExit(t, dir, 0, s.line("run --disposable --focus alloc-dns-address-not-reserved"))
+	if n := reportOf(t, dir).Summary.Checks; !recreated.Load() || n.NonConformant+n.Unknown > 0 || !slices.Equal(before, s.inventory(t)) {
+		t.Errorf("recreated %t, checks %+v, objects %v", recreated.Load(), n, s.inventory(t))
+	}
+}
+
+func TestDoctorFindsClosedHostPorts(t *testing.T) {
+	t.Parallel()
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", closed: func(port uint16) bool { return port/10000 == 2 }})
+	for flag, blocked := range map[string]bool{"": true, "--host-ports 9000-9999": false} {
+		if said, _, _ := conformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(said, "--host-ports moves them") != blocked {
+			t.Errorf("with %q:\n%s", flag, said)
+		}
+	}
+}
+
+func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
+	t.Parallel()
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
+		if fromCheck(r) {
+			t.Error("a check has started")
+		}
+	}}), t.TempDir()
+	putFile(t, filepath.Join(dir, "claim.yaml"), claimOfTests+"\nprofiles: [distribution]\n")
+	if said := expectExit(t, dir, report.ExitUnknown, s.line("certify --implementation claim.yaml --disposable --agent-image agent")); !strings.Contains(said, "conformance outside") {
+		t.Errorf("it does not say what would complete the claim: %s", said)
+	}
+}
+
+func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
+	t.Parallel()
+	for _, d := range check.All() {
+		for _, name := range []string{d.Name, spec.TitledCheck(d.Name), spec.DefaultCheckNames().Stable(d.Name)} {
+			s := runner.Selection{Focus: splitFocus([]string{check.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
+			if len(s.Focus) != 1 || s.Divided([]check.Declaration{d}) != 1 {
+				t.Errorf("%q selects %q", name, s.Focus)
+			}
+		}
+	}
+	expectExit(t, t.TempDir(), 0, "explain api-port-name-syntax-2")
+}
+
+func TestBehaviorsComeFirstOnACluster(t *testing.T) {
+	t.Parallel()
+	bug, err := fault.Parse("lower-band-first")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
+	expectExit(t, dir, 1, s.line("run --suite allocation,apischema --fail-fast --parallel 1"))
+	if r := reportOf(t, dir); len(r.Checks) > r.NotRun/10 {
+		t.Errorf("%d checks ran before the failure, and %d did not", len(r.Checks), r.NotRun)
+	}
+	said, _, _ := conformance(t, dir, s.arguments("run --focus api-type-values,alloc-upper-band-first --parallel 1")...)
+	if !strings.Contains(said, "first result for upper band first: failed") || !strings.Contains(said, "first result for field rules: no failure so far") {
+		t.Error(said)
+	}
+}
+
+func TestTheBugDraftUsesOneNamespace(t *testing.T) {
+	t.Parallel()
+	bug, err := fault.Parse("cluster-ip-replaced")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
+	expectExit(t, dir, 1, s.line("run --focus api-cluster-ip* --parallel 1"))
+	draft, said, code := conformance(t, dir, "report", "defect", "conformance-report", string(reportOf(t, dir).Roots[0].Requirement))
+	if code != 0 || !strings.Contains(draft, "kubectl") || regexp.MustCompile(`kubectl .*conformance-\w+-api`).MatchString(draft) {
+		t.Errorf("exit code %d\n%s%s", code, draft, said)
+	}
+}

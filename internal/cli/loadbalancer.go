@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// readLoadBalancer reads the loadBalancer field of an implementation file.
+func readLoadBalancer(n *yaml.Node) (settings candidate.LoadBalancerSettings, err error) {
+	err = fields(n, "loadBalancer", func(key, value *yaml.Node) (err error) {
+		switch key.Value {
+		case "class":
+			settings.Class, err = readClass(value)
+		case "annotations":
+			settings.Annotations, err = readAnnotations(value)
+		default:
+			err = wrong(key, "unknown field %q of loadBalancer; valid fields are class and annotations", key.Value)
+		}
+		return err
+	})
+	return settings, err
+}
+
+// isString accepts unquoted numbers and booleans too, which keep their spelling.
+func isString(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() != "!!null" }
+
+func readClass(n *yaml.Node) (string, error) {
+	if !isString(n) || n.Value == "" {
+		return "", wrong(n, "class must be a name such as example.com/my-balancer; omit it for the default implementation")
+	}
+	if problems := validation.IsQualifiedName(n.Value); len(problems) > 0 {
+		return "", wrong(n, "invalid class %q: %s", n.Value, problems[0])
+	}
+	if strings.HasPrefix(n.Value, "service-conformance/") {
+		return "", wrong(n, "class %q is reserved for Services that must not get a load balancer; use another prefix", n.Value)
+	}
+	return n.Value, nil
+}
+
+func readAnnotations(n *yaml.Node) (map[string]string, error) {
+	annotations := map[string]string{}
+	err := fields(n, "annotations", func(key, value *yaml.Node) error {
+		if problems := validation.IsQualifiedName(strings.ToLower(key.Value)); len(problems) > 0 {
+			return wrong(key, "invalid annotation key %q: %s", key.Value, problems[0])
+		}
+		if !isString(value) {
+			return wrong(key, "annotation %s must be a string; put its value in quotes", key.Value)
+		}
+		annotations[key.Value] = value.Value
+		if err := apivalidation.ValidateAnnotationsSize(annotations); err != nil {
+			return wrong(key, "%v", err)
+		}
+		return nil
+	})
+	return annotations, err
+}

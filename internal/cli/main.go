@@ -1,0 +1,120 @@
+// Package cli implements the commands of the conformance program.
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/go-logr/logr"
+	"github.com/spf13/cobra"
+	"k8s.io/klog/v2"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
+	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+	_ "github.com/service-conformance/conformance/suites/allocation"
+	_ "github.com/service-conformance/conformance/suites/apischema"
+	_ "github.com/service-conformance/conformance/suites/proxy"
+)
+
+// Main runs the program and returns its exit code.
+func Main() int {
+	// Libraries log what they return as errors too; a connection that a check breaks is no news to the person who reads the verdicts.
+	klog.SetLogger(logr.Discard())
+	isolation.GuestMain()
+	if runner.IsReplicaWorker() {
+		return runner.WorkOnReplica(referenceRecipe.build)
+	}
+	if runner.IsWorker() {
+		return runner.Work()
+	}
+	if err := isolation.Prepare(standing.Stay); err != nil {
+		fmt.Fprintln(os.Stderr, "conformance:", err)
+		return report.ExitHarness
+	}
+	endWithTerminal()
+	ctx, i := listen()
+	ending = i
+	err := newRoot().ExecuteContext(ctx)
+	code := report.ExitConformant
+	if err != nil {
+		code = report.ExitUsage // what cobra refuses is wrong usage
+		if e := (*exitError)(nil); errors.As(err, &e) {
+			code = e.code
+		}
+		if text := err.Error(); text != "" {
+			fmt.Fprintln(os.Stderr, "conformance:", plaintext.Lines(text))
+		}
+	}
+	return code
+}
+
+// endWithTerminal turns SIGHUP, which a closing terminal sends, into SIGTERM. Everything that listens for SIGTERM then
+// cleans up, Ginkgo included. nohup has it ignored.
+func endWithTerminal() {
+	if signal.Ignored(syscall.SIGHUP) {
+		return
+	}
+	gone := make(chan os.Signal, 1)
+	signal.Notify(gone, syscall.SIGHUP)
+	go func() {
+		for range gone {
+			if self, err := os.FindProcess(os.Getpid()); err == nil {
+				_ = self.Signal(syscall.SIGTERM)
+			}
+		}
+	}()
+}
+
+func newRoot() *cobra.Command {
+	root := &cobra.Command{
+		Use:           "conformance",
+		Short:         "verify that Kubernetes Services are implemented as documented",
+		Long:          "conformance tests an implementation of Kubernetes Services against requirements drawn from the Kubernetes documentation.",
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          noArguments,
+	}
+	// Cobra's own flag needs the version up front, which would load the catalogue for every command.
+	version := root.Flags().Bool("version", false, "same as the version command")
+	root.RunE = func(cmd *cobra.Command, _ []string) error {
+		if !*version {
+			return cmd.Help()
+		}
+		printVersion(cmd.OutOrStdout())
+		return nil
+	}
+	root.AddCommand(newRun(), newDoctor(), newInit(), newOutside(), newCertify(), newReport(), newList(), newExplain(), newServe(), newLab(), newSelftest(), newDifferential(), newVerify(), newVersion(), newAgent(), newImage(), newCleanup())
+	root.PersistentPreRunE = trimListFlags
+	root.SetFlagErrorFunc(plainFlagError)
+	root.SuggestionsMinimumDistance = 2
+	return root
+}
+
+// exitError ends the program with a code. An empty error prints nothing.
+type exitError struct {
+	code int
+	err  error
+}
+
+func (e *exitError) Error() string {
+	if e.err == nil {
+		return ""
+	}
+	return e.err.Error()
+}
+
+func (e *exitError) Unwrap() error { return e.err }
+
+func usage(format string, args ...any) error {
+	return &exitError{report.ExitUsage, fmt.Errorf(format, args...)}
+}
+
+func harness(format string, args ...any) error {
+	return &exitError{report.ExitHarness, fmt.Errorf(format, args...)}
+}

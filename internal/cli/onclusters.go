@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/run/clusterrun"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+)
+
+// rangesForClusters are the Service ranges that clusters are made with.
+func (f *runFlags) rangesForClusters() []string {
+	if len(f.ServiceCIDRs) == 0 {
+		return []string{spec.DefaultServiceCIDRs[:1].String()}
+	}
+	return f.ServiceCIDRs
+}
+
+// onClusters provisions a run in which a child process tests each cluster. how are additional flags for the children.
+func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
+	clusters, err := open(clusterrun.Options{
+		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
+		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
+		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(how, c) },
+	})
+	if broken := (*clusterrun.BrokenError)(nil); errors.As(err, &broken) {
+		return nil, &pipeline.EnvironmentError{Err: err}
+	}
+	if err != nil {
+		return nil, usage("%w", err)
+	}
+	ending.mayLeave(clusters.Leaves)
+	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
+}
+
+// toTerminal is the value of --parent-output that enables colors.
+const toTerminal = "terminal"
+
+// childArguments are the arguments of the process that tests one cluster.
+func (f *runFlags) childArguments(how []string, c clusterrun.Judged) []string {
+	output := "pipe"
+	if f.Terminal {
+		output = toTerminal
+	}
+	args := slices.Concat([]string{
+		"run", "--tier", onCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
+		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind, "--parent-output", output,
+	}, how, f.table.Arguments(f.given, options.NoForward))
+	if c.Others != "" {
+		args = append(args, "--others", c.Others, "--shard=") // the file accounts for the shard
+	}
+	return args
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/util/owned"
+)
+
+const (
+	oneQuickCheck = " --focus alloc-upper-band-first --service-cidr 10.96.0.0/27"
+	storedBundle  = "testdata/released/0ec9154/bundle.tar.gz"
+	usersText     = "the user's own text\n"
+)
+
+// writingCommands are the rows of the table in docs/files.md. IN stands for the directory of inputs.
+var writingCommands = []struct {
+	row, args string
+	refuses   string // a foreign file at one of these paths stops the command
+	keeps     string // the command succeeds repeatedly beside these; empty if it is too slow to run here
+}{
+	{"run --report-dir", "run --report-dir out" + oneQuickCheck, "out/report.json out/junit_01.xml out/results.partial.jsonl", "out/logs/build.log out/previous/report.json out/previous/logs/a.log out/.lock out/metrics.txt"},
+	{"run --metrics", "run --metrics m/run.prom" + oneQuickCheck, "m/run.prom", "m/other.prom"},
+	{"run --sonobuoy", "run --sonobuoy" + oneQuickCheck, "done conformance.tar.gz conformance/junit_01.xml", "conformance/notes.txt"},
+	{"certify --out", "certify --implementation IN/claim.yaml --out b", "b/notes.txt b.tar.gz", ""},
+	{"report merge --out", "report merge IN/shard --out out", "out/report.html", "out/logs/shard-1/proxy.log"},
+	{"report render --to", "report render IN/shard --to out", "out/report.md out/report.yaml", "out/SHA256SUMS"},
+	{"report site --out", "report site c --out site", "site/index.html site/reports", "site/.git/HEAD site/CNAME site/requirements/mine.html"},
+	{"report index", "report index c", "c/README.md c/calico/v3.32.1/ebpf/badge.svg", "c/CONTRIBUTING.md"},
+	{"report coverage --write", "report coverage a=IN/shard --write c.md", "c.md", "other.md"},
+	{"report defect --write", "report defect IN/failed alloc-upper-band-first --write d.md", "d.md", "other.md"},
+	{"selftest --report-dir", "selftest --quick --fault lower-band-first --report-dir out", "out/selftest.json", ""},
+	{"selftest --write", "selftest --write card.md", "card.md", ""},
+	{"image build --output", "image build --output image.tar", "image.tar", ""},
+	{"serve --kubeconfig", "serve --kubeconfig config", "config", ""},
+	{"lab up --kubeconfig", "lab up --kubeconfig config", "config", ""},
+}
+
+func putFile(t *testing.T, path, content string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func fileText(t *testing.T, path string) string {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+func expectExit(t *testing.T, dir string, want int, args string) (stderr string) {
+	t.Helper()
+	stdout, stderr, code := conformance(t, dir, strings.Fields(args)...)
+	if code != want {
+		t.Fatalf("%s: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
+	}
+	return stderr
+}
+
+func TestOutputNeverDestroysAForeignFile(t *testing.T) {
+	t.Setenv("SONOBUOY_RESULTS_DIR", ".")
+	in, manual := t.TempDir(), fileText(t, "../../docs/files.md")
+	expectExit(t, in, 0, "run --shard 1/1 --report-dir shard"+oneQuickCheck)
+	expectExit(t, in, 1, "run --fault lower-band-first --report-dir failed"+oneQuickCheck)
+	putFile(t, filepath.Join(in, "shard/logs/proxy.log"), "log")
+	putFile(t, filepath.Join(in, "claim.yaml"), claimOfTests)
+	for _, c := range writingCommands {
+		t.Run(c.row, func(t *testing.T) {
+			if !strings.Contains(manual, "| `"+c.row) {
+				t.Error("docs/files.md has no such row")
+			}
+			if strings.HasPrefix(c.row, "lab") && runtime.GOOS != "linux" {
+				t.Skip("requires Linux")
+			}
+			args := strings.ReplaceAll(c.args, "IN/", in+"/")
+			beside := func(foreign []string, run func(dir string)) {
+				dir := t.TempDir()
+				putFile(t, filepath.Join(dir, "c/calico/v3.32.1/ebpf/bundle.tar.gz"), fileText(t, storedBundle))
+				for _, name := range foreign {
+					putFile(t, filepath.Join(dir, name), usersText)
+				}
+				run(dir)
+				for _, name := range foreign {
+					if fileText(t, filepath.Join(dir, name)) != usersText {
+						t.Errorf("%s was overwritten", name)
+					}
+				}
+			}
+			for name := range strings.FieldsSeq(c.refuses) {
+				beside([]string{name}, func(dir string) {
+					if said := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(said, strings.TrimSuffix(name, "/notes.txt")) {
+						t.Errorf("the error does not name %s: %s", name, said)
+					}
+				})
+			}
+			if c.keeps == "" {
+				return
+			}
+			beside(strings.Fields(c.keeps), func(dir string) {
+				expectExit(t, dir, 0, args)
+				// Without a record, the patterns of internal/util/owned must recognize today's output.
+				records, _ := filepath.Glob(filepath.Join(dir, "*", owned.RecordFile))
+				for _, record := range records {
+					os.Remove(record)
+				}
+				expectExit(t, dir, 0, args)
+				if len(records) > 0 {
+					expectExit(t, dir, 0, args)
+				}
+			})
+		})
+	}
+}
+
+func TestOutputOfAnEarlierCommandIsSetAsideOnFailure(t *testing.T) {
+	dir := t.TempDir()
+	expectExit(t, dir, 0, "run --report-dir out"+oneQuickCheck)
+	putFile(t, filepath.Join(dir, "claim.yaml"), claimOfTests)
+	putFile(t, filepath.Join(dir, "b.tar.gz"), fileText(t, storedBundle))
+	putFile(t, filepath.Join(dir, "out/selftest.json"), `{"faults": [], "neverFailed": []}`)
+	for _, c := range []struct{ args, old, kept string }{
+		{"report merge missing-shard --out out", "out/junit_01.xml", "out/previous/junit_01.xml"},
+		{"certify --implementation claim.yaml --out b --parallel -1", "b.tar.gz", "b.tar.gz.previous"},
+		{"selftest --report-dir out --write claim.yaml", "out/selftest.json", "out/selftest.json.previous"},
+	} {
+		before := fileText(t, filepath.Join(dir, c.old))
+		expectExit(t, dir, report.ExitUsage, c.args)
+		if _, err := os.Stat(filepath.Join(dir, c.old)); err == nil || fileText(t, filepath.Join(dir, c.kept)) != before {
+			t.Errorf("%s: %s was not moved to %s", c.args, c.old, c.kept)
+		}
+	}
+}
+
+func TestOutputLogIsSavedBesideAForeignOne(t *testing.T) {
+	from, dir := t.TempDir(), t.TempDir()
+	putFile(t, filepath.Join(from, "proxy.log"), "ours")
+	putFile(t, filepath.Join(dir, "logs/proxy.log"), usersText)
+	ended := []report.EndedProgram{{Log: "logs/proxy.log"}}
+	if err := copyLogs(from, dir, "logs", ended); err != nil || fileText(t, filepath.Join(dir, ended[0].Log)) != "ours" {
+		t.Errorf("the report refers to %s: %v", ended[0].Log, err)
+	}
+}

@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func profileOf(r *report.Report, name spec.Profile) check.Verdict {
+	for _, p := range r.Profiles {
+		if p.Profile == name {
+			return p.Verdict
+		}
+	}
+	return check.NotApplicable
+}
+
+// The laws of package verdict, on the outcomes that real checks record.
+func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 1))
+	faults := slices.DeleteFunc(slices.Clone(fault.All()), func(f *fault.Fault) bool { return f.Slow })
+	for range 6 {
+		bug, other := faults[random.IntN(len(faults))], faults[random.IntN(len(faults))]
+		id := bug.Breaks[0]
+		run := func(more ...string) (*report.Report, check.Verdict) {
+			r, verdicts := verdictsOf(t, append([]string{"--parallel=1", "--fault", bug.Name, "--focus", string(id)}, more...)...)
+			return r, verdicts[id]
+		}
+		r, alone := run()
+		if _, both := run("--fault", other.Name, "--focus", string(other.Breaks[0])); alone != check.NonConformant || both == check.Conformant {
+			t.Errorf("law 1: %s is %s with %s, and %s if %s is added", id, alone, bug.Name, both, other.Name)
+		}
+		// Some requirements cannot arise without another feature: a health check node port takes a load balancer.
+		claim := "core,NodePort,LoadBalancer,TrafficDistribution," + string(spec.Default().Get(id).Profile)
+		if _, narrow := run("--profile", claim); narrow != alone {
+			t.Errorf("law 2: with %s, %s is %s under its own profile", bug.Name, id, narrow)
+		}
+		var all, passes []check.Result
+		for _, c := range r.Checks {
+			if all = append(all, c.Result); c.Failure == nil {
+				passes = append(passes, c.Result)
+			}
+		}
+		whole := report.Run{Candidate: r.Candidate, Selection: r.Selection, Planned: len(all)}
+		if lost := report.Build(whole, passes); lost.ExitCode() == 0 || profileOf(lost, spec.Default().Get(id).Profile) == check.Conformant {
+			t.Errorf("law 3: without the failures of %s, the run is %s", bug.Name, lost.Verdict)
+		}
+		var summary strings.Builder
+		if r.WriteSummary(&summary, report.Palette{}); strings.Contains(summary.String(), " passed: ") {
+			t.Errorf("law 4: the checks of %s alone pass a behavior:\n%s", id, &summary)
+		}
+		whole.Expectations.Deviations = []report.Expectation{{Requirement: id, Symptom: "^another symptom$"}}
+		if report.Build(whole, all).ByID()[id].KnownDeviation {
+			t.Errorf("law 5: a known deviation with another symptom covers %s", bug.Name)
+		}
+	}
+}
+
+func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
+	t.Parallel()
+	for args, failsCore := range map[string]bool{
+		"--profile distribution --fault lower-band-first --service-cidr 10.96.0.0/12 --focus alloc-upper-band-first":                        true,
+		"--profile distribution --fault secondary-address-masqueraded,node-port-any-number --focus proxy-external-local-*,proxy-nodeport-*": true,
+		"--fault external-ip-first-port --focus proxy-external-ip-*,proxy-every-way,proxy-captures-protocol":                                false,
+	} {
+		r, _ := verdictsOf(t, strings.Fields(args)...)
+		if got := profileOf(r, spec.ProfileCore); r.ExitCode() != 1 || (got == check.NonConformant) != failsCore {
+			t.Errorf("%s: exit code %d, and core is %s", args, r.ExitCode(), got)
+		}
+	}
+}
+
+func TestAKnownDeviationDoesNotCoverAServerError(t *testing.T) {
+	t.Parallel()
+	var s *standIn
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodPut || !fromCheck(r) {
+			return false
+		}
+		s.server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodDelete, r.URL.Path, nil))
+		return respond(w, http.StatusInternalServerError, metav1.Status{})
+	}})
+	dir := t.TempDir()
+	expectExit(t, dir, 1, s.line("run --focus *by?an?update?that?names?a?new?clusterIP?alone"))
+	if n := reportOf(t, dir).Summary.Checks; n.KnownDeviations > 0 {
+		t.Errorf("checks: %+v", n)
+	}
+}
+
+func TestACheckThatLeavesOutACaseAfterAFailureGivesAResult(t *testing.T) {
+	t.Parallel()
+	expectExit(t, t.TempDir(), 1, "run --fault swapped-ports-stale --lacking three-nodes,routed-client --focus proxy-loadbalancer-address-shared,proxy-equal-ports-separate --parallel 1 --seed 1")
+}

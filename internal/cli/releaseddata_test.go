@@ -1,0 +1,108 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+)
+
+// releasedFiles are copies from each release in testdata/released. They are never edited.
+func releasedFiles(t *testing.T, pattern string) []string {
+	t.Helper()
+	paths, _ := filepath.Glob("testdata/released/*/" + pattern)
+	if len(paths) < 2 {
+		t.Fatalf("%s matches only %v", pattern, paths)
+	}
+	return paths
+}
+
+func TestReleasedUserFilesOpen(t *testing.T) {
+	for pattern, open := range map[string]func(string) error{
+		"implementation/*": func(path string) error { _, err := readImplementation(path); return err },
+		"expectations/*":   func(path string) error { _, err := report.ReadExpectations(path); return err },
+		"outside/*":        func(path string) error { _, err := cluster.ReadOutside(path); return err },
+		"kind/*":           func(path string) error { _, err := kindcluster.ReadFile(path); return err },
+	} {
+		for _, path := range releasedFiles(t, pattern) {
+			if err := open(path); err != nil {
+				t.Errorf("%s: %v", path, err)
+			}
+		}
+	}
+}
+
+func TestReleasedConfigFilesOpen(t *testing.T) {
+	for _, path := range releasedFiles(t, "config/*") {
+		f := newRunFlags(&cobra.Command{})
+		f.config = path
+		if err := f.readConfig(); err != nil || f.Tier == onReference {
+			t.Errorf("%s: tier %s, error %v", path, f.Tier, err)
+		}
+	}
+}
+
+func TestReleasedBundlesAndReportsOpen(t *testing.T) {
+	t.Parallel()
+	for _, path := range releasedFiles(t, "bundle.tar.gz") {
+		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
+			dir := t.TempDir()
+			putFile(t, filepath.Join(dir, "b.tar.gz"), fileText(t, path))
+			expectExit(t, dir, 0, "report verify b.tar.gz")
+			files, err := bundle.Open(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, name := range []string{report.JSONFile, report.JUnitFile, report.HTMLFile, report.MarkdownFile, report.YAMLFile} {
+				putFile(t, filepath.Join(dir, "out", name), string(files[name]))
+			}
+			// The release's report directory can be reused, and its report is kept.
+			expectExit(t, dir, 0, "run --report-dir out"+oneQuickCheck)
+			expectExit(t, dir, 0, "report render out/previous --to rendered")
+			r, err := report.Open(filepath.Join(dir, "out", report.PreviousFolder))
+			if err != nil {
+				t.Fatal(err)
+			}
+			var stored, opened any
+			again, err := json.Marshal(r)
+			if err := errors.Join(err, json.Unmarshal(files[report.JSONFile], &stored), json.Unmarshal(again, &opened)); err != nil {
+				t.Fatal(err)
+			}
+			if lost := lostValues("", stored, opened); len(lost) > 0 {
+				t.Errorf("%d values were lost or changed: %q", len(lost), lost[:min(len(lost), 10)])
+			}
+		})
+	}
+}
+
+// lostValues lists the values of a stored JSON document that differ in the opened one.
+func lostValues(at string, stored, opened any) (lost []string) {
+	switch stored := stored.(type) {
+	case map[string]any:
+		fields, _ := opened.(map[string]any)
+		for key, value := range stored {
+			lost = append(lost, lostValues(at+"."+key, value, fields[key])...)
+		}
+	case []any:
+		items, _ := opened.([]any)
+		if len(items) != len(stored) {
+			return []string{at}
+		}
+		for i := range stored {
+			lost = append(lost, lostValues(fmt.Sprintf("%s[%d]", at, i), stored[i], items[i])...)
+		}
+	default:
+		if stored != opened {
+			return []string{fmt.Sprintf("%s: %v became %v", at, stored, opened)}
+		}
+	}
+	return lost
+}

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"encoding/xml"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/report/bundle"
+)
+
+func junitClasses(t *testing.T, data []byte) map[string]string {
+	t.Helper()
+	var file struct {
+		Cases []struct {
+			Name  string `xml:"name,attr"`
+			Class string `xml:"classname,attr"`
+		} `xml:"testsuite>testcase"`
+	}
+	if err := xml.Unmarshal(data, &file); err != nil {
+		t.Fatal(err)
+	}
+	classes := map[string]string{}
+	for _, c := range file.Cases {
+		classes[c.Name] = c.Class
+	}
+	return classes
+}
+
+func TestReleasedJUnitCasesKeepTheirClasses(t *testing.T) {
+	t.Parallel()
+	files, err := bundle.Open("testdata/released/a771d5ff/bundle.tar.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := os.ReadFile(filepath.Join(certified(t, "current"), "junit_01.xml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	released, current, compared := junitClasses(t, files["junit_01.xml"]), junitClasses(t, data), 0
+	for name, want := range released {
+		if got, ok := current[name]; ok {
+			if compared++; got != want {
+				t.Errorf("%s has the class %s, but was released with %s", name, got, want)
+			}
+		}
+	}
+	if compared < len(released)*9/10 { // the names of some cases include the Service CIDR
+		t.Errorf("only %d of %d released cases were found", compared, len(released))
+	}
+}

@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+func newReportBadge() *cobra.Command {
+	return &cobra.Command{
+		Use:     "badge REPORT",
+		Short:   "print an SVG badge with the subject, scope and verdict of a report",
+		Long:    "Print an SVG badge with the subject, scope and verdict of a report. A bundle gets a conformant badge only if it passes verification.\n" + reportHelp,
+		Example: "  conformance report badge conformance-report >docs/badge.svg",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return usage("specify one report: a report.json, a report directory or a bundle")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r, err := readReport(args[0])
+			if err == nil && r.Standing() == check.Conformant && isBundle(args[0]) {
+				_, err = verifiedReport(args[0])
+			}
+			if err != nil {
+				return usage("%w", err)
+			}
+			_, err = cmd.OutOrStdout().Write(r.Badge())
+			return err
+		},
+	}
+}

@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/reproducer"
+	"github.com/service-conformance/conformance/internal/util/owned"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+)
+
+func newReportDefect() *cobra.Command {
+	var write string
+	var script bool
+	cmd := &cobra.Command{
+		Use:   "defect REPORT REQUIREMENT",
+		Short: "draft a bug report or write a reproducer for a failed requirement",
+		Long: `Draft a bug report in Markdown: what the documentation says, what happened, and the requests of the check. Review it before you send it.
+
+With --script, print a reproducer instead. It needs only bash and kubectl. It exits 1 if the bug shows, 0 if not, and 2 if the cluster does not fit.
+If no script can show the failure reliably, the command says why, prints the command that repeats the check, and exits 2.
+` + reportHelp,
+		Example: `  conformance report defect conformance-report proxy-hairpin
+  conformance report defect conformance-report proxy-hairpin --write defect.md
+  conformance report defect conformance-report proxy-hairpin --script >reproduce.sh`,
+		Args: func(_ *cobra.Command, args []string) error {
+			switch {
+			case len(args) != 2:
+				return usage("specify one report and one requirement, such as conformance-report proxy-hairpin")
+			case script && write != "":
+				return usage("--script and --write cannot be used together; redirect standard output to save the script")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r, err := readReport(args[0])
+			if err != nil {
+				return usage("%w", err)
+			}
+			if script {
+				return printReproducer(cmd, r, spec.ID(args[1]))
+			}
+			text, err := r.Defect(spec.ID(args[1]))
+			if err != nil {
+				return usage("%w", err)
+			}
+			if write != "" {
+				text = owned.Stamp(text)
+			}
+			return writeOrShow(cmd.OutOrStdout(), owned.Defect, write, text)
+		},
+	}
+	cmd.Flags().StringVar(&write, "write", "", "write to this file instead of standard output")
+	cmd.Flags().BoolVar(&script, "script", false, "print a bash script that reproduces the failure with kubectl")
+	return cmd
+}
+
+func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
+	if _, err := r.FailedChecks(id); err != nil {
+		return usage("%w", err)
+	}
+	f := recordedFlags(r)
+	policy, err := f.scriptPolicy()
+	var script []byte
+	if err == nil {
+		script, err = reproducer.Script(cmd.Context(), r, id, policy)
+	}
+	if _, none := errors.AsType[*reproducer.NoScriptError](err); none {
+		return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerun([]string{r.Focus(id)}))}
+	}
+	if err != nil {
+		return harness("%w", err)
+	}
+	_, err = cmd.OutOrStdout().Write(script)
+	return err
+}
+
+// recordedFlags returns the flags of the run that wrote a report, as far as this release knows them.
+func recordedFlags(r *report.Report) *runFlags {
+	f := newRunFlags(&cobra.Command{})
+	f.given.ParseErrorsAllowlist.UnknownFlags = true // those of certify itself
+	command := []string{"run", "--tier", r.Candidate.Tier}
+	if s := r.Selection; s != nil && len(s.Arguments) > 0 && (s.Arguments[0] == "run" || s.Arguments[0] == "certify") {
+		command = s.Arguments
+	}
+	_ = f.given.Parse(command[1:]) // the flags before a malformed one still count
+	f.table.TrimLists()
+	f.pin("seed", r.Seed)
+	if command[0] == "certify" {
+		f.pin("slow", true)
+	}
+	return f
+}
+
+// scriptPolicy returns what a reproducer must do to fit into the cluster of a run.
+func (f *runFlags) scriptPolicy() (reproducer.Policy, error) {
+	flags := &f.cluster.policy
+	if err := flags.parse(); err != nil {
+		return reproducer.Policy{}, &reproducer.NoScriptError{Reason: "the command line in the report is malformed: " + plaintext.Line(err.Error())}
+	}
+	p := reproducer.Policy{Metadata: flags.metadata, Resources: *flags.pods.Resources, NodeSelector: flags.nodeSelector, Tolerations: flags.tolerations}
+	if f.Tier != onCluster { // as on kind, where the control plane is the third node
+		p.Tolerations = []string{"node-role.kubernetes.io/control-plane:NoSchedule"}
+	}
+	if f.given.Changed("base-image") && flags.baseImage != noBaseImage {
+		p.Image = flags.baseImage
+	}
+	if len(flags.pullSecrets) > 0 {
+		p.PullSecret = flags.pullSecrets[0]
+	}
+	return p, nil
+}

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+func newReportDiff() *cobra.Command {
+	format, complete := "text", false
+	cmd := &cobra.Command{
+		Use:   "diff OLD NEW",
+		Short: "show the requirements on which two reports differ; exit code 1 on a regression",
+		Long:  "Show the requirements whose verdicts differ between two reports. The exit code is 1 on a regression.\n" + reportHelp,
+		Example: `  conformance report diff main/ branch/
+  conformance report diff main/report.json branch/report.json --format md >>"$GITHUB_STEP_SUMMARY"`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return usage("specify two reports, the older one first")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var reports [2]*report.Report
+			for i, name := range args {
+				var err error
+				if reports[i], err = readReport(name); err != nil {
+					return usage("%w", err)
+				}
+			}
+			compare := report.Changes
+			if complete {
+				compare = report.ChangesRequiringComplete
+			}
+			changes := compare(reports[0], reports[1])
+			out := cmd.OutOrStdout()
+			switch format {
+			case "text":
+				if note := report.ComparisonNote(reports[0], reports[1]); note != "" {
+					fmt.Fprintln(out, "note:", note)
+				}
+				report.WriteChanges(out, paletteOf(isTerminal(out)), changes)
+			case "md":
+				fmt.Fprint(out, report.ChangesMarkdown(reports[0], reports[1], changes))
+			case "json":
+				if changes == nil {
+					changes = []report.Change{}
+				}
+				if err := printJSON(out, changes); err != nil {
+					return err
+				}
+			default:
+				return usage("--format %s: must be one of text, md, json", format)
+			}
+			if report.Regressed(changes) {
+				return &exitError{code: report.ExitNonConformant}
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&format, "format", format, "text, md or json")
+	cmd.Flags().BoolVar(&complete, "require-complete", false, "treat a check that is no longer tested as a regression")
+	return cmd
+}

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+)
+
+const reportHelp = "A report is a report.json, a report directory, or a bundle (directory or .tar.gz)."
+
+// isArchive reports whether a path is a bundle archive, by its name or its gzip header.
+func isArchive(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var magic [2]byte
+	_, err = io.ReadFull(f, magic[:])
+	return err == nil && magic == [2]byte{0x1f, 0x8b} || strings.HasSuffix(path, ".tar.gz")
+}
+
+// isBundle reports whether a path is an archive, or a directory with a bundle manifest.
+func isBundle(path string) bool {
+	_, err := os.Stat(filepath.Join(path, bundle.ManifestFile))
+	return err == nil || isArchive(path)
+}
+
+// readReport reads a report in any of the forms that reportHelp names.
+func readReport(path string) (*report.Report, error) {
+	if !isArchive(path) {
+		return report.Open(path)
+	}
+	files, err := bundle.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	r, err := files.Report()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return r, nil
+}
+
+// printJSON prints indented JSON in which CI runners find no logging command.
+func printJSON(out io.Writer, v any) error {
+	data, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return harness("%w", err)
+	}
+	fmt.Fprintln(out, strings.ReplaceAll(string(data), "#", `\u0023`))
+	return nil
+}

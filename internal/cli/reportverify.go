@@ -1,0 +1,156 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+)
+
+func newReportVerify() *cobra.Command {
+	against, public := "", ""
+	cmd := &cobra.Command{
+		Use:   "verify BUNDLE...",
+		Short: "verify the checksums, verdicts and completeness of bundles",
+		Long: `Verify bundles written by conformance certify, as directories or .tar.gz archives. Verdicts, counts and completeness are recomputed
+with the catalogue that the bundle was written with. Each finding is one line. Notes say what could not be confirmed.
+A report.json or a report directory is checked too, but has no claim or checksums and is never a certificate.
+
+Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2 the report is consistent, but is not a bundle.`,
+		Example: `  conformance report verify example-proxy-1.2.0.tar.gz
+  conformance report verify submitted/ --against repeated/`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return usage("specify a bundle: a directory or a .tar.gz")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			suite, err := suiteOfProgram()
+			if err != nil {
+				return harness("%w", err)
+			}
+			v := verifier{suite: suite, against: against}
+			if public != "" {
+				if v.key, err = bundle.ReadPublicKey(public); err != nil {
+					return usage("--key: %w", err)
+				}
+			}
+			if against != "" {
+				if v.other, err = verifiedReport(against); err != nil {
+					return usage("--against: %w", err)
+				}
+			}
+			code := 0
+			for _, name := range args {
+				r, findings, notes, err := v.verify(name)
+				if err != nil {
+					return usage("%w", err)
+				}
+				say := func(text string) { fmt.Fprintln(cmd.OutOrStdout(), plaintext.Line(name+": "+text)) }
+				for _, finding := range findings {
+					say(finding)
+				}
+				if len(findings) > 0 {
+					code = report.ExitNonConformant
+					continue
+				}
+				for _, note := range notes {
+					say("note: " + note)
+				}
+				o, status := r.Overview(), "valid"
+				switch {
+				case !isBundle(name):
+					status, code = "consistent, but not a certificate (it is not a bundle)", cmp.Or(code, report.ExitUnknown)
+				case o.Reference:
+					status = "valid, but not a certificate (the run tested the built-in reference)"
+				}
+				say(fmt.Sprintf("%s; %s: %s", status, o.Title, r.VerdictLine()))
+				say(fmt.Sprintf("catalogue %s; the scope is %s", o.Catalogue, o.Scope))
+			}
+			if code != 0 {
+				return &exitError{code: code}
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&against, "against", "", "another run of the same claim, whose verdicts must match")
+	cmd.Flags().StringVar(&public, "key", "", "minisign public key that the bundles must be signed with")
+	return cmd
+}
+
+// verifier holds the options of report verify.
+type verifier struct {
+	suite   bundle.Suite
+	key     *bundle.PublicKey
+	against string
+	other   *report.Report // read from against
+}
+
+// verify checks a bundle or a plain report. The error means that the path could not be read.
+func (v *verifier) verify(path string) (r *report.Report, findings, notes []string, err error) {
+	var files bundle.Files
+	if _, err := os.Stat(path); err != nil || isBundle(path) {
+		if files, err = bundle.Open(path); err != nil {
+			return nil, nil, nil, err
+		}
+		r, findings, notes = bundle.Verify(files, v.suite)
+	} else if r, err = report.Open(path); err != nil {
+		if filepath.Ext(reportIn(path)) != ".json" { // nothing suggests that it was ever a report
+			return nil, nil, nil, err
+		}
+		findings = []string{strings.TrimPrefix(err.Error(), path+": ")}
+	} else {
+		findings, notes = bundle.VerifyResults(r, v.suite)
+	}
+	if v.key != nil {
+		if finding := files.VerifySignature(v.key); finding != "" {
+			findings = append(findings, finding)
+		}
+	} else if _, signed := files[bundle.SignatureFile]; signed {
+		notes = append(notes, "it is signed: verify the signature with --key")
+	}
+	if v.other != nil && r != nil {
+		for _, difference := range bundle.Compare(r, v.other) {
+			findings = append(findings, "differs from "+v.against+": "+difference)
+		}
+	}
+	return r, findings, notes, nil
+}
+
+// verifiedReport reads a report that must pass verification.
+func verifiedReport(path string) (*report.Report, error) {
+	suite, err := suiteOfProgram()
+	if err != nil {
+		return nil, err
+	}
+	r, findings, _, err := (&verifier{suite: suite}).verify(path)
+	if len(findings) > 0 {
+		return nil, fmt.Errorf("%s: %s", path, findings[0])
+	}
+	return r, err
+}
+
+// suiteOfProgram is what bundles are verified by.
+func suiteOfProgram() (bundle.Suite, error) {
+	program, err := digestOfProgram()
+	return bundle.Suite{
+		Program:   program,
+		ReadClaim: storedClaim,
+		Checks: func(s *report.Selection) (names []string) {
+			claim := runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites}
+			for _, d := range claim.Plan().Selected() {
+				names = append(names, d.Name)
+			}
+			return names
+		},
+	}, err
+}

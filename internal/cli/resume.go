@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/run/quick"
+)
+
+// readEarlier reads the report that --resume continues.
+func (f *runFlags) readEarlier() (err error) {
+	switch {
+	case !f.resume:
+		return nil
+	case f.cluster.commands.create != "":
+		return usage("--resume needs the same cluster, and --cluster-command creates new ones; use --rerun")
+	}
+	if f.Earlier, err = report.Open(f.ReportDir); err != nil {
+		return usage("--resume: %w; omit it to start over", err)
+	}
+	if dir := f.ReportDir; bundle.Is(dir) {
+		f.Reopen = func() error { return bundle.Unseal(dir) }
+	}
+	f.Seed = cmp.Or(f.Seed, f.Earlier.Seed)
+	return nil
+}
+
+// focusOnUnsettled turns --rerun into --focus. It reports whether any check is left.
+func (f *runFlags) focusOnUnsettled() (bool, error) {
+	r, err := readReport(f.rerunOf)
+	switch {
+	case err != nil:
+		return false, usage("--rerun: %w", err)
+	case len(f.Focus) > 0 || f.resume:
+		return false, usage("--rerun selects the checks; omit --focus and --resume")
+	case !f.given.Changed("tier") && r.Candidate.Tier != f.Tier:
+		return false, usage("--rerun: the report is of --tier %s; repeat the flags of that run", r.Candidate.Tier)
+	}
+	var planned runner.Selection
+	s, unsettled, finished := cmp.Or(r.Selection, &report.Selection{}), r.Unsettled(), map[string]int{}
+	planned.Suites, planned.ClaimedSuites, planned.Focus, planned.Skip, planned.ServiceCIDRs, planned.OtherRanges = s.Suites, s.ClaimedSuites, s.Focus, s.Skip, s.ServiceCIDRs, true
+	if s.Shard != nil && s.Shard.Plan == "" {
+		planned.Shard = s.Shard.Shard
+	}
+	for i := range r.Checks {
+		finished[r.Checks[i].Check]++
+	}
+	for _, d := range planned.Plan() {
+		if slices.Contains(unsettled, d.Name) || r.NotRun > 0 && finished[d.Name] < d.Runs && (!s.Quick || slices.Contains(quick.Checks(), d.Name)) {
+			f.pin("focus", d.Name)
+		}
+	}
+	if len(f.Focus) == 0 && r.ExitCode() != report.ExitConformant {
+		return false, usage("--rerun: no check of this binary accounts for the verdict of that report; repeat the whole run")
+	}
+	if f.Seed = cmp.Or(f.Seed, r.Seed); s.Slow && !f.quick && !f.given.Changed("slow") {
+		f.pin("slow", true)
+	}
+	return len(f.Focus) > 0, nil
+}

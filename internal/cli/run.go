@@ -1,0 +1,205 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/clusterrun"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/util/owned"
+)
+
+func newRun() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "run",
+		Short: "run the conformance tests against an implementation",
+		Long: `Run the conformance tests against an implementation.
+
+Exit codes:
+  0   every MUST requirement that was tested passed or is a known deviation
+  1   a MUST requirement failed, or a failure listed in --expectations passed
+  2   inconclusive: a MUST requirement is unknown, the run was interrupted, nothing was tested, or --require-complete is not met
+  64  invalid usage or configuration
+  70  internal error`,
+		Example: `  conformance run --tier kind --service-cidr 10.96.0.0/24 --service-cidr 10.96.0.0/20,fd00:10:96::/112
+  conformance run --tier kind --quick
+  conformance run --tier cluster --context staging --suite allocation,apischema
+  conformance run --tier lab --kubernetes-version v1.36.3 --report-dir out
+  conformance run --focus 'alloc-*' --fault lower-band-first`,
+	}
+	f := newRunFlags(cmd)
+	cmd.Args = func(cmd *cobra.Command, args []string) error { return f.rejected(noArguments(cmd, args)) }
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		// Parsing has stopped at the error, possibly before the flags that name the report directory.
+		rest := pflag.NewFlagSet("", pflag.ContinueOnError)
+		rest.ParseErrorsAllowlist.UnknownFlags, rest.Usage = true, func() {}
+		rest.AddFlag(f.given.Lookup("report-dir"))
+		rest.AddFlag(f.given.Lookup("config"))
+		_, _ = rest.Parse(os.Args[1:]), f.readConfig() // the first error is the one to report
+		return f.rejected(plainFlagError(cmd, err))
+	})
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ending.withReader()
+		if err := f.readConfig(); err != nil {
+			return f.rejected(err)
+		}
+		run := func() error { return f.run(cmd.Context(), cmd.OutOrStdout()) }
+		if f.sonobuoy.on {
+			return f.forSonobuoy(cmd.OutOrStdout(), cmd.Flags(), run)
+		}
+		return run()
+	}
+	return cmd
+}
+
+// rejected returns a usage error after setting older results aside, so that CI does not publish them as this run's.
+func (f *runFlags) rejected(err error) error {
+	buildsOnThem := f.resume || f.rerunOf != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
+	if err != nil && !buildsOnThem {
+		_ = f.SetAside() // the usage error is the one to report
+		if f.Metrics != "" {
+			_ = owned.Metrics.SetAside(f.Metrics)
+		}
+	}
+	return err
+}
+
+func (f *runFlags) run(ctx context.Context, out io.Writer) error {
+	if f.KeepsEarlier = f.resume || f.rerunOf != ""; f.rerunOf != "" {
+		if left, err := f.focusOnUnsettled(); err != nil {
+			return err
+		} else if !left {
+			fmt.Fprintf(out, "nothing to rerun: %s has no failed or undecided check\n", f.rerunOf)
+			return nil
+		}
+	}
+	p, err := f.plan(out)
+	if err != nil {
+		return f.rejected(err)
+	}
+	if err := p.SetAside(); err != nil {
+		return usage("%w", err)
+	}
+	_, _ = removeLeft() // the lab and kind tiers report what they cannot remove
+	done, entering := f.lab.enter(ctx, f, p)
+	if done {
+		return entering
+	}
+	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
+		if entering != nil {
+			return nil, entering
+		}
+		return f.chosen().provision(ctx, f, p)
+	})
+	if f.reported = result != nil; !f.reported {
+		err = f.rejected(err)
+	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
+		fmt.Fprintln(out, "to continue, repeat the command with --resume")
+	}
+	return exitOf(ctx, &p.Config, result, err)
+}
+
+// exitOf turns the outcome of the pipeline into an exit code.
+func exitOf(ctx context.Context, c *pipeline.Config, result *report.Report, err error) error {
+	exit, environment := (*exitError)(nil), (*pipeline.EnvironmentError)(nil)
+	switch {
+	case err == nil:
+		if code, why := c.ExitCode(result); code != report.ExitConformant {
+			return &exitError{code, why}
+		}
+		return nil
+	case ctx.Err() != nil:
+		return interrupted(ctx, err)
+	case errors.As(err, &exit):
+		return err
+	case errors.Is(err, pipeline.ErrAnotherRun):
+		return usage("%w", err)
+	case errors.As(err, &environment):
+		return &exitError{report.ExitUnknown, err}
+	}
+	return harness("%w", err)
+}
+
+// plan completes the configuration from the options and validates it.
+func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
+	f.Out, f.Terminal = out, isTerminal(out)
+	f.Palette, f.Rerun, f.Part = paletteOf(f.Terminal), f.rerun, f.cluster.reportedTier != ""
+	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.told
+	if to := f.cluster.parentOutput; to != "" {
+		relay := clusterrun.Relay{Out: out}
+		f.Palette, f.OnStart, f.OnProgress, f.OnVerdict = paletteOf(to == toTerminal), relay.Planned, relay.Event, relay.Verdict
+	}
+	f.table.TrimLists()
+	if err := f.validate(); err != nil {
+		return nil, err
+	}
+	if err := f.readEarlier(); err != nil {
+		return nil, err
+	}
+	c := f.Config
+	if err := f.selectChecks(&c); err != nil {
+		return nil, usage("%w", err)
+	}
+	p, err := pipeline.NewPlan(c)
+	if err != nil {
+		return nil, usage("%w", err)
+	}
+	f.pin("seed", p.Seed)
+	return p, nil
+}
+
+func (f *runFlags) validate() (err error) {
+	if info, err := os.Stat(f.Metrics); err == nil && info.IsDir() {
+		return usage("--metrics %s is a directory; specify a file", f.Metrics)
+	}
+	if err := owned.Metrics.Check(f.Metrics); f.Metrics != "" && err != nil {
+		return usage("--metrics: %w", err)
+	}
+	switch {
+	case f.chosen() == nil:
+		return usage("unknown tier %q; use reference, lab, kind or cluster", f.Tier)
+	case f.ReportDir == "":
+		return usage("the report directory is empty; specify a path")
+	case f.Parallel <= 0 && f.given.Changed("parallel"):
+		return usage("--parallel %d: the number of workers must be positive", f.Parallel)
+	case f.MaxWait <= 0 && f.given.Changed("max-wait"):
+		return usage("--max-wait %s: specify a positive duration, such as 3s", f.MaxWait)
+	case f.quick && f.Slow:
+		return usage("--quick includes no slow checks; omit --slow or --quick")
+	case f.strict && f.Expectations != "" && f.Expectations != "none":
+		return usage("--strict allows no known deviations; omit --expectations")
+	case f.strict:
+		f.Expectations = "none"
+	}
+	if f.shard != "" {
+		if f.Shard, err = parseShard(f.shard, os.Getenv(completionIndex)); err != nil {
+			return usage("--shard %s: %w", f.shard, err)
+		}
+	}
+	for i, entry := range f.ServiceCIDRs {
+		ranges, err := spec.ParseUsableServiceCIDRs(entry)
+		if err != nil {
+			return usage("--service-cidr %s: %w", entry, err)
+		}
+		f.ServiceCIDRs[i] = ranges.String()
+	}
+	warnings, err := f.table.CheckTier(f.given, f.Tier)
+	if err != nil {
+		return usage("%w", err)
+	}
+	for _, warning := range warnings {
+		fmt.Fprintln(f.Out, "warning:", warning)
+	}
+	return f.chosen().validate(f)
+}

@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/service-conformance/conformance/internal/cli/options"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/tier/lab/standing"
+)
+
+const (
+	onReference = "reference"
+	onLab       = "lab"
+	onKind      = "kind"
+	onCluster   = "cluster"
+)
+
+// runFlags hold the options of run, certify and doctor.
+type runFlags struct {
+	pipeline.Config
+	reference referenceTier
+	lab       labTier
+	kind      kindTier
+	cluster   clusterTier
+	sonobuoy  sonobuoyFlags
+
+	config, declared, shard        string
+	version, proxyMode, agentImage string
+	profiles                       []string
+	rerunOf                        string
+	strict, keep, quick, resume    bool
+
+	reported bool // the run has written its report
+	forecast bool // say what a certificate would lack
+
+	table options.Table
+	given *pflag.FlagSet
+}
+
+// newRunFlags adds the options of a run to a command.
+func newRunFlags(cmd *cobra.Command) *runFlags {
+	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, most: defaultMost}, given: cmd.Flags()}
+	f.Tier, f.ReportDir = onReference, "conformance-report"
+	f.table = f.optionTable()
+	f.table.Register(f.given)
+	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
+		cmd.Printf("Usage:\n  %s\n\nExamples:\n%s\n%s", cmd.UseLine(), cmd.Example, f.table.Usage(f.given))
+		return nil
+	})
+	return f
+}
+
+func (f *runFlags) optionTable() options.Table {
+	const (
+		local, once, uncertified, repeated = options.NoForward, options.NoRerun, options.NoCertify, options.Repeated
+	)
+	return slices.Concat(
+		options.Table{
+			{Name: "tier", Value: &f.Tier, Traits: local, Help: "what to test: kind (new kind clusters), cluster (an existing cluster), lab (real components in network namespaces) or reference (built in)"},
+			{Name: "service-cidr", Value: &f.ServiceCIDRs, Traits: local | repeated, Help: "Service CIDR to test in place of the default matrix; repeat it for more, or join two with a comma for dual-stack"},
+			{Name: "config", Value: &f.config, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
+			{Name: "suite", Value: &f.Suites, Traits: once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
+			{Name: "focus", Value: &f.Focus, Traits: once | uncertified | repeated, Help: "run only these requirement IDs, or checks as 'ID: title'; globs such as 'alloc-*' are allowed"},
+			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement IDs, or checks as 'ID: title'; globs are allowed"},
+			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, stayed undecided or did not run in this `report`"},
+			{Name: "quick", Value: &f.quick, Traits: uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
+			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
+			{Name: "report-dir", Value: &f.ReportDir, Traits: local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
+			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
+			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
+			{Name: "implementation", Value: &f.declared, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
+			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all)"},
+			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
+			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
+			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
+			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
+			{Name: "show-known-deviations", Value: &f.ShowKnown, Help: "print each known deviation, not only their number"},
+			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "longest wait for a change to take effect, such as 3s during development (default: set by each check, usually 30s)"},
+			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
+			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: random, or 1 with --shard)"},
+			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
+			{Name: "metrics", Value: &f.Metrics, Traits: local | once, Help: "also write verdicts and durations to this file in OpenMetrics format"},
+			{Name: "print-report", Value: &f.PrintReport, Traits: local | once | uncertified, Help: "also print report.json on one line, for example to read it from the log of a pod"},
+		},
+		f.kindOptions(),
+		proxyModeOption(&f.proxyMode).For(local, onKind, onLab),
+		f.clusterOptions(),
+		options.Table{
+			{Name: "resume", Value: &f.resume, Hint: "other tiers start new clusters, so use --rerun", Help: "continue the interrupted or inconclusive run in the report or bundle directory; its passes and failures stand"},
+		}.For(local|once, onCluster),
+		options.Table{
+			{Name: "sonobuoy", Value: &f.sonobuoy.on, Help: "run as a Sonobuoy plugin, and send it progress and results"},
+		}.For(local|once|uncertified, onCluster, onReference),
+		slices.Concat(options.Table{
+			{Name: "kubernetes-bin-dir", Value: &f.lab.binDir, Help: "directory with etcd and the Kubernetes binaries (default: download or build them once; see $" + programs.SourcesVariable + ")"},
+			{Name: "attach", Value: &f.lab.attach, Bare: standing.DefaultName, Traits: uncertified, Help: "test the running lab with this name (see conformance lab up)"},
+			{Name: "surroundings", Value: &f.lab.around, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
+		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, onLab),
+		options.Table{
+			{Name: "kubernetes-version", Value: &f.version, IgnoredOn: onCluster, Hint: "a cluster has its own version, which on kind comes from --node-image", Help: "Kubernetes version that the lab runs or the reference follows"},
+		}.For(local, onLab, onReference),
+		options.Table{
+			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
+			{Name: "lacking", Value: &f.reference.lacks, Help: lackingHelp},
+			{Name: "without", Value: &f.reference.without, Hint: "use --feature to list what another implementation supports", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
+		}.For(local|uncertified, onReference),
+		options.Table{
+			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},
+			{Name: "parent-output", Value: &f.cluster.parentOutput, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
+			{Name: "deleted-after", Value: &f.cluster.deletedAfter, Help: "skip cleanup, because the cluster is deleted after the run"},
+			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
+			{Name: "of-kind", Value: &f.cluster.ofKind, Help: "name of the kind cluster"},
+			{Name: "others", Value: &f.cluster.others, Help: "file with the checks that other clusters and shards run"},
+			{Name: "sharing", Value: &f.cluster.sharing, Help: "classes of checks that run on this cluster (check.Sharing)"},
+			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},
+		}.For(local|once|options.Internal, onCluster),
+	)
+}
+
+// readConfig applies --config. The recorded command line has the options of the file in place of its name.
+func (f *runFlags) readConfig() error {
+	var fromFile []string
+	if f.config != "" {
+		data, err := os.ReadFile(f.config)
+		if err == nil && kindconfig.Is(data) {
+			err = errors.New(f.config + " is a kind configuration; pass it with --kind-config")
+		} else if err == nil {
+			fromFile, err = options.ApplyFile(f.given, f.config, data)
+		}
+		if err != nil {
+			return usage("--config: %w", plainFlagError(nil, err))
+		}
+	}
+	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], fromFile), "--config", "--sign") // where a vendor keeps its key is private
+	return nil
+}
+
+// withoutFlags removes flags that take a value from a command line.
+func withoutFlags(arguments []string, names ...string) (rest []string) {
+	for i := 0; i < len(arguments); i++ {
+		switch name, _, joined := strings.Cut(arguments[i], "="); {
+		case !slices.Contains(names, name):
+			rest = append(rest, arguments[i])
+		case !joined:
+			i++
+		}
+	}
+	return rest
+}
+
+// pin sets a flag to a value that the run has chosen, so that child processes and the rerun command repeat it.
+func (f *runFlags) pin(name string, value any) {
+	if err := f.given.Set(name, fmt.Sprint(value)); err != nil {
+		panic(err)
+	}
+}
+
+// rerun returns the command that tests the given requirements as this run did.
+func (f *runFlags) rerun(ids []string) string {
+	arguments := append([]string{"run"}, f.table.Arguments(f.given, options.NoRerun)...)
+	if len(ids) == 0 {
+		return commandLine(append(arguments, "--rerun", f.ReportDir))
+	}
+	return commandLine(append(arguments, "--focus", strings.Join(ids, ",")))
+}
+
+func commandLine(arguments []string) string {
+	return "conformance " + shellescape.QuoteCommand(arguments)
+}

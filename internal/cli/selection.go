@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/quick"
+)
+
+// splitFocus takes lists apart: IDs may be joined by commas, names of checks have commas of their own.
+func splitFocus(given []string) (patterns []string) {
+	for _, g := range given {
+		if g = spec.DefaultCheckNames().Resolve(g); strings.Contains(g, ": ") {
+			patterns = append(patterns, g)
+			continue
+		}
+		for p := range strings.SplitSeq(g, ",") {
+			if p = strings.TrimSpace(p); p != "" {
+				patterns = append(patterns, spec.DefaultCheckNames().Resolve(p))
+			}
+		}
+	}
+	return patterns
+}
+
+// selectChecks completes the selection from the options and the implementation file.
+func (f *runFlags) selectChecks(c *pipeline.Config) error {
+	if f.declared != "" {
+		file, err := readImplementation(f.declared)
+		if err != nil {
+			return err
+		}
+		if reflect.ValueOf(*file).IsZero() && f.cluster.parentOutput == "" {
+			fmt.Fprintf(os.Stderr, "warning: %s is empty, so it claims every feature and declares nothing; see fixtures/implementation.example.yaml\n", f.declared)
+		}
+		if len(c.Features) == 0 {
+			c.Features = file.Features
+		}
+		c.Profiles, c.ClaimedSuites, c.Submitter = file.Profiles, file.Suites, file.Submitter
+		c.Declare = func(tested candidate.Candidate) candidate.Candidate { return declared{tested, file} }
+	}
+	if len(f.profiles) > 0 {
+		c.Profiles = nil
+		for _, name := range f.profiles {
+			c.Profiles = append(c.Profiles, spec.Profile(name))
+		}
+	}
+	if len(c.Features) == 0 {
+		c.Features = f.reference.features()
+	}
+	if f.cluster.others != "" {
+		text, err := os.ReadFile(f.cluster.others)
+		if err = cmp.Or(err, json.Unmarshal(text, &c.Done)); err != nil {
+			return fmt.Errorf("--others: %w", err)
+		}
+	}
+	for _, s := range f.cluster.sharing {
+		c.Sharing = append(c.Sharing, check.Sharing(s))
+	}
+	if f.Tier == onReference && len(f.reference.faults) == 0 && !f.given.Changed("slow") {
+		c.Slow = true // they take seconds here
+	}
+	c.OtherRanges = f.Tier == onKind || f.cluster.ofKind != "" // per-check API servers can have any Service CIDR
+	if f.quick {
+		c.Quick = quick.Checks()
+	}
+	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
+	return nil
+}

@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// completionIndex is the variable in which the pods of an indexed Job have their number, which counts from 0.
+const completionIndex = "JOB_COMPLETION_INDEX"
+
+// parseShard reads the value of --shard. index is the value of the variable completionIndex.
+func parseShard(text, index string) (s candidate.Shard, err error) {
+	first, of, _ := strings.Cut(text, "/")
+	if s.Of, err = strconv.Atoi(of); err != nil || s.Of < 1 {
+		return s, fmt.Errorf("expected NUMBER/TOTAL, such as 1/3, or index/3 in an Indexed Job")
+	}
+	if first != "index" {
+		if s.Index, err = strconv.Atoi(first); err != nil || s.Index < 1 || s.Index > s.Of {
+			return s, fmt.Errorf("must be between 1/%d and %d/%d", s.Of, s.Of, s.Of)
+		}
+		return s, nil
+	}
+	if index == "" {
+		return s, fmt.Errorf("%s is not set; outside an Indexed Job, specify the shard number, such as 1/%d", completionIndex, s.Of)
+	}
+	if s.Index, err = strconv.Atoi(index); err != nil || s.Index < 0 || s.Index >= s.Of {
+		return s, fmt.Errorf("%s is %q but must be between 0 and %d: the Job must have %d completions", completionIndex, index, s.Of-1, s.Of)
+	}
+	s.Index++
+	return s, nil
+}

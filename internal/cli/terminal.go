@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"io"
+	"os"
+
+	"golang.org/x/term"
+
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+// paletteOf is in colours on a terminal whose user has not refused them (https://no-color.org).
+func paletteOf(terminal bool) report.Palette {
+	if terminal && os.Getenv("NO_COLOR") == "" {
+		return report.Colours
+	}
+	return report.Palette{}
+}
+
+func isTerminal(out io.Writer) bool {
+	file, ok := out.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd())) && os.Getenv("TERM") != "dumb"
+}

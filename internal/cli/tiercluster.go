@@ -1,0 +1,240 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/util/kubeconfig"
+)
+
+// clusterTier is any cluster that a kubeconfig reaches, or clusters of the user's commands.
+type clusterTier struct {
+	kubeconfig string
+	context    string
+	outside    string // file
+	disruptive bool
+	commands   clusterCommands
+	policy     policyFlags
+
+	// Hidden flags, for a process that judges one of several clusters.
+	reportedTier string
+	parentOutput string
+	deletedAfter bool
+	setUp        bool   // a command has installed what is judged
+	ofKind       string // name of the cluster
+	sharing      []string
+	others       string
+
+	disposable bool
+}
+
+func (t *clusterTier) validate(f *runFlags) error {
+	if t.outside != "" && f.agentImage == "" && t.policy.baseImage == noBaseImage {
+		return usage("--outside needs test pods; omit --base-image none, or pass --agent-image")
+	}
+	if err := t.policy.parse(); err != nil {
+		return usage("%w", err)
+	}
+	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
+		return err
+	}
+	implicit := t.kubeconfig == ""
+	if implicit {
+		t.kubeconfig = kubeconfig.Default()
+	}
+	switch {
+	case len(f.ServiceCIDRs) > 1:
+		return usage("--tier cluster tests one cluster; specify at most one --service-cidr")
+	case t.kubeconfig == "" && t.context == "" && inPod():
+		return nil
+	case implicit && t.disposable && t.context == "":
+		return usage("--disposable can break a cluster, so it never uses the default context; select the cluster with --context or --kubeconfig")
+	case t.kubeconfig == "":
+		return usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
+	}
+	config, pinned, err := kubeconfig.Source{Files: t.kubeconfig, Context: t.context}.Load()
+	if err != nil {
+		return usage("%w", err)
+	}
+	f.pin("context", pinned.Context)
+	if implicit {
+		fmt.Fprintf(f.Out, "using context %q with server %s, from %s\n", t.context, config.Host, t.kubeconfig)
+	}
+	return nil
+}
+
+// inPod reports whether there may be a service account that leads to a cluster.
+func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
+
+// open connects to the cluster, and narrows the plan to its Service CIDR.
+func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (c *cluster.Cluster, err error) {
+	// The leftovers of a resumed run are removed only once it is known to be on this cluster.
+	var resumes string
+	if p.Earlier != nil && len(p.Earlier.Parts) > 0 {
+		resumes = p.Earlier.Parts[0].Cluster
+	}
+	o := cluster.Options{
+		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
+		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
+	}
+	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
+	o.Alone, o.Resumes, o.Log = !p.Part, resumes, os.Stderr
+	t.policy.apply(&o, p)
+	if t.outside != "" {
+		o.Outside, err = cluster.ReadOutside(t.outside)
+	}
+	if err == nil && len(p.ServiceCIDRs) > 0 {
+		o.ServiceCIDRs, err = spec.ParseUsableServiceCIDRs(p.ServiceCIDRs[0])
+	}
+	if err != nil {
+		return nil, usage("%w", err)
+	}
+	if t.ofKind != "" {
+		t.openKind(ctx, p, &o)
+	}
+	switch c, err = cluster.Open(ctx, o); {
+	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR), errors.Is(err, cluster.ErrNodePortRange):
+		return nil, usage("%w", err)
+	case err != nil:
+		return nil, &pipeline.EnvironmentError{Err: err}
+	}
+	if len(p.ServiceCIDRs) == 0 {
+		p.ServiceCIDRs, p.OtherRanges = []string{spec.ServiceCIDRs(c.ServiceCIDRs()).String()}, true
+		p.Count()
+	}
+	if !p.Part {
+		fmt.Fprint(p.Out, c.Plan(p.Traffic))
+	}
+	return c, nil
+}
+
+func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	if t.commands.create != "" {
+		return []preflight.Finding{checksFinding(p, nil), finding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
+	}
+	c, err := t.open(ctx, f, p)
+	if environment := (*pipeline.EnvironmentError)(nil); errors.As(err, &environment) {
+		return []preflight.Finding{finding("API server", "", err)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer pipeline.Close(c)
+	findings := preflight.Cluster(ctx, c, p.Traffic) // it may find that no traffic can be tested
+	if p.Traffic {
+		findings = preflight.ForCertificate(findings, p.Gaps(c), false)
+	}
+	what := c.Describe()
+	server := finding("API server", "Kubernetes "+what.Version, nil)
+	if warning := spec.VersionWarning(what.Version); warning != "" {
+		server.Severity, server.Detail = preflight.Warning, warning
+	}
+	return append([]preflight.Finding{server, checksFinding(p, &what)}, findings...), nil
+}
+
+func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+	if t.commands.create != "" {
+		return t.onCommands(f, p)
+	}
+	c, err := t.open(ctx, f, p)
+	if err != nil {
+		return nil, err
+	}
+	if !p.Part { // a cluster that was created for this run has no leftovers
+		ending.mayLeave("namespaces: `conformance cleanup` removes them")
+		sweep(ctx, p.Out, c.Client())
+	}
+	if t.ofKind == "" {
+		findings := preflight.Cluster(ctx, c, p.Traffic)
+		if (p.Certificate || f.forecast) && preflight.Err(findings) == nil {
+			findings = preflight.ForCertificate(findings, p.Gaps(c), p.Certificate)
+		}
+		if err := heed(p.Out, findings); err != nil {
+			if pipeline.Close(c); p.Certificate { // without a bundle, which would be in the way of the next try
+				return nil, &exitError{report.ExitUnknown, fmt.Errorf("the claim cannot be completed from here:\n%w", err)}
+			}
+			return nil, &pipeline.EnvironmentError{Err: err}
+		}
+	}
+	stays := !t.deletedAfter
+	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true, Scheduled: true}
+	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
+		target.Workers = c.TrafficWorkers()
+	}
+	if what := c.Describe(); t.ofKind != "" && t.disposable && !what.Has(spec.DataPlane) {
+		target.Workers = localAPIWorkers(target.Workers, runtime.NumCPU())
+	}
+	if stays {
+		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }
+	}
+	if !p.Part {
+		program, _ := digestOfProgram() // the suite's version stands in for a binary that cannot be read
+		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
+	}
+	target.Annotate = func(run *report.Run) { c.NoteDrains(&run.Candidate) }
+	t.watch(ctx, c, p, target)
+	return target, nil
+}
+
+// watch has the run recover from a crash in a disposable cluster, and stop at the first sign of harm in any other.
+func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
+	if t.ofKind == "" {
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: pipeline.Access, Watch: c.WatchCredentials()})
+	}
+	switch components, err := c.WatchComponents(ctx); {
+	case err != nil:
+		fmt.Fprintf(p.Out, "warning: restarts of the proxy and DNS pods will go unnoticed: %v\n", err)
+	case t.disposable:
+		target.Supervisor = components
+	default:
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: "a component of the cluster", Watch: components.Watch})
+	}
+	if t.disposable || !p.Traffic {
+		return
+	}
+	switch canary, err := c.StartCanary(ctx); {
+	case err == nil:
+		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: "the canary Service", Watch: canary.Watch})
+	case !candidate.IsUnavailable(err):
+		fmt.Fprintf(p.Out, "warning: running without a canary Service: %v\n", err)
+	}
+}
+
+// sweep deletes what a killed run left behind at least a day ago. A failure does not stop this run.
+func sweep(ctx context.Context, out io.Writer, client apiclient.Interface) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	switch left, err := cluster.Cleanup(ctx, client, cluster.NoRunLasts); {
+	case err != nil:
+		fmt.Fprintf(out, "warning: cannot remove the leftovers of a killed run: %v\n", err)
+	case len(left) > 0:
+		fmt.Fprintf(out, "removed %d namespaces that a killed run had left\n", len(left))
+	}
+}
+
+// removeRun deletes the namespaces of a stopped run. After a signal there is little time for that.
+func removeRun(ctx context.Context, client apiclient.Interface, id string) {
+	timeout := time.Minute
+	if ctx.Err() != nil {
+		timeout = 2 * time.Second
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	if err := cluster.RemoveRun(ctx, client, id); err != nil {
+		fmt.Fprintf(os.Stderr, "conformance: the interrupted run may have left namespaces, `conformance cleanup` removes them: %v\n", err)
+	}
+}

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+func TestNoEndingLeavesAnOldResult(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]int{
+		"--tier cluster --kubeconfig down": report.ExitUnknown, "--tier nonsense": report.ExitUsage, "--nonsense": report.ExitUsage,
+	} {
+		dir := t.TempDir()
+		writeKubeconfig(t, filepath.Join(dir, "down"), "http://127.0.0.1:1")
+		if _, errs, code := conformance(t, dir, "run", "--focus", "api-annotation-syntax", "--report-dir", "out"); code != 0 {
+			t.Fatal(errs)
+		}
+		_, errs, code := conformance(t, dir, strings.Fields("run "+args+" --focus api-annotation-syntax --report-dir out")...)
+		junit, err := os.ReadFile(filepath.Join(dir, "out", report.JUnitFile))
+		if code != want || want == report.ExitUsage && err == nil || want == report.ExitUnknown && !bytes.Contains(junit, []byte("<error")) {
+			t.Errorf("%s: exit code %d, want %d\n%s%s", args, code, want, errs, junit)
+		}
+	}
+}
+
+func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
+	t.Parallel()
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
+	os.WriteFile(filepath.Join(dir, "first"), []byte(`{"current-context":"down","contexts":[{"name":"down","context":{"cluster":"down"}}],`+
+		`"clusters":[{"name":"down","cluster":{"server":"http://127.0.0.1:1"}}]}`), 0o600)
+	env := []string{"KUBECONFIG=" + strings.Join([]string{"first", "missing", s.kubeconfig}, string(filepath.ListSeparator)), "TMPDIR=" + temporaryFolder(t)}
+	for _, c := range []struct {
+		args, want string
+		code       int
+	}{
+		{"run", `using context "down" with server http://127.0.0.1:1`, report.ExitUnknown},
+		{"run --context c --parallel 2", `using context "c"`, report.ExitConformant},
+		{"run --context x", `has no context "x"`, report.ExitUsage},
+		{"run --disposable", "never uses the default context", report.ExitUsage},
+		{"run --context c --base-image none --focus proxy-tcp-forwarded", "reports:", report.ExitConformant},
+		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested (1 in all): proxy-tcp-forwarded", report.ExitUnknown},
+		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first", candidate.SetupFailed, report.ExitUnknown},
+		{"doctor", "problem  API server", report.ExitUnknown},
+		{"doctor --context c --focus proxy-tcp-forwarded --agent-image agent", "ok       host network", report.ExitConformant},
+	} {
+		out, errs, code := conformanceWith(t, dir, env, strings.Fields(c.args+" --tier cluster --focus api-session-affinity-timeout-*")...)
+		if code != c.code || !strings.Contains(out+errs, c.want) {
+			t.Errorf("%s: exit code %d, want %d and %q\n%s%s", c.args, code, c.code, c.want, out, errs)
+		}
+	}
+}
+
+func TestAFirewallBeforeThePodsIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", givesUp: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }})
+	_, errs, code := conformance(t, t.TempDir(), "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--agent-image", "agent", "--suite", "proxy")
+	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	if err != nil || code != report.ExitUnknown || strings.Count(errs, "TCP port 9599") != 1 || len(left.Items) > 0 {
+		t.Errorf("exit code %d, %d namespaces left, %v\n%s", code, len(left.Items), err, errs)
+	}
+}
+
+func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
+	t.Parallel()
+	var s *standIn
+	var crash sync.Once
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy", Labels: map[string]string{"k8s-app": "kube-proxy"}},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "kube-proxy", Image: "kube-proxy"}}},
+	}
+	setState := func(state corev1.ContainerState) {
+		pod.Status = corev1.PodStatus{Conditions: readiness(true), ContainerStatuses: []corev1.ContainerStatus{{Name: "kube-proxy", State: state}}}
+		if _, err := s.admin.CoreV1().Pods(metav1.NamespaceSystem).UpdateStatus(t.Context(), pod, metav1.UpdateOptions{}); err != nil {
+			t.Error(err)
+		}
+	}
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
+		if strings.Contains(r.UserAgent(), "api-annotation-syntax") && strings.HasSuffix(r.URL.Path, "/services") {
+			crash.Do(func() {
+				setState(corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 2}})
+				io.Copy(io.Discard, r.Body)
+				<-r.Context().Done()
+			})
+		}
+	}})
+	s.admin.CoreV1().Pods(metav1.NamespaceSystem).Create(t.Context(), pod, metav1.CreateOptions{})
+	setState(corev1.ContainerState{Running: &corev1.ContainerStateRunning{}})
+	out, errs, code := conformance(t, t.TempDir(), "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "api-annotation-syntax")
+	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+	if err != nil || code != report.ExitUnknown || !strings.Contains(out, "exited with code 2; running at the time: api-annotation-syntax") || len(left.Items) > 0 {
+		t.Errorf("exit code %d, %d namespaces left, %v\n%s%s", code, len(left.Items), err, out, errs)
+	}
+}
+
+// TestChecksWithheldFromAClusterInUse runs every check as on a cluster in use. The golden file is the audit: a change
+// to it needs review. UPDATE_GOLDEN=1 rewrites it.
+func TestChecksWithheldFromAClusterInUse(t *testing.T) {
+	t.Parallel()
+	const golden = "testdata/withheld.golden"
+	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables"}).tier()
+	o.AllowDisruptive = false
+	var lines []string
+	for _, r := range recordAll(t, o).Results {
+		if reason, ok := strings.CutSuffix(r.Reason, ", which could affect other workloads"); ok {
+			lines = append(lines, r.Check+"\n\t"+reason+"\n")
+		}
+	}
+	slices.Sort(lines)
+	got := strings.Join(lines, "")
+	if os.Getenv("UPDATE_GOLDEN") != "" {
+		os.WriteFile(golden, []byte(got), 0o644)
+	}
+	if want, _ := os.ReadFile(golden); got != string(want) || !strings.Contains(got, "proxy-endpoint-unusable-ignored") {
+		t.Errorf("the withheld checks differ from %s:\n%s", golden, got)
+	}
+}

@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"context"
+	"runtime"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/run/clusterrun"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/schedule"
+)
+
+// kindTier is clusters of containers that are made for the run, or one that there is.
+type kindTier struct {
+	nodeImage string
+	workers   int // nodes
+	most      int // clusters at a time
+	reuse     string
+	files     []string
+	config    string
+	setUp     string
+
+	read [][]byte // the content of config or files
+
+	// The plan, for clusterrun.Kind.
+	units   []schedule.Unit
+	machine schedule.Machine
+	matrix  bool
+}
+
+const (
+	defaultWorkers = 2
+	defaultMost    = 2
+)
+
+func (t *kindTier) validate(f *runFlags) error {
+	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.most != defaultMost || len(t.files) > 0 || t.config != ""
+	switch {
+	case t.most < 1:
+		return usage("--kind-parallel %d: at least one cluster is needed", t.most)
+	case t.reuse != "" && (shaped || f.keep || f.proxyMode != "" || t.setUp != ""):
+		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --kind-config, --proxy-mode, --kind-parallel, --kind-setup and --keep")
+	case t.reuse != "" && len(f.ServiceCIDRs) > 1:
+		return usage("--reuse tests one cluster; specify at most one --service-cidr")
+	case t.reuse == "" && f.cluster.disruptive:
+		return usage("--allow-disruptive requires --tier cluster, or --tier kind with --reuse")
+	case t.reuse == "" && f.cluster.disposable:
+		return usage("--disposable requires --tier cluster, or --tier kind with --reuse")
+	case t.setUp != "" && runtime.GOOS == "windows":
+		return usage("--kind-setup needs /bin/sh, so it is not available on Windows")
+	case t.config != "" && len(t.files) > 0:
+		return usage("use either --kind-config or --kind-cluster")
+	case t.config != "" && f.given.Changed("workers"):
+		return usage("--workers: with --kind-config, list the nodes in the file")
+	case len(t.files) > 0 && f.proxyMode != "":
+		return usage("--proxy-mode: with --kind-cluster, set proxyMode in the file")
+	}
+	if err := candidate.CheckProxyMode(f.proxyMode); err != nil {
+		return usage("%w", err)
+	}
+	return nil
+}
+
+func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+	clusters, err := t.planned(f, p)
+	if err != nil {
+		return nil, err
+	}
+	if err := heed(p.Out, kindFindings(ctx, p, clusters)); err != nil {
+		return nil, usage("%w", err)
+	}
+	return f.onClusters(p, t.how(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
+		if t.reuse != "" {
+			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(f.ServiceCIDRs, "")) // discovered if none is given
+		}
+		return clusterrun.Kind(ctx, o, t.units, t.machine, t.matrix)
+	})
+}
+
+// how returns the flags for testing a cluster. One that the run did not create is in use, unless the user says otherwise.
+// If the run deletes the cluster, nothing in it needs to be removed.
+func (t *kindTier) how(f *runFlags) (flags []string) {
+	if t.reuse == "" || f.cluster.disposable {
+		flags = []string{"--allow-disruptive", "--disposable"}
+	} else if f.cluster.disruptive {
+		flags = []string{"--allow-disruptive"}
+	}
+	if t.reuse == "" && !f.keep {
+		flags = append(flags, "--deleted-after")
+	}
+	if t.setUp != "" {
+		flags = append(flags, "--set-up")
+	}
+	return flags
+}

@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"context"
+	"runtime"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/absent"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
+)
+
+// referenceTier is the reference, in this process.
+type referenceTier struct {
+	faults  []string
+	without []string
+	lacks   []string
+}
+
+func (t *referenceTier) validate(*runFlags) error {
+	if _, err := absent.Parse(t.without...); err != nil {
+		return usage("--without: %w", err)
+	}
+	if err := checkLacking(t.lacks); err != nil {
+		return err
+	}
+	_, err := namedFaults(t.faults)
+	return err
+}
+
+func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	return []preflight.Finding{checksFinding(p, nil), finding("creates", "only reports", nil)}, nil
+}
+
+const lackingHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client, large-service-cidr"
+
+func checkLacking(names []string) error {
+	for _, name := range names {
+		if !slices.Contains(spec.DataPlaneCapabilities, spec.Capability(name)) {
+			return usage("--lacking: unknown capability %q; choose from %v", name, spec.DataPlaneCapabilities)
+		}
+	}
+	return nil
+}
+
+// namedFaults are those that --fault names. An empty one is wrong usage: a script whose list is empty would judge without any, or try all.
+func namedFaults(names []string) (fault.Set, error) {
+	if names != nil && len(names) == 0 {
+		return fault.Set{}, usage("--fault is empty; specify a fault or omit the flag")
+	}
+	set, err := fault.Parse(names...)
+	if err != nil {
+		return fault.Set{}, usage("%w", err)
+	}
+	return set, nil
+}
+
+// features are those that a reference claims from which some were taken; nil are all.
+func (t *referenceTier) features() []string {
+	lacks, err := absent.Parse(t.without...)
+	if err != nil || len(lacks) == 0 {
+		return nil
+	}
+	return spec.Default().FeaturesWithout(lacks.Features()...)
+}
+
+// checksPerProcess is the fewest checks that repay the start of a process.
+const checksPerProcess = 100
+
+func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+	recipe := referenceRecipe{Faults: t.faults, Without: t.without, Lacks: t.lacks, Seed: uint64(p.Seed), Version: f.version}
+	c, err := recipe.build()
+	if err != nil {
+		return nil, err
+	}
+	target := &pipeline.Target{Candidate: c, Replica: recipe, ProbeAdmission: true}
+	// What a fault does to one check can reach the next on the same server, and which one that is must not depend on timing.
+	if len(t.faults) == 0 {
+		target.Workers = min(runtime.GOMAXPROCS(0), p.Checks/checksPerProcess)
+	}
+	return target, nil
+}
+
+// referenceRecipe is what each process of a run builds its reference from.
+type referenceRecipe struct {
+	Faults, Without, Lacks []string
+	Seed                   uint64
+	Version                string
+}
+
+func (r referenceRecipe) build() (candidate.Candidate, error) {
+	keepHeapHeadroom()
+	faults, err := namedFaults(r.Faults)
+	if err != nil {
+		return nil, err
+	}
+	lacks, err := absent.Parse(r.Without...)
+	if err != nil {
+		return nil, usage("--without: %w", err)
+	}
+	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Lacks: spec.Lacking(r.Lacks), Seed: r.Seed, Version: r.Version})
+	if err != nil {
+		return nil, usage("start the reference: %w", err)
+	}
+	return c, nil
+}

@@ -1,0 +1,124 @@
+package coverage
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+var everything = Lifecycle{Cluster: &planned, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
+
+func valid(t *testing.T, name string, s scenario.Scenario) {
+	t.Helper()
+	data, _ := json.Marshal(s)
+	if _, err := scenario.Parse(data); err != nil {
+		t.Errorf("%s: %v", name, err)
+	}
+}
+
+// blamed returns the requirements that the epilogue of a scenario would blame if backend 5 answered all its probes.
+func blamed(t *testing.T, s scenario.Scenario) (ids []spec.ID) {
+	t.Helper()
+	for i, state := range s.States {
+		for _, p := range state.Probes {
+			if out, ok := planned.Expect(s, i, p); ok && state.Epilogue {
+				ids = append(ids, out.Violation([]oracle.Answer{{Backend: scenario.Backends - 1}}, 0, false))
+			}
+			if state.Service(p.Service) == nil {
+				if p.Former = false; !slices.Contains(s.States[i-1].Probes, p) {
+					t.Errorf("%s is never seen to work before the deletion", p)
+				}
+			}
+		}
+	}
+	return ids
+}
+
+func TestEveryValueOfThePairsIsDeletedAndRecreated(t *testing.T) {
+	tested := map[spec.ID]map[uint8]bool{spec.ProxyServiceRemoved: {}, spec.ProxyServiceRecreated: {}}
+	for _, g := range Plan() {
+		for i, r := range rowsOf(t, &g) {
+			s, _ := r.Scenario(func([]spec.ID) bool { return true })
+			s = everything.Extend(s, i, g.Epilogue(i, &r)...)
+			valid(t, r.String(), s)
+			for _, id := range blamed(t, s) {
+				for dimension, chosen := range r.values {
+					if tested[id] != nil && g.Kind != Triples {
+						tested[id][feature(dimension, chosen)] = true
+					}
+				}
+			}
+		}
+	}
+	// With these nothing answers, or a SHOULD takes the blame.
+	exempt := []string{"metadata.labels.service-proxy-name=other", "endpoints.addresses=none"}
+	slicesDimension := dimensionIndex("slices") // see Epilogue for why this value is only deleted
+	tested[spec.ProxyServiceRecreated][feature(slicesDimension, Dimensions[slicesDimension].index("mirrored"))] = true
+	for id, features := range tested {
+		for dimension, d := range Dimensions {
+			for i := range d.values {
+				chosen := uint8(i + 1)
+				if name := (assignment{}).with(dimension, chosen).String(); inPairs(&d.values[i]) && !features[feature(dimension, chosen)] && !slices.Contains(exempt, name) {
+					t.Errorf("%s is not tested with %s", id, name)
+				}
+			}
+		}
+	}
+}
+
+func TestEveryStateOfAClassHasAnAnsweredProbe(t *testing.T) {
+	named := map[string]scenario.Scenario{}
+	for _, c := range slices.Concat(ExternalIPLists, Lists, Oddities, Recreations, Intruders) {
+		named[c.Name] = WithSamePort(c.Scenario())
+	}
+	for i, s := range BackendsChangingHands() {
+		named[string(rune('0'+i))] = s
+	}
+	for name, s := range named {
+		valid(t, name, s)
+		for i, state := range s.States {
+			if !slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool {
+				out, ok := planned.Expect(s, i, p)
+				return ok && out.Backends != 0
+			}) {
+				t.Errorf("%s: state %d has none", name, i)
+			}
+		}
+	}
+}
+
+func TestNoAddressIsRequestedUnlessThatIsAllowed(t *testing.T) {
+	careful := everything
+	careful.Inherit = false
+	s := careful.Extend(Recreations[2].Scenario(), 0, ReplaceInPlace, HandOver)
+	if len(s.States) != 3 || len(last(s).Services) != 2 {
+		t.Fatalf("%+v", s)
+	}
+	for _, state := range s.States {
+		if slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.Inherits != nil }) {
+			t.Errorf("%+v", state.Services)
+		}
+	}
+}
+
+// A proxy can lose track of rules in an update. That shows only if the Service is deleted while its endpoints remain.
+func TestEveryUpdatedServiceThatAnswersIsDeleted(t *testing.T) {
+	for _, g := range Plan() {
+		for i, r := range rowsOf(t, &g) {
+			s, _ := r.Scenario(func([]spec.ID) bool { return true })
+			if g.Kind != Update || !slices.ContainsFunc(everything.paths(last(s), 0, i), func(p scenario.Probe) bool { return p.To != scenario.ToHealth }) {
+				continue
+			}
+			states := everything.Extend(s, i, g.Epilogue(i, &r)...).States
+			k := slices.IndexFunc(states, func(state scenario.State) bool { return state.Epilogue && state.Service(0) == nil })
+			if k < 0 || !reflect.DeepEqual(objectsOf(&states[k-1]), objectsOf(last(s))) || len(states[k].Slices) != len(last(s).Slices) {
+				t.Errorf("%s: the updated Service is not deleted with its EndpointSlices in place", r.String())
+			}
+		}
+	}
+}

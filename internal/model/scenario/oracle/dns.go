@@ -1,0 +1,82 @@
+package oracle
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Records is the answer to a DNS query. The zero value means that there are no records.
+type Records struct {
+	// ClusterIP is the Service's cluster IP of the queried family, and Backends are the addresses of those.
+	ClusterIP bool
+	Backends  Set
+	// Port is that of an SRV record for the Service's name.
+	Port int32
+	// Target is that of a CNAME record.
+	Target string
+}
+
+// Resolve returns the records for a question, or false if this package does not know them.
+func Resolve(state *scenario.State, q scenario.Question) (Records, bool) {
+	v := state.Service(q.Service)
+	family := map[candidate.RecordType]int{candidate.A: 4, candidate.AAAA: 6}[q.Type]
+	switch {
+	case q.Of != scenario.OfName:
+		return Records{}, false
+	case v == nil:
+		return Records{}, true
+	case q.Type == candidate.CNAME:
+		return Records{Target: v.Target}, q.Below == ""
+	case q.Type == candidate.SRV && v.HasClusterIP():
+		for _, port := range v.Ports {
+			if q.Below == fmt.Sprintf("_%s._%s", port.Name, strings.ToLower(string(port.Protocol))) {
+				return Records{Port: port.Number}, true
+			}
+		}
+		return Records{}, true
+	case family != 0 && v.HasClusterIP():
+		return Records{ClusterIP: slices.Contains(v.IPFamilies(), family)}, q.Below == ""
+	case family != 0 && v.Kind == scenario.Headless:
+		return Records{Backends: readyBackends(state, v, family, q.Below)}, slices.Contains(v.IPFamilies(), family)
+	}
+	return Records{}, false
+}
+
+// readyBackends returns those of a headless Service, or only the ones with a hostname.
+func readyBackends(state *scenario.State, v *scenario.Service, family int, hostname string) (set Set) {
+	for b := range scenario.AllPods {
+		if hostname == "" && v.Selector.Selects(b) && (b != scenario.UnreadyBackend || v.PublishNotReady) {
+			set |= 1 << b
+		}
+	}
+	for _, slice := range state.Slices {
+		for _, e := range slice.Endpoints {
+			if slice.Service == v.ID && slice.Family == family && isReady(&e) && (hostname == "" || hostname == e.Hostname) {
+				set |= 1 << e.Pod
+			}
+		}
+	}
+	return set
+}
+
+// Answers yields the questions of the last state with their records. It leaves out those that had no record in any state,
+// because asking them would only fill a negative cache.
+func Answers(states []scenario.State) iter.Seq2[scenario.Question, Records] {
+	return func(yield func(scenario.Question, Records) bool) {
+		last := &states[len(states)-1]
+		for _, q := range last.Questions {
+			answered := func(state scenario.State) bool {
+				records, known := Resolve(&state, q)
+				return known && records != Records{}
+			}
+			if records, known := Resolve(last, q); known && slices.ContainsFunc(states, answered) && !yield(q, records) {
+				return
+			}
+		}
+	}
+}

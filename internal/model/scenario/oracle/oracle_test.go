@@ -1,0 +1,107 @@
+package oracle
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+var cluster = Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, UDPFlows: "follow"}
+
+// state is a Service with extra fields and endpoints. Backends 0 and 3 are on node 0.
+func state(service, endpoints, probe string) string {
+	return fmt.Sprintf(`{"services":[{"id":0,"families":"46","ports":[{"protocol":"UDP","number":80}]%s}],
+		"slices":[{"id":0,"service":0,"family":6,"ports":[{"protocol":"UDP","number":8080}],"endpoints":[%s]}],
+		"probes":[{"family":6,%s}]}`, service, endpoints, probe)
+}
+
+func ready(pod int, extra string) string {
+	return fmt.Sprintf(`{"pod":%d,"ready":true,"serving":true,"terminating":false%s}`, pod, extra)
+}
+
+func TestOutcomes(t *testing.T) {
+	const (
+		balanced  = `,"type":"LoadBalancer","ingress":[{"address":0}]`
+		fromPod   = `"from":"pod","to":"clusterIP"`
+		toIngress = `"from":"outside","to":"load balancer"`
+		draining  = `{"pod":0,"ready":false,"serving":true,"terminating":true}`
+	)
+	two := ready(0, "") + "," + ready(1, "")
+	for name, c := range map[string]struct {
+		states string
+		// Answers from these backends break the requirement. -1 is no answer. No backends means unspecified.
+		backends []int
+		breaks   spec.ID
+	}{
+		"all answer":                {state("", two, fromPod), []int{0, 1}, ""},
+		"one is left out":           {state("", two, fromPod), []int{0, 0}, spec.ProxyEveryEndpointSelected},
+		"no answer":                 {state("", two, fromPod), []int{0, -1}, spec.ProxyUDPForwarded},
+		"not an endpoint":           {state("", two, fromPod), []int{2}, spec.ProxyEndpointRemoved},
+		"remote under Local":        {state(`,"internalLocal":true`, two, fromPod), []int{1}, spec.ProxyInternalLocalNodeEndpoints},
+		"fallback under Local":      {state(`,"internalLocal":true`, two, fromPod+`,"node":2`), []int{1}, spec.ProxyInternalLocalDrops},
+		"draining under Local":      {state(`,"internalLocal":true`, draining+","+ready(1, ""), fromPod), []int{-1}, spec.ProxyTerminatingLocalUsed},
+		"pod to external IP, Local": {state(`,"internalLocal":true,"external":[0]`, two, `"from":"pod","to":"`+string(scenario.ToExternal)+`"`), []int{0, 0}, spec.ProxyInternalLocalFromCluster},
+		"draining beside ready":     {state("", draining+","+ready(1, ""), fromPod), []int{0}, spec.ProxyTerminatingAvoided},
+		"affinity":                  {state(`,"affinity":true`, two, fromPod), []int{0, 1}, spec.ProxyAffinityClientIP},
+		"source ranges":             {state(balanced+`,"sources":["pod-0"]`, two, toIngress), []int{0}, spec.ProxyLoadBalancerSourceRanges},
+		"within source ranges":      {state(balanced+`,"sources":["external-0"]`, two, toIngress), []int{0, 1}, ""},
+		"zone hints":                {state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[1]`)+","+ready(2, `,"zones":[2]`), fromPod), []int{2}, spec.ProxyTopologyHintsUsed},
+		"a SHOULD takes the blame":  {state("", `{"pod":0}`, fromPod), []int{-1}, spec.ProxyReadyUnsetUsed},
+		"hairpin does not make hints a MUST": {
+			state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, `,"zones":[2]`), `"from":"backend","to":"clusterIP"`), []int{2}, spec.ProxyTopologyHintsUsed,
+		},
+		"same node without hints":    {state(`,"distribution":"PreferSameNode"`, two, fromPod), []int{0, 0}, ""},
+		"other node without hints":   {state(`,"distribution":"PreferSameNode"`, two, fromPod), []int{1, 1}, spec.ProxyEveryEndpointSelected},
+		"same zone without hints":    {state(`,"distribution":"PreferClose"`, two+","+ready(2, ""), fromPod), []int{0, 1}, ""},
+		"same zone with some hints":  {state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, ""), fromPod), []int{0, 0}, spec.ProxyTopologyHintsIncomplete},
+		"cleared selector":           {`{"services":[{"id":0,"families":"46","selector":"all","ports":[{"protocol":"UDP","number":80}]}]},` + state("", two, fromPod), nil, ""},
+		"hints without opting in":    {state("", ready(0, `,"zones":[0]`), fromPod), nil, ""},
+		"undeclared nodeless":        {state(`,"internalLocal":true`, ready(0, `,"node":"none"`), fromPod), nil, ""},
+		"external to cluster IP":     {state("", two, `"from":"outside","to":"clusterIP"`), nil, ""},
+		"pod to node port, Local":    {state(`,"type":"NodePort","externalLocal":true`, two, `"from":"pod","to":"nodePort"`), nil, ""},
+		"former address":             {state(balanced, two, toIngress) + "," + state("", two, toIngress+`,"former":true`), []int{0}, spec.ProxyAddressWithdrawn},
+		"flow with a replaced pod":   {state("", ready(0, ""), fromPod+`,"flow":true`) + "," + state("", ready(1, ""), fromPod+`,"flow":true`), []int{0}, spec.ProxyUDPFlowFollowsEndpoints},
+		"flow after a policy change": {state("", two, fromPod+`,"flow":true`) + "," + state(`,"internalLocal":true`, two, fromPod+`,"flow":true`), nil, ""},
+		"deleted":                    {state("", two, fromPod) + `,{"probes":[{"family":6,"former":true,` + fromPod + `}]}`, []int{0}, spec.ProxyServiceRemoved},
+		"created again":              {state("", two, fromPod) + ",{}," + state("", two, fromPod), []int{-1}, spec.ProxyServiceRecreated},
+		"replaced at once":           {state("", two, fromPod) + "," + state(`,"incarnation":1`, two, fromPod), []int{-1}, spec.ProxyServiceRecreated},
+		"created late":               {"{}," + state("", two, fromPod), []int{-1}, spec.ProxyUDPForwarded},
+		"inherited address":          {`{"services":[{"id":1,"families":"46"}]},` + state(`,"inherits":1`, two, fromPod), []int{2}, spec.ProxyServiceRemoved},
+		"brief":                      {state("", two, fromPod+`,"brief":true`), []int{0, 0}, ""},
+		"affinity with a new pod": {
+			state(`,"affinity":true`, two, fromPod) + "," + state(`,"affinity":true`, two+","+ready(2, ""), fromPod), []int{1, 1}, spec.ProxyAffinityBackendAdded,
+		},
+	} {
+		s, err := scenario.Parse([]byte(`{"states":[` + c.states + `]}`))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		last := len(s.States) - 1
+		out, specified := cluster.Expect(s, last, s.States[last].Probes[0])
+		if specified != (c.backends != nil) {
+			t.Errorf("%s: specified is %t", name, specified)
+			continue
+		}
+		var answers []Answer
+		for _, b := range c.backends {
+			answers = append(answers, Answer{Backend: b, Port: scenario.BackendPort, SourceKept: true})
+		}
+		if got := out.Violation(answers, 0, true); specified && got != c.breaks {
+			t.Errorf("%s: breaks %q, want %q", name, got, c.breaks)
+		}
+	}
+}
+
+func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
+	for _, r := range spec.Default().Requirements {
+		if got := OutsideCore(scenario.Probe{To: scenario.ToClusterIP}, r.ID); got != r.ID {
+			t.Errorf("%s on a cluster IP becomes %q", r.ID, got)
+		}
+		got := OutsideCore(scenario.Probe{To: scenario.ToExternal}, r.ID)
+		if isMust(r.ID) != (got != "" && isMust(got)) || got != "" && spec.Default().Get(got).Profile == spec.ProfileCore {
+			t.Errorf("%s on an external IP becomes %q", r.ID, got)
+		}
+	}
+}

@@ -1,0 +1,323 @@
+package oracle
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// route chooses among the endpoints of a Service for a probe that reaches it, and fills in the Outcome.
+type route struct {
+	*Cluster
+	*Outcome
+	service *scenario.Service
+	probe   scenario.Probe
+	// endpoints has an entry for each backend in Outcome.Backends.
+	endpoints [scenario.AllPods]scenario.Endpoint
+}
+
+var reachable = map[scenario.To]spec.ID{
+	scenario.ToClusterIP: spec.ProxyClusterIPReachable, scenario.ToNodePort: spec.ProxyNodePortReachable,
+	scenario.ToExternal: spec.ProxyExternalIPReachable, scenario.ToIngress: spec.ProxyLoadBalancerReachable,
+	scenario.ToHealth: spec.ProxyHealthCheckLocalEndpoints,
+}
+
+// decide returns false if the outcome is unspecified.
+func (r *route) decide(state *scenario.State, port scenario.Port) bool {
+	v, p := r.service, r.probe
+	r.served, r.spread, r.Each = reachable[p.To], spec.ProxyEveryEndpointSelected, true
+	if port.Protocol == corev1.ProtocolUDP && p.To == scenario.ToHealth {
+		r.needs = spec.ProxyUDPForwarded
+	} else if port.Protocol == corev1.ProtocolUDP {
+		r.served = spec.ProxyUDPForwarded
+	}
+	if !r.collect(state, port) {
+		return false
+	}
+	if p.To == scenario.ToHealth {
+		return r.health()
+	}
+	local := v.InternalLocal
+	if p.To != scenario.ToClusterIP {
+		local = v.ExternalLocal && p.From.External()
+		switch {
+		case v.ExternalLocal && !local && (p.To == scenario.ToNodePort || v.Distribution != ""):
+			return false // either policy may apply to a node port, and hints may or may not apply
+		case v.ExternalLocal && !local:
+			r.served, r.spread = spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalFromCluster
+		}
+		if v.Affinity && v.InternalLocal && !p.From.External() {
+			return false // one affinity entry may have to serve two different sets of endpoints
+		}
+	}
+	switch {
+	case p.From == scenario.FromBalancer: // the load balancer chooses a node for each connection
+		r.keepUsable(spec.ProxyTerminatingClusterUsed)
+		r.Each, r.Premise = false, spec.ProxyLoadBalancerCreated
+		if local {
+			r.Premise, r.needs = spec.ProxyLoadBalancerLocal, spec.ProxyHealthCheckLocalEndpoints
+		}
+	case local:
+		if !r.keepLocal() {
+			return false
+		}
+		r.keepUsable(spec.ProxyTerminatingLocalUsed)
+	case r.keepUsable(spec.ProxyTerminatingClusterUsed) && !r.keepHinted():
+		return false
+	}
+	r.finish(local)
+	return true
+}
+
+// collect finds the endpoints of a Service port. It returns false if a backend is listed twice or ports differ.
+func (r *route) collect(state *scenario.State, port scenario.Port) bool {
+	if r.service.Selector != "" {
+		r.collectSelected(port)
+		return !slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.Service == r.service.ID })
+	}
+	r.excludeAll(spec.ProxyEndpointRemoved)
+	for _, slice := range state.Slices {
+		if slice.Service != r.service.ID || slice.Family != r.probe.Family {
+			continue
+		}
+		i := slices.IndexFunc(slice.Ports, func(p scenario.SlicePort) bool {
+			return p.Name == nil && port.Name == "" || p.Name != nil && *p.Name == port.Name
+		})
+		if i < 0 && r.probe.To == scenario.ToHealth && len(slice.Endpoints) > 0 {
+			return false
+		}
+		for _, e := range slice.Endpoints {
+			if i < 0 {
+				r.excluded[e.Pod] = spec.ProxyEndpointPortNameMatched
+				continue
+			}
+			target := slice.Ports[i]
+			listens := target.Number == scenario.BackendPort || target.Number == scenario.SecondBackendPort
+			if r.Backends.Has(e.Pod) || !listens || target.Protocol != port.Protocol || r.Port != 0 && r.Port != target.Number {
+				return false
+			}
+			r.Backends, r.Port, r.endpoints[e.Pod] = r.Backends|1<<e.Pod, target.Number, e
+		}
+	}
+	return true
+}
+
+var yes, no = new(true), new(false)
+
+// collectSelected lists the endpoints as the EndpointSlice controller does.
+func (r *route) collectSelected(port scenario.Port) {
+	v := r.service
+	r.excludeAll(spec.ProxySelectorAllLabels)
+	r.Port = cmp.Or(port.Target, scenario.BackendPort)
+	for b := range scenario.AllPods {
+		if !v.Selector.Selects(b) {
+			continue
+		}
+		e := scenario.Endpoint{Pod: b, Ready: yes, Serving: yes, Terminating: no}
+		if b == scenario.UnreadyBackend && v.PublishNotReady {
+			r.spread = spec.ProxyPublishNotReadyTraffic
+		} else if b == scenario.UnreadyBackend {
+			e.Ready, e.Serving = no, no
+		}
+		if v.Distribution != "" {
+			e.Zones = []int{b % scenario.Nodes}
+		}
+		if v.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
+			e.Nodes = e.Zones
+		}
+		r.Backends, r.endpoints[b] = r.Backends|1<<b, e
+	}
+}
+
+// where returns the remaining backends whose endpoints match.
+func (r *route) where(match func(e *scenario.Endpoint) bool) (set Set) {
+	for b := range r.endpoints {
+		if r.Backends.Has(b) && match(&r.endpoints[b]) {
+			set |= 1 << b
+		}
+	}
+	return set
+}
+
+// keep narrows the backends to a subset, and notes the requirement that rules out the others.
+func (r *route) keep(set Set, why spec.ID) {
+	for b := range r.excluded {
+		if r.Backends.Has(b) && !set.Has(b) {
+			r.excluded[b] = why
+		}
+	}
+	r.Backends = set
+}
+
+// keepLocal applies a Local traffic policy. It returns false if the outcome is unspecified.
+func (r *route) keepLocal() bool {
+	if r.where(func(e *scenario.Endpoint) bool { return e.Node == scenario.NoNode }) != 0 {
+		if r.Premise = spec.ProxyEndpointWithoutNodeRemote; r.NodelessEndpoints == "" {
+			return false
+		}
+	}
+	local := r.where(r.isLocal)
+	others, drops := spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops
+	if r.probe.To != scenario.ToClusterIP {
+		others, drops = spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops
+		// Without source NAT, a backend that is really on another node has no route back through this one.
+		if local&r.where(func(e *scenario.Endpoint) bool { return !r.onClientNode(e.Pod) }) != 0 {
+			return false
+		}
+	}
+	if local&r.where(func(e *scenario.Endpoint) bool { return isReady(e) || isDraining(e) }) == 0 {
+		others = drops
+	}
+	r.keep(local, others)
+	return true
+}
+
+func (r *route) onClientNode(backend int) bool {
+	node := backend % scenario.Nodes
+	return node == r.probe.Node || r.TwoNodes && node > 0 && r.probe.Node > 0
+}
+
+func (r *route) isLocal(e *scenario.Endpoint) bool {
+	switch e.Node {
+	case scenario.OwnNode:
+		return r.onClientNode(e.Pod)
+	case scenario.OtherNode:
+		return r.onClientNode(e.Pod + 1)
+	}
+	return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
+}
+
+// nearest returns the backends that a proxy prefers if it implements trafficDistribution from the location of
+// endpoints, which it may do without the hints of the controller. hinted says that some endpoint has hints.
+func (r *route) nearest(hinted bool) Set {
+	if local := r.where(r.isLocal); local != 0 && r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
+		return local
+	}
+	if hinted || r.service.Distribution == "" {
+		return 0
+	}
+	return r.where(func(e *scenario.Endpoint) bool { return r.Zones[e.Pod%scenario.Nodes] == r.Zones[r.probe.Node] })
+}
+
+func isReady(e *scenario.Endpoint) bool { return e.Ready == nil || *e.Ready }
+
+func isDraining(e *scenario.Endpoint) bool {
+	return e.Terminating != nil && *e.Terminating && (e.Serving == nil || *e.Serving)
+}
+
+// keepUsable keeps the ready endpoints, or else those that are terminating but serving. It reports whether any is ready.
+func (r *route) keepUsable(fallback spec.ID) bool {
+	if r.where(func(e *scenario.Endpoint) bool { return e.Ready == nil }) != 0 {
+		r.Premise = cmp.Or(r.Premise, spec.ProxyReadyUnsetUsed)
+	}
+	ready, draining := r.where(isReady), r.where(isDraining)
+	if ready == 0 && r.where(func(e *scenario.Endpoint) bool { return e.Serving == nil || e.Terminating == nil }) != 0 {
+		r.Premise = cmp.Or(r.Premise, spec.ProxyConditionUnset)
+	}
+	r.keep(ready|draining, spec.ProxyUnreadyEndpointAvoided)
+	if ready != 0 {
+		r.keep(ready, spec.ProxyTerminatingAvoided)
+	} else if draining != 0 {
+		r.served, r.Each = fallback, false
+	}
+	return ready != 0
+}
+
+// keepHinted applies topology hints to ready endpoints. It returns false if the outcome is unspecified.
+func (r *route) keepHinted() bool {
+	forNodes := r.where(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
+	forZones := r.where(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
+	defer func() { r.preferred = r.nearest(forNodes|forZones != 0) }() // among those that the hints leave
+	if forNodes|forZones == 0 {
+		return true
+	}
+	sameNode := r.where(func(e *scenario.Endpoint) bool { return slices.Contains(e.Nodes, r.probe.Node) })
+	sameZone := r.where(func(e *scenario.Endpoint) bool {
+		return slices.ContainsFunc(e.Zones, func(n int) bool { return r.Zones[n] == r.Zones[r.probe.Node] })
+	})
+	byNode, byZone := spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsUsed
+	if r.service.Selector != "" {
+		byNode, byZone = spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionSameZone
+		if forNodes != 0 {
+			byZone = spec.ProxyTrafficDistributionNodeFallsBack
+		}
+	}
+	switch {
+	case forNodes == r.Backends && sameNode != 0:
+		r.keep(sameNode, byNode)
+		r.spread = byNode
+	case forZones == r.Backends && sameZone != 0:
+		r.keep(sameZone, byZone)
+		r.spread = byZone
+	default:
+		r.spread = spec.ProxyTopologyHintsIncomplete
+	}
+	// A proxy may ignore the hints of a Service that did not ask for that kind.
+	return r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode || r.service.Distribution != "" && forNodes == 0
+}
+
+func (r *route) health() bool {
+	if !r.keepLocal() {
+		return false
+	}
+	status := http.StatusOK
+	if !r.keepUsable(spec.ProxyTerminatingHealthCheckFails) {
+		status = http.StatusServiceUnavailable
+	}
+	r.Behavior = Behavior{Health: status}
+	return true
+}
+
+// finish adds what does not depend on how the backends were chosen.
+func (r *route) finish(local bool) {
+	p := r.probe
+	if r.Backends == 0 {
+		r.Behavior = Behavior{}
+		return
+	}
+	if p.From == scenario.FromBackend && r.Backends.Has(p.Node) {
+		r.Premise = cmp.Or(r.Premise, r.hairpin())
+	}
+	// With externalTrafficPolicy Local, the API reference promises the Cluster policy for this traffic.
+	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
+		r.Premise = spec.ProxyInternalLocalFromCluster
+	}
+	switch {
+	case p.To != scenario.ToExternal:
+	case p.From == scenario.FromHost:
+		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyExternalIPFromNode
+	case len(r.service.Sources) > 0:
+		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyLoadBalancerSourceRangesExternalIPs
+	}
+	several := r.Backends.Len() > 1
+	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
+		r.spread = spec.ProxyAffinityClientIP
+	}
+	if r.Affinity && r.service.AffinityTimeout == scenario.ShortTimeout {
+		r.Affinity, r.Expires = false, r.Each && r.preferred.Len() != 1
+	}
+	r.Each = r.Each && several && !r.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
+	switch {
+	case !p.From.External() && r.Backends>>scenario.Backends != 0: // the pod network may masquerade traffic to a node
+	case p.From == scenario.FromPod && p.To == scenario.ToClusterIP:
+		r.KeepsSource, r.source = true, spec.ProxyClientAddressKept
+	case local && p.From.External():
+		r.KeepsSource, r.source = true, spec.ProxyExternalLocalClientAddress
+	}
+}
+
+// hairpin returns the requirement that the client reaches itself.
+func (r *route) hairpin() spec.ID {
+	switch {
+	case r.endpoints[r.probe.Node].Node != scenario.OwnNode:
+		return spec.ProxyEndpointWithoutNodeRemote
+	case r.probe.To != scenario.ToClusterIP:
+		return spec.ProxyHairpinDeclared
+	}
+	return spec.ProxyHairpin
+}

@@ -1,0 +1,122 @@
+package catalogues
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// An index is a set of records, each one line of JSON. The file of a version lists the records that it removes from the
+// previous version ("-") and those that it adds ("+").
+type records map[string]bool
+
+// record has exactly one field set.
+type record struct {
+	Digest      string       `json:"digest,omitempty"`
+	Requirement *requirement `json:"requirement,omitempty"`
+	Check       *Check       `json:"check,omitempty"`
+	Deviation   *Deviation   `json:"deviation,omitempty"`
+}
+
+func (r record) String() string {
+	var b strings.Builder
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(r) // strings always encode
+	return strings.TrimSpace(b.String())
+}
+
+func (all records) add(r record) { all[r.String()] = true }
+
+func fileName(version int) string { return fmt.Sprintf("catalogues/%03d.txt", version) }
+
+// stored replays the files up to a version.
+func stored(fsys fs.FS, version int) (records, error) {
+	all := records{}
+	for v := 1; v <= version; v++ {
+		data, err := fs.ReadFile(fsys, fileName(v))
+		if err != nil {
+			return nil, err
+		}
+		for line := range strings.Lines(string(data)) {
+			switch text := strings.TrimSpace(line[1:]); {
+			case line[0] == '+' && !all[text]:
+				all[text] = true
+			case line[0] == '-' && all[text]:
+				delete(all, text)
+			default:
+				return nil, fmt.Errorf("%s: line does not apply to the previous version: %q", fileName(v), line)
+			}
+		}
+	}
+	return all, nil
+}
+
+// since returns the file that turns previous into all.
+func (all records) since(previous records) (file []byte) {
+	for _, text := range slices.Sorted(maps.Keys(previous)) {
+		if !all[text] {
+			file = fmt.Appendf(file, "-%s\n", text)
+		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(all)) {
+		if !previous[text] {
+			file = fmt.Appendf(file, "+%s\n", text)
+		}
+	}
+	return file
+}
+
+func (all records) index() (*Index, error) {
+	index := &Index{Checks: map[string][]Check{}}
+	var requirements []spec.Requirement
+	for _, text := range slices.Sorted(maps.Keys(all)) {
+		var r record
+		switch err := json.Unmarshal([]byte(text), &r); {
+		case err != nil:
+			return nil, err
+		case r.Check != nil:
+			index.Checks[r.Check.Name] = append(index.Checks[r.Check.Name], *r.Check)
+		case r.Deviation != nil:
+			index.Deviations = append(index.Deviations, *r.Deviation)
+		case r.Requirement != nil:
+			q := r.Requirement
+			full := spec.Requirement{ID: q.ID, Area: q.Area, Level: q.Level, Feature: q.Feature, Basis: q.Basis, Profile: q.Profile, Versions: q.Versions}
+			for _, id := range q.BuildsOn {
+				full.BuildsOn = append(full.BuildsOn, spec.Foundation{ID: id})
+			}
+			requirements = append(requirements, full)
+		}
+	}
+	index.Requirements = spec.NewCatalogue(requirements)
+	return index, nil
+}
+
+// Generate returns the index file of this binary's catalogue, with its path in fsys, the fixtures directory. Until the
+// catalogue is published, every change to it rewrites the same file.
+func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error) {
+	for i, p := range spec.Publications() {
+		all, err := stored(fsys, i+1)
+		if err != nil {
+			return "", nil, err
+		}
+		if p.Version != i+1 || !all[record{Digest: p.Digest}.String()] {
+			return "", nil, fmt.Errorf("entry %d of publications.yaml does not match %s: versions count from 1, and make generate runs before an entry is added", i+1, fileName(i+1))
+		}
+	}
+	version := Version(spec.Digest())
+	previous, err := stored(fsys, version-1)
+	if err != nil {
+		return "", nil, err
+	}
+	all, err := current(fsys, declared)
+	if err != nil {
+		return "", nil, err
+	}
+	return fileName(version), all.since(previous), nil
+}

@@ -1,0 +1,208 @@
+// Package catalogues keeps an index of every published catalogue, so that a stored report is verified against the
+// requirements, checks and known deviations that it was written with.
+package catalogues
+
+import (
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/definition"
+)
+
+// Index is the part of a catalogue that decides verdicts. It holds no prose except the names of checks.
+type Index struct {
+	// Requirements have no statements, sources or notes.
+	Requirements *spec.Catalogue
+	// Checks are keyed by name. A catalogue's digest does not cover Go code, so a check can have several definitions.
+	Checks map[string][]Check
+	// Deviations are all that were built in while the catalogue was current.
+	Deviations []Deviation
+}
+
+// Check says what a check tests and when it applies.
+type Check = definition.Check
+
+// Deviation says which failures a built-in known deviation covers.
+type Deviation struct {
+	Implementation string  `json:"implementation"`
+	Requirement    spec.ID `json:"requirement"`
+	Check          string  `json:"check,omitempty"`
+	Versions       string  `json:"versions,omitempty"`
+	ProxyMode      string  `json:"proxyMode,omitempty"`
+	Symptom        string  `json:"symptom,omitempty"`
+}
+
+// The names of the lists of known deviations of Kubernetes itself.
+const (
+	Kubernetes = "kubernetes"
+	KubeProxy  = "kube-proxy"
+)
+
+// Default reports whether Kubernetes has the deviation in its default configuration.
+func (d Deviation) Default() bool {
+	return (d.Implementation == Kubernetes || d.Implementation == KubeProxy) && (d.ProxyMode == "" || d.ProxyMode == candidate.DefaultProxyMode)
+}
+
+type requirement struct {
+	ID       spec.ID      `json:"id"`
+	Area     spec.Area    `json:"area"`
+	Level    spec.Level   `json:"level"`
+	Feature  string       `json:"feature"`
+	Basis    spec.Basis   `json:"basis"`
+	Profile  spec.Profile `json:"profile"`
+	Versions string       `json:"versions,omitempty"`
+	BuildsOn []spec.ID    `json:"buildsOn,omitempty"`
+}
+
+// Version returns the number of the catalogue with a digest, or 0 if this binary does not know it. The binary's own
+// catalogue has the next free number until it is published.
+func Version(digest string) int {
+	if p := spec.Published(digest); p != nil {
+		return p.Version
+	}
+	if digest == spec.Digest() {
+		return len(spec.Publications()) + 1
+	}
+	return 0
+}
+
+// Name is Version for display: "19", "20 (unpublished)", or "unknown".
+func Name(digest string) string {
+	switch v := Version(digest); {
+	case v == 0:
+		return "unknown"
+	case spec.Published(digest) == nil:
+		return fmt.Sprintf("%d (unpublished)", v)
+	default:
+		return strconv.Itoa(v)
+	}
+}
+
+// Requirements returns the requirements of the catalogue with a digest, or nil if this binary does not know it.
+func Requirements(digest string) *spec.Catalogue {
+	if digest == spec.Digest() {
+		return spec.Default()
+	}
+	if index := Lookup(digest, nil); index != nil {
+		return index.Requirements
+	}
+	return nil
+}
+
+// StableName returns the name of a check that is the same in every catalogue, however its title was reworded.
+func StableName(digest, name string) string {
+	if digest != spec.Digest() {
+		if index := Lookup(digest, nil); index != nil && len(index.Checks[name]) > 0 {
+			return index.Checks[name][0].Stable
+		}
+	}
+	return spec.DefaultCheckNames().Stable(name)
+}
+
+// CurrentChecks returns the declared checks by name. If there are none, it returns those of the binary's own index, which
+// is empty until `make generate` has written it.
+func CurrentChecks(declared []Check) map[string][]Check {
+	if _, err := fs.Stat(fixtures.Catalogues, fileName(Version(spec.Digest()))); err == nil && len(declared) == 0 {
+		return Lookup(spec.Digest(), nil).Checks
+	}
+	all := map[string][]Check{}
+	for i := range declared {
+		all[declared[i].Name] = append(all[declared[i].Name], declared[i])
+	}
+	return all
+}
+
+var published sync.Map // digest to *Index
+
+// Lookup returns the index of the catalogue with a digest, or nil if this binary does not know it. The binary's own
+// catalogue is indexed from declared, if there are any. It panics if the embedded files are broken, which
+// `make verify` rules out. Safe for concurrent use; callers must not modify the result.
+func Lookup(digest string, declared []Check) *Index {
+	version, live := Version(digest), digest == spec.Digest() && len(declared) > 0
+	if version == 0 {
+		return nil
+	}
+	if index, ok := published.Load(digest); ok && !live {
+		return index.(*Index)
+	}
+	load := func() (records, error) { return stored(fixtures.Catalogues, version) }
+	if live {
+		load = func() (records, error) { return current(fixtures.Catalogues, declared) }
+	}
+	all, err := load()
+	var index *Index
+	if err == nil {
+		index, err = all.index()
+	}
+	if err != nil {
+		panic(fmt.Sprintf("embedded index of catalogue %d: %v", version, err))
+	}
+	if !live {
+		published.Store(digest, index)
+	}
+	return index
+}
+
+// current returns the records of this binary's catalogue. Once that is published, no record is dropped from it.
+func current(fsys fs.FS, declared []Check) (all records, err error) {
+	all = records{}
+	if p := spec.Published(spec.Digest()); p != nil {
+		if all, err = stored(fsys, p.Version); err != nil {
+			return nil, err
+		}
+	}
+	all.add(record{Digest: spec.Digest()})
+	all.addRequirements(spec.Default())
+	for i := range declared {
+		all.add(record{Check: new(declared[i])})
+	}
+	return all, all.addDeviations(fixtures.Expectations)
+}
+
+func (all records) addRequirements(c *spec.Catalogue) {
+	for _, r := range c.Requirements {
+		q := requirement{r.ID, r.Area, r.Level, r.Feature, r.Basis, r.Profile, r.Versions, nil}
+		for _, f := range r.BuildsOn {
+			implied := slices.ContainsFunc(r.BuildsOn, func(g spec.Foundation) bool { return slices.Contains(c.Foundations(g.ID), f.ID) })
+			if !implied {
+				q.BuildsOn = append(q.BuildsOn, f.ID)
+			}
+		}
+		slices.Sort(q.BuildsOn)
+		all.add(record{Requirement: &q})
+	}
+}
+
+func (all records) addDeviations(fsys fs.FS) error {
+	names, err := fs.Glob(fsys, "expectations/*.yaml")
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		data, err := fs.ReadFile(fsys, name)
+		if err != nil {
+			return err
+		}
+		var list struct {
+			Deviations []Deviation `json:"deviations"`
+		}
+		if err := yaml.Unmarshal(data, &list); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		for _, d := range list.Deviations {
+			d.Implementation = strings.TrimSuffix(path.Base(name), ".yaml")
+			all.add(record{Deviation: &d})
+		}
+	}
+	return nil
+}

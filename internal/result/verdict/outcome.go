@@ -1,0 +1,95 @@
+// Package verdict turns what checks have recorded into every verdict of a run. Decide is a pure function, and
+// docs/architecture.md lists its rules.
+package verdict
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// State is what became of a requirement in one run of one check.
+type State string
+
+// The states.
+const (
+	Held         State = "held"
+	Bounded      State = "held in part" // the evidence is weaker than the requirement, such as bounds from a sample
+	Violated     State = "failed"
+	NotReached   State = "not reached"  // a failure of another requirement ended the check
+	Inconclusive State = "inconclusive" // the environment failed
+	LeftOut      State = "left out"     // its cases could not run here
+	NoCase       State = "no case"      // the check ran to its end, and has no case of it on such a cluster
+	Inapplicable State = "not applicable"
+)
+
+// Interrupted is the evidence of a check that the end of the run cut short.
+const Interrupted = "interrupted"
+
+// Outcome is what one run of one check has shown about one requirement.
+type Outcome struct {
+	Requirement spec.ID `json:"requirement"`
+	State       State   `json:"state"`
+	// Evidence is the failure message, or the reason for any other state but Held.
+	Evidence string `json:"evidence,omitempty"`
+	// Observations are the cases of the assertions that failed.
+	Observations []Case `json:"observations,omitempty"`
+	// Cases has a line for each case that failed, in the frozen wording that a symptom matches.
+	Cases []string `json:"cases,omitempty"`
+	// TestedBy is what would test a requirement that was left out, such as "--slow".
+	TestedBy string `json:"testedBy,omitempty"`
+	// Incidental marks a failure that a check found while it tested something else. It may need a rare combination, so it is
+	// not taken for the cause of failures in other checks.
+	Incidental bool `json:"incidental,omitempty"`
+	// SetUp marks a failure before the change that the check is about.
+	SetUp bool `json:"setUp,omitempty"`
+}
+
+// Record is one run of one check. It has at most one outcome for each requirement.
+type Record struct {
+	ServiceCIDR string
+	Outcomes    []Outcome
+	// Deviations are the known deviations that name this check and this implementation.
+	Deviations []Deviation
+	// OutOfScope says that one ordinary cluster cannot show what the check left out.
+	OutOfScope bool
+}
+
+// Deviation is a known failure.
+type Deviation struct {
+	Requirement spec.ID
+	// Symptom must match every failed case. Nil matches any.
+	Symptom *regexp.Regexp
+	// Own marks an entry of the user's list. A run that needs one is not conformant.
+	Own bool
+	// Inconclusive makes such an entry cover an inconclusive outcome with that symptom, in place of a failure.
+	Inconclusive bool
+}
+
+// Claim is what the implementation claims, and how much of it the run set out to test and finished.
+type Claim struct {
+	// Profiles and Features are those that are claimed by name. An empty list claims all.
+	Profiles []spec.Profile
+	Features []string
+	// Untestable are profiles whose subject the cluster lacks, such as DualStack on a single-stack cluster.
+	Untestable []spec.Profile
+	// CoversDistribution says that the claimed suites and features include all of that profile.
+	CoversDistribution bool
+	// Missing are requirements with a check that has no record: it was not selected, is in another shard, or never started.
+	Missing []spec.ID
+	// Partial says that only some checks were selected, and Unfinished that the run was interrupted or lost a component.
+	Partial, Unfinished bool
+	// UnexpectedPass says that a failure on the user's list did not occur.
+	UnexpectedPass bool
+}
+
+// Includes reports whether a requirement is inside the claim.
+func (c *Claim) Includes(q *spec.Requirement) bool {
+	return (len(c.Features) == 0 || slices.Contains(c.Features, q.Feature)) &&
+		(len(c.Profiles) == 0 || slices.Contains(spec.ExpandProfiles(c.Profiles), q.Profile))
+}
+
+func (c *Claim) names(p spec.Profile) bool {
+	return slices.Contains(c.Profiles, p) || slices.Contains(c.Features, string(p))
+}

@@ -1,0 +1,92 @@
+package clusterrun
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/agent/binary"
+	"github.com/service-conformance/conformance/internal/tier/agent/image"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
+)
+
+// agent is the program that clusters of kind have for checks of traffic.
+type agent struct {
+	program  string                 // static, for the client outside of a cluster; empty if no traffic is sent
+	archived func() (string, error) // writes the archive of the image, once, and returns its path; nil if none is loaded
+}
+
+// prepare obtains the agent if traffic checks are planned, and names its image unless the user has. The external client needs the binary either way.
+func (a *agent) prepare(ctx context.Context, r *Run) error {
+	if !r.Traffic {
+		return nil
+	}
+	engine, err := containerengine.Detect()
+	if err != nil {
+		return err
+	}
+	info, err := engine.Info(ctx) // its architecture differs from ours under emulation
+	if err != nil {
+		return err
+	}
+	program, err := binary.Get(ctx, r.folder.Path, cmp.Or(info.Arch, runtime.GOARCH), r.Out)
+	if err != nil {
+		return err
+	}
+	if a.program = program; r.AgentImage != "" {
+		return nil
+	}
+	digest, err := digestOf(program)
+	if err != nil {
+		return err
+	}
+	tag := image.Reference(check.BuildVersion() + "-" + digest)
+	r.AgentImage = tag
+	a.archived = sync.OnceValues(func() (string, error) {
+		archive := filepath.Join(r.folder.Path, "agent.tar")
+		agent, err := image.FromExecutable(program)
+		if err == nil {
+			err = wholefile.Stream(archive, 0o644, func(w io.Writer) error { return image.WriteArchive(w, tag, []v1.Image{agent}) })
+		}
+		return archive, err
+	})
+	return nil
+}
+
+// digestOf begins the SHA-256 digest of a file: an image of that name holds that program and no other.
+func digestOf(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	h := sha256.New()
+	if _, err := io.Copy(h, f); err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(h.Sum(nil))[:12], nil
+}
+
+// load loads the image into a cluster, unless every node has it.
+func (a *agent) load(ctx context.Context, c *kindcluster.Cluster, tag string) error {
+	if a.archived == nil || c.HasImage(tag) {
+		return nil
+	}
+	archive, err := a.archived()
+	if err != nil {
+		return fmt.Errorf("write the agent image: %w", err)
+	}
+	return c.LoadImageArchive(ctx, archive)
+}

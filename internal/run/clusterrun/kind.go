@@ -1,0 +1,86 @@
+package clusterrun
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/run/schedule"
+)
+
+// Kind opens a run that creates a kind cluster for each unit. matrix says that the whole run has several Service CIDRs,
+// so that results name theirs. An error is wrong configuration or a *BrokenError.
+func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Machine, matrix bool) (*Run, error) {
+	if err := kindcluster.Available(); err != nil {
+		return nil, err
+	}
+	var serviceCIDRs []string
+	for _, u := range units {
+		serviceCIDRs = append(serviceCIDRs, u.ServiceCIDR())
+	}
+	o.Selection.Shard = candidate.Shard{} // the units are those of the shard
+	r, err := open(o, serviceCIDRs...)
+	if err != nil {
+		return nil, err
+	}
+	for i, u := range units {
+		if err := r.assign(i, u); err != nil {
+			r.Close()
+			return nil, &BrokenError{err}
+		}
+	}
+	r.onKind, r.machine, r.matrix = true, m, matrix
+	r.create = func(ctx context.Context, i int) (*made, error) {
+		c := units[i].Options()
+		c.Name, c.Isolated = r.clusterName(i), true
+		return r.createKind(ctx, i, c)
+	}
+	if !o.Keep {
+		r.Leaves = fmt.Sprintf("clusters conformance-%s-N: `kind get clusters` shows them, `kind delete cluster --name` removes one", r.id)
+	}
+	if err := r.agent.prepare(ctx, r); err != nil {
+		r.Close()
+		return nil, &BrokenError{err}
+	}
+	return r, nil
+}
+
+// assign narrows the i-th cluster from all selected checks to those of a unit, and writes Judged.Others.
+func (r *Run) assign(i int, u schedule.Unit) error {
+	others := map[string]bool{}
+	for _, item := range r.units[i].Items {
+		others[item.Key()] = true
+	}
+	for _, item := range u.Items {
+		delete(others, item.Key())
+	}
+	r.units[i], r.others[i] = u, filepath.Join(r.folder.Path, r.clusterName(i)+".others.json")
+	text, err := json.Marshal(others)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(r.others[i], text, 0o600)
+}
+
+// createKind makes the i-th cluster.
+func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*made, error) {
+	start := time.Now()
+	fmt.Fprintf(r.Out, "creating cluster %s with Service CIDR %s\n", o.Name, r.cidrs[i])
+	c, err := kindcluster.Create(ctx, o, r.folder.Path, r.logsDir(i))
+	if err != nil {
+		return nil, err
+	}
+	if !r.units[i].CarriesTraffic {
+		return &made{c, time.Since(start)}, nil
+	}
+	if err := r.agent.load(ctx, c, r.AgentImage); err != nil {
+		return nil, errors.Join(r.withLogs(ctx, i, c, err), c.Delete(context.WithoutCancel(ctx)))
+	}
+	return &made{c, time.Since(start)}, nil
+}

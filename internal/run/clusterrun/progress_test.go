@@ -1,0 +1,118 @@
+package clusterrun
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/run/schedule"
+)
+
+func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
+	var out strings.Builder
+	now := time.Now()
+	each := map[string]float64{"a": 120, "b": 120}
+	p := newProgress(&out, false, []work{{2, 240, each}, {3, 360, each}}, func() time.Time { return now })
+	cluster := 0
+	child := Relay{Out: &recordFilter{out: p.above(&out), record: func(r record) { p.record(cluster, r) }}}
+	expect := func(want string) {
+		t.Helper()
+		if p.draw(); out.String() != want+"\n" {
+			t.Errorf("got  %q\nwant %q", &out, want)
+		}
+		out.Reset()
+	}
+	finish := func(name string, verdict check.Verdict) {
+		result := check.Result{Check: name, Verdict: verdict}
+		child.Event(check.Event{Check: name, Result: &result})
+		child.Verdict(&report.CheckVerdict{Result: result})
+	}
+	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
+
+	p.begin(0)
+	child.Event(check.Event{Check: "a"})
+	now = now.Add(6 * time.Minute) // with the prior, half the expected pace
+	child.Event(check.Event{Check: "b"})
+	finish("b", check.NonConformant)
+	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 6m0s, about 17 min left; running for 360 s: a")
+
+	p.end(0) // without a result for a
+	cluster = 1
+	p.begin(1)
+	child.Planned(2)
+	finish("a", check.NotJudged)
+	expect("cluster 2/2, 2/3 checks, 1 non-conformant, 6m0s, about 8 min left")
+
+	p.end(1)
+	expect("cluster 2/2, 2/2 checks, 1 non-conformant, 6m0s; cleaning up")
+}
+
+func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
+	var out strings.Builder
+	now := time.Now()
+	p := newProgress(&out, true, []work{{checks: 1}}, func() time.Time { return now })
+	p.begin(0)
+	p.record(0, record{Started: strings.Repeat("é", 100)})
+	p.draw()
+	fmt.Fprint(p.above(&out), "half")
+	p.draw()
+	fmt.Fprintln(p.above(&out), " a line")
+	parts := strings.Split(out.String(), "\r\x1b[K")
+	if len(parts) != 3 || len([]rune(parts[1])) != 79 || parts[2] != "half a line\n" {
+		t.Errorf("the terminal got %q", parts)
+	}
+}
+
+func TestOutputOfConcurrentClustersSaysWhoseItIs(t *testing.T) {
+	var out strings.Builder
+	r := &Run{id: "x", progress: newProgress(&out, false, make([]work, 2), time.Now)}
+	r.outputOf(0).introduce("first")
+	fmt.Fprintln(r.outputOf(0), "a")
+	r.outputOf(1).introduce("second")
+	fmt.Fprintln(r.outputOf(0), "b")
+	fmt.Fprintln(r.outputOf(0), "c")
+	if want := "\nfirst\na\n\nsecond\n\ncluster conformance-x-1, continued:\nb\nc\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestOnlyClustersThatCarryTrafficGetTheAgentImage(t *testing.T) {
+	r := &Run{cidrs: []string{"a", "b"}, units: []schedule.Unit{{}, {CarriesTraffic: true}}, Options: Options{AgentImage: "agent"}}
+	if first, second := r.judged(0).AgentImage, r.judged(1).AgentImage; first != "" || second != "agent" {
+		t.Errorf("images %q and %q", first, second)
+	}
+}
+
+// FuzzRecordFilter demands that records and text come out as they went in, wherever the stream is cut.
+func FuzzRecordFilter(f *testing.F) {
+	f.Add("one\ntwo", uint(3))
+	f.Add(recordMark+"no record", uint(20))
+	f.Add(recordMark+`{"truncated":`, uint(20))
+	f.Fuzz(func(t *testing.T, text string, cut uint) {
+		for line := range strings.Lines(text) {
+			if data, marked := strings.CutPrefix(line, recordMark); marked && json.Unmarshal([]byte(data), &record{}) == nil {
+				t.Skip("the text contains a record")
+			}
+		}
+		var stream, out strings.Builder
+		Relay{&stream}.Planned(7)
+		stream.WriteString(text + "\n")
+		Relay{&stream}.Planned(8)
+		stream.WriteString("last")
+		var planned []int
+		filter := &recordFilter{out: &out, record: func(r record) { planned = append(planned, r.Planned) }}
+		at := cut % uint(stream.Len())
+		io.WriteString(filter, stream.String()[:at])
+		io.WriteString(filter, stream.String()[at:])
+		filter.flush()
+		if out.String() != text+"\nlast\n" || !slices.Equal(planned, []int{7, 8}) {
+			t.Errorf("text %q, records %v", &out, planned)
+		}
+	})
+}

@@ -1,0 +1,102 @@
+package observe
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+)
+
+const fileHeader = `# Written by "conformance init" from what it observed. Review it: checks test what it claims and declares.
+
+# The submitter. Uncomment and fill in all five fields for "conformance certify".
+# organization: Example, Inc.
+# project: my-distribution
+# version: 1.0.0
+# url: https://example.com/my-distribution
+# contact: ["@example"]
+
+`
+
+// File returns a commented implementation file. featureOf names the feature, if any, that a file must claim to
+// contain a declaration.
+func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
+	var b strings.Builder
+	b.WriteString(fileHeader)
+	comment := func(indent, format string, args ...any) {
+		fmt.Fprintf(&b, "%s# %s\n", indent, oneLine(fmt.Sprintf(format, args...)))
+	}
+	for _, text := range f.ServiceCIDRs {
+		comment("", "IP families: %s (Service CIDR %s).", families(text), text)
+	}
+	claimed := spec.ExpandProfiles(f.Profiles())
+	comment("", "The profiles to test. A few basic checks of each were run, so certify may still find failures.")
+	fmt.Fprintf(&b, "profiles: [%s]\n", plaintext.List(f.Profiles()))
+	if more := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(claimed, p) }); len(more) > 0 {
+		comment("", "These also work, and can be added. Some need more than one cluster to be tested completely.")
+		comment("", "  %s", plaintext.List(more))
+	}
+	if len(f.Missing) > 0 {
+		comment("", "These were not seen to work:")
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(f.Missing), spec.CompareProfiles) {
+		part := ""
+		if slices.Contains(spec.ProfileDistribution.Parts(), p) {
+			part = " (a part of distribution)"
+		}
+		comment("", "  %s%s: %s", p, part, f.Missing[p])
+	}
+
+	// What contradicts the documentation is more likely a bug than a choice, so only the user can declare it.
+	contradicts := func(d spec.Declarable) bool {
+		required := spec.RequiredBy([]spec.Profile{spec.ProfileDistribution}, d)
+		return required != "" && cmp.Or(f.Declarations[d], required) != required
+	}
+	declares := func(d spec.Declarable) bool {
+		return f.Declarations[d] != "" && !contradicts(d) && (featureOf[d] == "" || slices.Contains(claimed, spec.Profile(featureOf[d])))
+	}
+	all := slices.Sorted(maps.Keys(spec.Declarables))
+	b.WriteString("\n# Behavior where the specification leaves a choice.\n")
+	b.WriteString(either(slices.ContainsFunc(all, declares), "", "# ") + "declarations:\n") // an empty mapping is invalid
+	for _, d := range all {
+		about := spec.About(d)
+		comment("  ", "%s%s: %s.", strings.ToUpper(about[:1]), about[1:], strings.Join(spec.Declarables[d], " or "))
+		switch {
+		case declares(d):
+			fmt.Fprintf(&b, "  %s: %s\n", d, f.Declarations[d])
+		case contradicts(d):
+			comment("  ", "%s: %s  # observed, but it fails a MUST; if that is intended, declare it and do not claim distribution", d, f.Declarations[d])
+		case f.Declarations[d] != "":
+			comment("  ", "%s: %s  # requires the profile %s", d, f.Declarations[d], featureOf[d])
+		case f.detected[d] != "":
+			comment("  ", "%s: %s  # from the configuration; %s", d, f.detected[d], f.Unobserved[d])
+		default:
+			comment("  ", "%s:  # %s", d, f.Unobserved[d])
+		}
+	}
+	return []byte(b.String())
+}
+
+func families(serviceCIDR string) string {
+	cidrs, _ := spec.ParseServiceCIDRs(serviceCIDR) // the run has validated it
+	var names []string
+	for _, cidr := range cidrs {
+		names = append(names, either(cidr.Addr().Is4(), "IPv4", "IPv6"))
+	}
+	return strings.Join(names, " and ")
+}
+
+// oneLine keeps text from the implementation inside its comment.
+func oneLine(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, text)
+}

@@ -1,0 +1,94 @@
+package pipeline
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+)
+
+// SetAside moves the results of an earlier run out of the way, so that they do not look current however this run ends.
+// It fails if a file that this program did not write is in the way of the reports.
+func (o *Output) SetAside() error {
+	if info, err := os.Stat(o.ReportDir); err != nil || !info.IsDir() || o.KeepsEarlier {
+		return nil //nolint:nilerr // then it holds no results
+	}
+	folder, err := report.OpenFolder(o.ReportDir)
+	if err != nil {
+		return err
+	}
+	return folder.Close()
+}
+
+// openFolder opens the report directory. It returns nil if the run writes no files.
+func (o *Output) openFolder() (*report.Folder, error) {
+	if o.ReportDir == "" {
+		return nil, nil
+	}
+	return report.OpenFolder(o.ReportDir)
+}
+
+// Finish writes a report to the folder, which may be nil, and prints its summary.
+func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
+	var paths []string
+	if folder != nil {
+		paths, err = folder.Finish(r)
+	}
+	if o.Metrics != "" {
+		_, written := r.WriteFaces(filepath.Dir(o.Metrics), report.MetricsAs(filepath.Base(o.Metrics)))
+		err = errors.Join(err, written)
+	}
+	if o.Part { // the parent prints the summary of all parts
+		return err
+	}
+	r.WriteReasons(o.Out, o.Palette)
+	if o.Rerun != nil && (r.NotRun > 0 || r.Summary.Requirements.Undecided() > 0) {
+		r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, nil)
+		fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(o.Rerun(nil)))
+	} else {
+		r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
+	}
+	r.WriteSummary(o.Out, o.Palette)
+	if len(paths) > 0 {
+		dir := filepath.Dir(paths[0])
+		for i := range paths {
+			paths[i] = filepath.Base(paths[i])
+		}
+		fmt.Fprintf(o.Out, "reports: %s%c (%s)\n", dir, filepath.Separator, strings.Join(paths, ", "))
+	}
+	if o.PrintReport {
+		err = errors.Join(err, json.NewEncoder(o.Out).Encode(r))
+	}
+	return err
+}
+
+// ExitCode returns the exit code of a run. It is that of the report, unless the run passed but lost checks; the error
+// then says which.
+func (c *Config) ExitCode(r *report.Report) (int, error) {
+	if code := r.ExitCode(); code != report.ExitConformant {
+		return code, nil
+	}
+	for i := range r.Checks {
+		if v := &r.Checks[i]; v.Verdict == check.Unknown && strings.Contains(v.Reason, candidate.SetupFailed) {
+			return report.ExitUnknown, errors.New(v.Reason)
+		}
+	}
+	var untested []spec.ID
+	for _, v := range r.Requirements {
+		if v.Level == spec.Must && v.Verdict == check.NotJudged {
+			untested = append(untested, v.ID)
+		}
+	}
+	if c.RequireComplete && len(untested) > 0 {
+		return report.ExitUnknown, fmt.Errorf("--require-complete: selected MUST requirements were not tested (%d in all): %s", len(untested), joinIDs(untested[:min(len(untested), 5)]))
+	}
+	return report.ExitConformant, nil
+}

@@ -1,0 +1,235 @@
+package preflight
+
+import (
+	"cmp"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/version"
+	"sigs.k8s.io/kind/pkg/apis/config/defaults"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
+	"github.com/service-conformance/conformance/internal/util/memory"
+)
+
+// engineTimeout bounds all queries to an engine that hangs.
+const engineTimeout = 30 * time.Second
+
+// Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only the engine.
+// trafficChecks is the number of checks that will start pods. It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
+func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks int) []Finding {
+	const name = "container engine"
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	engine, err := containerengine.Detect()
+	if err != nil {
+		return []Finding{{name, err.Error(), "", Problem}}
+	}
+	info, err := engine.Info(ctx)
+	if err != nil {
+		return []Finding{{name, err.Error(), fmt.Sprintf("start %s and make sure that your user may access it", engine), Problem}}
+	}
+	if info.OS == "windows" {
+		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
+	}
+	host := kindHost{Info: info, engine: engine, trafficChecks: trafficChecks, query: func(args ...string) (string, error) { return engine.Run(ctx, args...) }}
+	if info.SharesKernel() {
+		host.root = os.DirFS("/")
+		host.available, _ = memory.Available() // 0 if unknown
+	}
+	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
+		host.check(clusters), kindConfigs(ctx, clusters, host.root != nil))
+}
+
+// kindHost is the machine that runs the node containers.
+type kindHost struct {
+	containerengine.Info
+	engine    containerengine.Engine
+	query     func(args ...string) (string, error)
+	root      fs.FS // nil if the engine runs on another kernel
+	available int64 // memory in bytes; 0 if unknown
+
+	trafficChecks int
+}
+
+func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
+	if len(clusters) == 0 {
+		return nil
+	}
+	var modes, images []string
+	workers, ipv6 := 0, false
+	for _, c := range clusters {
+		modes = append(modes, cmp.Or(c.ProxyMode, candidate.DefaultProxyMode))
+		images = append(images, c.Images()...)
+		workers = max(workers, c.Workers+c.Spares)
+		ipv6 = ipv6 || slices.ContainsFunc(c.ServiceCIDRs, func(p netip.Prefix) bool { return p.Addr().Is6() })
+	}
+	for _, mode := range slices.Compact(modes) {
+		findings = append(findings, h.kernel(mode))
+	}
+	if ipv6 {
+		findings = append(findings, h.ipv6())
+	}
+	findings = append(findings, h.inotify(1+workers), h.memory(workers))
+	slices.Sort(images)
+	for _, image := range slices.Compact(images) {
+		findings = append(findings, h.image(image))
+	}
+	return findings
+}
+
+// read returns the content of a file of the host, or "" if it cannot be read.
+func (h *kindHost) read(path string) string {
+	if h.root == nil {
+		return ""
+	}
+	data, _ := fs.ReadFile(h.root, path)
+	return string(data)
+}
+
+// kernelConfig returns the kernel's build configuration, or "" if it is not published.
+func (h *kindHost) kernelConfig() string {
+	if r, err := gzip.NewReader(strings.NewReader(h.read("proc/config.gz"))); err == nil {
+		if data, err := io.ReadAll(r); err == nil {
+			return string(data)
+		}
+	}
+	return h.read("boot/config-" + h.Kernel)
+}
+
+func (h *kindHost) kernel(mode string) Finding {
+	const name, fix = "kernel", "use another --proxy-mode or another kernel"
+	option := map[string]string{"ipvs": "CONFIG_IP_VS", "nftables": "CONFIG_NF_TABLES", "iptables": "CONFIG_NETFILTER_XT_MATCH_STATISTIC"}[mode]
+	release, err := version.ParseGeneric(h.Kernel)
+	switch config := h.kernelConfig(); {
+	case mode == "nftables" && err == nil && release.LessThan(version.MajorMinor(5, 13)):
+		return Finding{name, "kube-proxy's nftables mode requires Linux 5.13 or later, but this is " + h.Kernel, fix, Problem}
+	case option == "":
+		return Finding{name, "Linux " + h.Kernel, "", OK}
+	case config == "":
+		return Finding{name, fmt.Sprintf("Linux %s (support for %s mode not checked: the kernel configuration is not readable)", h.Kernel, mode), "", OK}
+	case strings.Contains(config, "\n"+option+"="):
+		return Finding{name, fmt.Sprintf("Linux %s supports %s mode", h.Kernel, mode), "", OK}
+	}
+	return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
+}
+
+func (h *kindHost) ipv6() Finding {
+	const name, otherwise = "IPv6", ", or test IPv4 only with --service-cidr 10.96.0.0/16"
+	if h.root != nil && h.read("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only its absence counts
+		return Finding{name, "the kernel has no IPv6 support", "boot without ipv6.disable=1" + otherwise, Problem}
+	}
+	network, field := cmp.Or(os.Getenv("KIND_EXPERIMENTAL_DOCKER_NETWORK"), "kind"), "{{.EnableIPv6}}"
+	if h.engine == containerengine.Podman {
+		network, field = cmp.Or(os.Getenv("KIND_EXPERIMENTAL_PODMAN_NETWORK"), "kind"), "{{.IPv6Enabled}}"
+	}
+	switch enabled, _ := h.query("network", "inspect", "--format", field, network); enabled { // kind creates a missing network
+	case "false":
+		return Finding{name, fmt.Sprintf("the container network %q has IPv6 disabled", network), fmt.Sprintf("run `%s network rm %s` so that kind recreates it%s", h.engine, network, otherwise), Problem}
+	case "true":
+		return Finding{name, fmt.Sprintf("enabled on the container network %q", network), "", OK}
+	}
+	return Finding{name, "kind enables it when it creates its container network", "", OK}
+}
+
+func (h *kindHost) inotify(nodes int) Finding {
+	// Allowances for a node that runs the pods of checks. All nodes count against the limits of one user.
+	const name, instancesPerNode, watchesPerNode = "inotify", 64, 8192
+	limit := func(name string) int {
+		n, _ := strconv.Atoi(strings.TrimSpace(h.read("proc/sys/fs/inotify/" + name)))
+		return n
+	}
+	instances, watches := limit("max_user_instances"), limit("max_user_watches")
+	if instances == 0 || watches == 0 {
+		return Finding{name, "not checked: the limits of the engine's kernel are not readable", "", OK}
+	}
+	detail := fmt.Sprintf("max_user_instances=%d, max_user_watches=%d", instances, watches)
+	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
+		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
+	switch need := h.inotifyInstances(nodes); {
+	case instances < need:
+		return Finding{name, fmt.Sprintf("%s: a %d-node cluster and its pods need about %d instances", detail, nodes, need), fix, Problem}
+	case instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode:
+		return Finding{name, detail, "", OK}
+	}
+	return Finding{name, fmt.Sprintf(`%s: on a %d-node cluster, nodes or pods may fail with "too many open files"`, detail, nodes), fix, Warning}
+}
+
+// inotifyInstances estimates what a cluster cannot do without. On cgroup v2, containerd holds an instance for every
+// container and sandbox, to notice when it runs out of memory. kube-proxy exits if it gets none.
+func (h *kindHost) inotifyInstances(nodes int) int {
+	const (
+		daemonsPerNode                 = 6 // of systemd, containerd and the kubelet
+		systemPods, systemPodsPerNode  = 7, 2
+		testPodsPerCheck, mostTestPods = 8, 80
+	)
+	need := nodes * daemonsPerNode
+	if !h.CgroupV1 {
+		need += 2 * (systemPods + nodes*systemPodsPerNode + min(h.trafficChecks*testPodsPerCheck, mostTestPods))
+	}
+	return need
+}
+
+func (h *kindHost) memory(workers int) Finding {
+	// Allowances in GiB. The control plane's includes six per-check API servers.
+	const name, controlPlane, worker = "memory", 3.4, 0.6
+	have, need := float64(cmp.Or(h.available, h.Memory))/(1<<30), controlPlane+float64(workers)*worker
+	detail := fmt.Sprintf("%.1f GiB available; the largest cluster needs up to %.1f GiB", have, need)
+	switch {
+	case have == 0:
+		return Finding{name, "not checked: the engine does not report it", "", OK}
+	case have < need:
+		return Finding{name, detail, "free some memory, or give the container engine's virtual machine more", Warning}
+	}
+	return Finding{name, detail, "", OK}
+}
+
+func (h *kindHost) image(image string) Finding {
+	const name = "node image"
+	short, _, _ := strings.Cut(image, "@")
+	out, err := h.query("image", "inspect", "--format", "{{.Architecture}} {{.Config.Entrypoint}}", "--", image)
+	arch, entrypoint, _ := strings.Cut(out, " ")
+	switch warning := spec.VersionWarning("v" + kindconfig.Version(image).String()); {
+	case strings.ContainsAny(image, " {}$"):
+		return Finding{name, fmt.Sprintf("%q is no image reference", image), "render the template first", Warning}
+	case warning != "":
+		return Finding{name, short + ": " + warning, "", Warning}
+	case h.CgroupV1 && image == defaults.Image:
+		return Finding{name, "the engine uses cgroup v1, on which the kubelet of " + short + " does not start by default", "switch to cgroup v2, or pass a --node-image older than v1.35", Warning}
+	case err != nil:
+		return Finding{name, short + " is not present locally and will be pulled", "", OK}
+	case !strings.Contains(entrypoint, "/sbin/init"):
+		return Finding{name, short + " does not look like a kind node image", "pass a kindest/node image to --node-image", Warning}
+	case h.Arch != "" && arch != h.Arch:
+		return Finding{name, fmt.Sprintf("%s is for %s, but the engine runs on %s", short, arch, h.Arch), "pull or build the image for " + h.Arch, Warning}
+	}
+	return Finding{name, short + " is present", "", OK}
+}
+
+// InotifyAllows reports whether this kernel's inotify limits are enough for kind clusters of these sizes at once, with test pods.
+func InotifyAllows(nodes []int) bool {
+	host, need := kindHost{root: os.DirFS("/"), trafficChecks: math.MaxInt16}, 0
+	for _, n := range nodes {
+		if n > 1 {
+			need += host.inotifyInstances(n)
+		} else {
+			need += new(kindHost).inotifyInstances(n)
+		}
+	}
+	limit, _ := strconv.Atoi(strings.TrimSpace(host.read("proc/sys/fs/inotify/max_user_instances")))
+	return limit >= need
+}

@@ -1,0 +1,186 @@
+package reproducer
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/service-conformance/conformance/internal/result/transcript"
+)
+
+// How often steps are replayed on the reference: to find what a correct server always answers, to test the finished
+// script, and to test it on each cluster with other ranges.
+const (
+	learningRuns = 8
+	testRuns     = 24
+	fittingRuns  = 2
+)
+
+// decideAPI gives the steps of an API check their expectations, reduces them, and finds the clusters that they fit.
+func (p *plan) decideAPI(ctx context.Context, message, version string) error {
+	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Request == nil }) || len(p.steps) == 0 {
+		return errMalformed
+	}
+	var correct []*run
+	for seed := range uint64(learningRuns) {
+		r, err := p.replay(ctx, p.steps, p.cidrs, version, 1+seed)
+		if err != nil {
+			return err
+		}
+		correct = append(correct, r)
+	}
+	if err := p.decide(correct, message); err != nil {
+		return err
+	}
+	passes := func(steps []*step, cidrs []netip.Prefix, runs uint64) bool {
+		for seed := range runs {
+			if r, err := p.replay(ctx, steps, cidrs, version, 1+learningRuns+seed); err != nil || !r.passes(steps) {
+				return false
+			}
+		}
+		return true
+	}
+	if p.steps = p.relevant(); !passes(p.steps, p.cidrs, testRuns) {
+		return noScript("a correct server does not always pass the same requests, because they depend on its random choices")
+	}
+	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
+		p.need(transcript.SameRanges)
+	}
+	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, fittingRuns) }
+	v4, v6 := netip.MustParsePrefix("172.30.0.0/20"), netip.MustParsePrefix("fd00:77::/108")
+	if p.needs == transcript.AnyCluster && !(fits([]netip.Prefix{v4}) && fits([]netip.Prefix{v6}) && fits([]netip.Prefix{v4, v6}) && fits([]netip.Prefix{v6, v4})) {
+		p.need(transcript.SameFamilies)
+	}
+	var moved []netip.Prefix
+	for _, cidr := range p.cidrs {
+		moved = append(moved, map[bool]netip.Prefix{true: v4, false: v6}[cidr.Addr().Is4()])
+	}
+	if p.needs == transcript.SameFamilies && !fits(moved) {
+		p.need(transcript.SameRanges)
+	}
+	return p.confined()
+}
+
+// need raises what the script needs of a cluster.
+func (p *plan) need(needs transcript.Needs) {
+	order := []transcript.Needs{transcript.AnyCluster, transcript.SameFamilies, transcript.SameRanges, transcript.EmptyRanges}
+	if slices.Index(order, needs) > slices.Index(order, p.needs) {
+		p.needs = needs
+	}
+}
+
+func (p *plan) dependsOnRanges(s *step) bool {
+	addresses, _ := p.literals(s)
+	return len(addresses) > 0 || slices.ContainsFunc(s.bands, func(b band) bool { return b.kind == address })
+}
+
+// decide finds the step that shows the bug, sets what it expects, and drops the steps after it.
+func (p *plan) decide(correct []*run, message string) error {
+	// A correct server accepts or rejects the steps before fork as the faulty one did.
+	fork := slices.IndexFunc(p.steps, func(s *step) bool {
+		return slices.ContainsFunc(correct, func(r *run) bool {
+			return r.responses[s] == nil || r.responses[s].Accepted() != s.recorded.Accepted()
+		})
+	})
+	if fork < 0 {
+		fork = len(p.steps)
+	}
+	if p.expectBands(correct, fork, message) {
+		return nil
+	}
+	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Concurrent }) && !p.fillsRange() {
+		return noScript("the check looks for a race between concurrent requests")
+	}
+	if at := slices.IndexFunc(p.steps, func(s *step) bool { return len(s.Expected) > 0 }); at >= 0 {
+		if fork < at {
+			p.steps[fork].fork = true
+		}
+		p.steps = p.steps[:at+1]
+		for _, c := range p.steps[at].Expected {
+			c.Value = string(p.templateOf(c.Value))
+			p.steps[at].expect = append(p.steps[at].expect, c)
+		}
+		return nil
+	}
+	if fork < len(p.steps) {
+		s := p.steps[fork]
+		laterWrites := slices.ContainsFunc(p.steps[fork+1:], func(s *step) bool { return s.Request.Writes() })
+		if laterWrites && !p.fillsRange() && !mentions(message, strconv.Itoa(s.recorded.Code)) && !mentions(message, s.object[strings.LastIndex(s.object, "/")+1:]) {
+			return noScript("the check compares a whole history of requests with a model")
+		}
+		p.steps = p.steps[:fork+1]
+		s.expect = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.IsNot, Value: strconv.Itoa(s.recorded.Code)}}
+		s.note = referenceHas(correct, s, transcript.Status)
+		return nil
+	}
+	for i, s := range slices.Backward(p.steps) {
+		if p.expectDifferences(correct, s, message) {
+			p.steps = p.steps[:i+1]
+			return nil
+		}
+	}
+	return noScript("no single response shows the bug; the check relies on statistics, timing or the order of events")
+}
+
+// fillsRange reports whether the check has the ranges to itself, and the only writes that overlap are creates that
+// name no address. The order of those does not matter.
+func (p *plan) fillsRange() bool {
+	return p.needs == transcript.EmptyRanges && len(p.steps) > 4 && !slices.ContainsFunc(p.steps, func(s *step) bool {
+		addresses, ports := p.literals(s)
+		return s.Concurrent && (s.Request.Method != http.MethodPost || len(addresses)+len(ports) > 0)
+	})
+}
+
+// relevant returns the steps that can influence the last one. A write to a Service cannot, if the ranges have room to
+// spare and no chain of shared objects, addresses and node ports leads from it to a relevant step.
+func (p *plan) relevant() []*step {
+	last := p.steps[len(p.steps)-1]
+	everything := p.needs == transcript.EmptyRanges || isCollection(last.object)
+	needed, kept, topics := map[*step]bool{last: true}, map[*step]bool{}, map[string]bool{}
+	for before := -1; len(kept) > before; {
+		before = len(kept)
+		for _, s := range slices.Backward(p.steps) {
+			if kept[s] {
+				continue
+			}
+			about := p.topics(s)
+			related := everything || !strings.Contains(s.object, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
+			matters := s.Request.Method != http.MethodGet || s.Seconds > 0 && !isCollection(s.object)
+			if !needed[s] && !s.fork && len(s.bands) == 0 && !(related && matters) {
+				continue
+			}
+			kept[s] = true
+			for _, t := range about {
+				topics[t] = true
+			}
+			for _, v := range p.uses(s) {
+				needed[v.step] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(p.steps), func(s *step) bool { return !kept[s] })
+}
+
+func isCollection(object string) bool {
+	return slices.ContainsFunc([]string{"/services", "/servicecidrs", "/ipaddresses", "/endpointslices"}, func(c string) bool { return strings.HasSuffix(object, c) })
+}
+
+// topics returns the object of a step, and the addresses and node ports in its request and response.
+func (p *plan) topics(s *step) []string {
+	addresses, ports := p.literals(s)
+	topics := slices.Concat([]string{s.object, s.object[strings.LastIndex(s.object, "/")+1:]}, addresses, ports)
+	for _, v := range p.uses(s) {
+		if v.kind == address || v.kind == nodePort {
+			topics = append(topics, v.value)
+		}
+	}
+	for path, value := range s.recorded.leaves() {
+		if k := kinds[keyOf(path)]; (k == address || k == nodePort) && value != "None" {
+			topics = append(topics, value)
+		}
+	}
+	return topics
+}

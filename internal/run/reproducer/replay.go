@@ -1,0 +1,157 @@
+package reproducer
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/reference/apiserver"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+)
+
+// userAgent gives a script's writes the field manager that the check's had.
+const userAgent = "service-conformance/reproducer"
+
+// run has the responses to the steps of a plan, as far as they could be sent.
+type run struct {
+	plan      *plan
+	responses map[*step]*response
+}
+
+// recording is the run that the report describes.
+func (p *plan) recording() *run {
+	r := &run{p, map[*step]*response{}}
+	for _, s := range p.steps {
+		r.responses[s] = s.recorded
+	}
+	return r
+}
+
+func (r *run) value(v *variable) string {
+	if v.step == nil {
+		return v.value
+	}
+	if response := r.responses[v.step]; response != nil {
+		return response.text(v.path)
+	}
+	return ""
+}
+
+// expand reports false if a variable has no value in this run.
+func (r *run) expand(t template) (text string, complete bool) {
+	complete = true
+	text = r.plan.expand(t, unchanged, func(v *variable) string {
+		value := r.value(v)
+		complete = complete && value != ""
+		return value
+	})
+	return text, complete
+}
+
+// meets reports whether a condition holds for the response to a step. known is false if that cannot be told.
+func (r *run) meets(s *step, c transcript.Condition) (holds, known bool) {
+	c.Value, known = r.expand(template(c.Value))
+	if response := r.responses[s]; response != nil && known {
+		return response.meets(c), true
+	}
+	return false, false
+}
+
+// passes reports whether a script of these steps would exit 0.
+func (r *run) passes(steps []*step) bool {
+	allocated := map[string]bool{}
+	for _, s := range steps {
+		response := r.responses[s]
+		if response == nil || slices.ContainsFunc(r.plan.firstNamed(s), func(value string) bool { return allocated[value] }) {
+			return false
+		}
+		for path, value := range response.leaves() {
+			if k := kinds[keyOf(path)]; (k == address || k == nodePort) && s.Request.Writes() {
+				allocated[value] = true
+			}
+		}
+		switch {
+		case len(s.expect) > 0:
+			met := 0
+			for _, c := range s.expect {
+				holds, known := r.meets(s, c)
+				if !known {
+					return false
+				}
+				if holds {
+					met++
+				}
+			}
+			if met == 0 || met < len(s.expect) && !s.anyOf {
+				return false
+			}
+		case response.Accepted() != s.recorded.Accepted():
+			return s.fork
+		case slices.ContainsFunc(s.bands, func(b band) bool { return !b.contains(response.text(b.path)) }):
+			return false
+		}
+	}
+	return true
+}
+
+// replay sends the steps to a new reference API server without faults. It stops at a step that lacks a variable.
+func (p *plan) replay(ctx context.Context, steps []*step, cidrs []netip.Prefix, version string, seed uint64) (*run, error) {
+	if _, err := apiserver.MinorVersion(version); err != nil {
+		version = ""
+	}
+	server, err := apiserver.New(apiserver.Options{ServiceCIDRs: cidrs, NodePorts: p.nodePorts, Version: version, Seed: seed})
+	if err != nil {
+		return nil, noScript("the reference cannot imitate the cluster: %v", err)
+	}
+	if err := server.Start(); err != nil {
+		return nil, err
+	}
+	defer server.Close()
+	for _, name := range p.Namespaces {
+		create := &transcript.Request{Method: http.MethodPost, Target: "/api/v1/namespaces", ContentType: "application/json", Body: `{"metadata":{"name":"` + name + `"}}`}
+		if _, err := send(ctx, server, create); err != nil {
+			return nil, err
+		}
+	}
+	r := &run{p, map[*step]*response{}}
+	for _, s := range steps {
+		request := *s.Request
+		var hasTarget, hasBody bool
+		request.Target, hasTarget = r.expand(s.target)
+		if request.Body, hasBody = r.expand(s.body); !hasTarget || !hasBody {
+			break
+		}
+		if r.responses[s], err = send(ctx, server, &request); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+func send(ctx context.Context, server *apiserver.Server, q *transcript.Request) (*response, error) {
+	request, err := http.NewRequestWithContext(ctx, q.Method, server.URL()+q.Target, strings.NewReader(q.Body))
+	if err != nil || strings.Contains(q.Target, "watch=") || strings.Contains(q.Target, "/watch/") {
+		return nil, errMalformed
+	}
+	request.Header.Set("User-Agent", userAgent)
+	request.Header.Set("Accept", "application/json")
+	if q.Accept != "" {
+		request.Header.Set("Accept", q.Accept)
+	}
+	if q.ContentType != "" {
+		request.Header.Set("Content-Type", q.ContentType)
+	}
+	answer, err := server.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return nil, err
+	}
+	return newResponse(transcript.Keep(q, answer.StatusCode, answer.Header, body, true)), nil
+}

@@ -1,0 +1,69 @@
+// Package reproducer turns the transcript of a failed check into a bash script that shows the bug with kubectl alone.
+//
+// A script must never accuse a correct implementation, so it needs a condition that tells the wrong response from a
+// right one. Where one of the suite's own matchers failed, the transcript has that condition. For any other assertion,
+// the requests are replayed on the reference API server, and the condition is the difference that the failure message
+// is about. Either way, the finished script is then replayed on the reference with many seeds and Service CIDRs. That
+// shows which clusters it fits, and a script that does not pass every time is not handed out.
+//
+// For traffic, the transcript says which outcomes each probe allows.
+package reproducer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+)
+
+// NoScriptError says why no script can reproduce a failure reliably.
+type NoScriptError struct{ Reason string }
+
+func (e *NoScriptError) Error() string { return "no sound script: " + e.Reason }
+
+func noScript(format string, args ...any) error {
+	return &NoScriptError{fmt.Sprintf(format, args...)}
+}
+
+// maxChecks bounds how many failed checks of a requirement are tried.
+const maxChecks = 8
+
+// Script returns a reproducer for a failed requirement, from the simplest of its failed checks that allows one. The error
+// is a *NoScriptError if none does.
+func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([]byte, error) {
+	failed, err := r.FailedChecks(id)
+	if err != nil {
+		return nil, err
+	}
+	var first error
+	for _, c := range failed[:min(len(failed), maxChecks)] {
+		p, err := planFor(ctx, c.Failure.Transcript, c.Failure.Message, r.Candidate.Version)
+		if err == nil {
+			p.policy = policy
+			return p.script(heading(r, c, spec.Default().Get(id))), nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return nil, cmp.Or(ctx.Err(), first)
+}
+
+func planFor(ctx context.Context, t *transcript.Transcript, message, version string) (*plan, error) {
+	switch {
+	case t == nil:
+		return nil, noScript("the report has no transcript of the check; it may come from an earlier release")
+	case t.Obstacle != "":
+		return nil, noScript("%s", t.Obstacle)
+	}
+	p, err := newPlan(t)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(t.Steps, func(s transcript.Step) bool { return len(s.Probes) > 0 }) {
+		return p, p.decideTraffic()
+	}
+	return p, p.decideAPI(ctx, message, version)
+}

@@ -1,0 +1,73 @@
+package reproducer
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/internal/model/hazard"
+)
+
+// This file keeps a script to what a check would do. A report may come from anyone.
+
+// acceptedPaths are the patterns that a script passes to kubectl proxy, which refuses all other paths.
+var acceptedPaths = []string{
+	`^/(version|openapi/.*|api|api/v1|api/v1/services)/?$`,
+	`^/api/v1/namespaces(/reproducer-[0-9-]+)?$`,
+	`^/(api|apis/discovery.k8s.io)/v1/namespaces/[^/]+/(services|endpoints|endpointslices)(/|$)`,
+	`^/apis/networking.k8s.io/[^/]+/(servicecidrs|ipaddresses)(/|$)`,
+}
+
+var accepted = regexp.MustCompile(strings.Join(acceptedPaths, "|"))
+
+// confined returns an error if a request is not about Services and their addresses.
+func (p *plan) confined() error {
+	for _, s := range p.steps {
+		if s.Request == nil {
+			continue
+		}
+		path, _, _ := strings.Cut(p.expand(s.target, unchanged, func(v *variable) string {
+			if v.kind == namespace {
+				return "reproducer-1"
+			}
+			return v.value
+		}), "?")
+		foreign := strings.Contains(path, "/namespaces/") && !strings.Contains(path, "/namespaces/reproducer-1") && path != "/api/v1/namespaces/default/services/kubernetes"
+		if !accepted.MatchString(path) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recorded.Code != http.StatusNotFound {
+			return noScript("the check sends %s %s, which a script may not", s.Request.Method, s.Request.Path())
+		}
+	}
+	return nil
+}
+
+// risk says how the script could affect other workloads, or returns "".
+func (p *plan) risk() string {
+	if p.Disruptive {
+		return "it can disrupt other workloads"
+	}
+	for _, s := range p.steps {
+		if s.Request == nil || !s.Request.Writes() {
+			continue
+		}
+		own := slices.ContainsFunc(p.Namespaces, func(name string) bool { return strings.Contains(s.object+"/", "/namespaces/"+name+"/") })
+		if !own {
+			return "it writes outside its own namespace"
+		}
+		var object runtime.Object = &corev1.Service{}
+		if strings.Contains(s.object, "/endpointslices") {
+			object = &discoveryv1.EndpointSlice{}
+		}
+		if (s.recorded.Accepted() || len(s.expect) > 0) && yaml.Unmarshal([]byte(s.Request.Body), object) == nil {
+			if what := hazard.Of(object, corev1.IPFamily(familyOf(p.cidrs[0].Addr()))); what != "" {
+				return "it stores " + what
+			}
+		}
+	}
+	return ""
+}

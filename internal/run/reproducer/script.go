@@ -1,0 +1,118 @@
+package reproducer
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+)
+
+// library has the shell functions of all scripts, in paragraphs. A script gets those that it calls.
+//
+//go:embed library.sh
+var library string
+
+var functionName = regexp.MustCompile(`(?m)^(\w+)\(\) \{`)
+
+// script returns the whole script: its heading, the steps as the function main, and the functions that they need.
+func (p *plan) script(heading string) []byte {
+	main := "main() {\n" + p.write() + "}\n"
+	paragraphs := strings.Split(strings.TrimSpace(library), "\n\n")[1:] // the first is about the file
+	included, text := make([]bool, len(paragraphs)), main
+	for more := true; more; {
+		more = false
+		for i, paragraph := range paragraphs {
+			name := functionName.FindStringSubmatch(paragraph)
+			if !included[i] && (name == nil || regexp.MustCompile(`(?m)^(?:[ \t]*(?:[^#\s].*)?[\s;(=])?`+name[1]+`([\s;)]|$)`).MatchString(text)) {
+				included[i], more, text = true, true, text+paragraph+"\n"
+			}
+		}
+	}
+	script := "#!/usr/bin/env bash\n" + heading + "\n" + main
+	for i, paragraph := range paragraphs {
+		if included[i] {
+			script += "\n" + paragraph + "\n"
+		}
+	}
+	return []byte(strings.Replace(script, "@ACCEPTED_PATHS@", strings.Join(acceptedPaths, ","), 1))
+}
+
+// maxMessageLines bounds the failure message in the heading.
+const maxMessageLines = 16
+
+func heading(r *report.Report, c *report.CheckVerdict, requirement *spec.Requirement) string {
+	lines := []string{fmt.Sprintf("Reproducer for %s (%s), written by `conformance report defect --script`.", requirement.ID, requirement.Level), "", requirement.Statement}
+	for _, source := range spec.Default().References(requirement) {
+		lines = append(lines, source.URL)
+	}
+	t := c.Failure.Transcript
+	lines = append(lines, "", fmt.Sprintf("On %s, with the Service CIDR %s:", r.Accused(requirement.ID), strings.Join(t.ServiceCIDRs, ",")))
+	message := strings.Split(strings.TrimSpace(c.Failure.Message), "\n")
+	for _, line := range message[:min(len(message), maxMessageLines)] {
+		lines = append(lines, "  "+line)
+	}
+	lines = append(lines, "",
+		"It needs bash and kubectl, and uses kubectl's current context. It works in a new namespace, which it deletes.",
+		"Requests go through a temporary `kubectl proxy` on localhost, so that they arrive exactly as written.",
+		"Exit status: 1 if the bug shows, 0 if it does not, 2 if the cluster does not fit or the setup fails.")
+	var b strings.Builder
+	for _, line := range lines {
+		b.WriteString(comment(line) + "\n")
+	}
+	return b.String()
+}
+
+func comment(text string) string { return strings.TrimRight("# "+plaintext.Line(text), " ") }
+
+var (
+	bareWord      = regexp.MustCompile(`^[\w./:,=%+@-]+$`)
+	doubleQuoting = regexp.MustCompile(`^[\w./:,=%+@?&-]*$`)
+)
+
+// quote returns text as one shell word that expands to nothing else, and is safe to print.
+func quote(text string) string {
+	switch {
+	case bareWord.MatchString(text):
+		return text
+	case plaintext.Line(text) == text:
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	var b strings.Builder
+	for _, c := range []byte(text) {
+		switch {
+		case c == '\n':
+			b.WriteString(`\n`)
+		case c < ' ' || c > '~' || slices.Contains([]byte(`'\#`), c):
+			fmt.Fprintf(&b, `\%03o`, c)
+		default:
+			b.WriteByte(c)
+		}
+	}
+	return "$'" + b.String() + "'"
+}
+
+// word returns a template as one shell word.
+func (w *writer) word(t template) string {
+	literals := w.expand(t, unchanged, func(*variable) string { return "" })
+	switch {
+	case literals == string(t):
+		return quote(literals)
+	case doubleQuoting.MatchString(literals):
+		return `"` + simpleVariable.ReplaceAllString(w.expand(t, unchanged, func(v *variable) string { return "${" + w.name(v) + "}" }), "$$$1$2") + `"`
+	}
+	return cmp.Or(w.expand(t, func(literal string) string {
+		if literal == "" {
+			return ""
+		}
+		return quote(literal)
+	}, func(v *variable) string { return `"$` + w.name(v) + `"` }), "''")
+}
+
+// simpleVariable matches a variable that needs no braces.
+var simpleVariable = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)

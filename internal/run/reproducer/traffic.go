@@ -1,0 +1,188 @@
+package reproducer
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+)
+
+// maxPause is the longest pause that a script makes, in seconds.
+const maxPause = 120
+
+func familyOf(a netip.Addr) string {
+	if a.Is4() {
+		return "IPv4"
+	}
+	return "IPv6"
+}
+
+func (p *plan) readPod(s *step) error {
+	pod := s.Pod
+	if !dnsName.MatchString(pod.Name) || pod.Action != transcript.Start && p.started(pod.Name) == nil {
+		return errMalformed
+	}
+	if pod.Action != transcript.Start {
+		return nil
+	}
+	if node := p.bound[pod.Node]; node == nil || node.kind != nodeName {
+		return noScript("the check runs a pod on a node of its own")
+	}
+	for _, a := range pod.Addresses {
+		if !pod.HostNetwork {
+			p.bind(variable{kind: address, value: a, step: s})
+		}
+	}
+	return nil
+}
+
+// started returns the step that starts a pod, or nil.
+func (p *plan) started(name string) *step {
+	for _, s := range p.steps {
+		if s.Pod != nil && s.Pod.Action == transcript.Start && s.Pod.Name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// readProbes chooses the probe that the script sends. It prefers the client and destination that fail in the end, then a
+// probe that must be answered, then a client in a pod.
+func (p *plan) readProbes(s *step) {
+	final := p.Steps[len(p.Steps)-1].Probes
+	best := -1
+	for i := range s.Probes {
+		probe := &s.Probes[i]
+		to, err := netip.ParseAddrPort(probe.To)
+		node := p.bound[probe.Node]
+		if err != nil || p.started(probe.Pod) == nil && (node == nil || node.kind != nodeName) || !p.reaches(to.Addr()) {
+			continue
+		}
+		score := 0
+		if slices.ContainsFunc(final, func(f transcript.Probe) bool { return f.To == probe.To && f.Pod == probe.Pod && f.Node == probe.Node }) {
+			score += 4
+		}
+		if slices.ContainsFunc(probe.Allowed, isAnswer) {
+			score += 2
+		}
+		if probe.Pod != "" {
+			score++
+		}
+		if score > best {
+			best, s.probe, s.host, s.port = score, probe, p.templateOf(to.Addr().String()), p.templateOf(strconv.Itoa(int(to.Port())))
+		}
+	}
+}
+
+// reaches reports whether a script has an address too: the cluster chose it, or a request gave it to a Service.
+func (p *plan) reaches(a netip.Addr) bool {
+	inCluster := slices.ContainsFunc(p.cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(a) })
+	return p.bound[a.String()] != nil || p.named[a.String()] && (inCluster || candidate.IsExternal(a))
+}
+
+func isAnswer(outcome string) bool { return strings.Contains(outcome, ":") }
+
+var (
+	zones        = regexp.MustCompile(`"zone"|forZones|trafficDistribution|topology`)
+	shortTimeout = regexp.MustCompile(`"timeoutSeconds":\d\d?\b`)
+)
+
+// decideTraffic checks that the failed probe is sound in a script, and drops the steps that it does not need.
+func (p *plan) decideTraffic() error {
+	last := p.steps[len(p.steps)-1]
+	if last.probe == nil || !last.probe.Failed {
+		return noScript("the failed probe goes to an address that only this cluster has")
+	}
+	bodies := ""
+	for _, s := range p.steps {
+		switch {
+		case s.Request != nil:
+			bodies += s.Request.Body
+		case s.Pod == nil && len(s.Probes) == 0 && s.Seconds > maxPause:
+			return noScript("the check waits for more than %d seconds", maxPause)
+		}
+	}
+	if zones.MatchString(bodies) {
+		return noScript("the result depends on the zones of the nodes")
+	}
+	if strings.Contains(bodies, `"ClientIP"`) {
+		if last.probe.Answered && last.probe.Spread == "" || shortTimeout.MatchString(bodies) {
+			return noScript("the result depends on which pod session affinity happens to choose, or on when it expires")
+		}
+		p.allowAnyPod()
+	}
+	p.steps = slices.DeleteFunc(p.steps, func(s *step) bool { return len(s.Probes) > 0 && s.probe == nil })
+	p.dropUnusedPods()
+	otherFamily := map[string]string{"IPv4": "IPv6", "IPv6": "IPv4"}[familyOf(p.cidrs[0].Addr())]
+	if strings.Contains(bodies, otherFamily) || strings.Contains(bodies, "RequireDualStack") {
+		p.need(transcript.SameFamilies)
+	}
+	for _, s := range p.steps {
+		if slices.ContainsFunc(p.uses(s), func(v *variable) bool { return v.kind == address && v.family() == otherFamily }) {
+			p.need(transcript.SameFamilies)
+		}
+		if p.dependsOnRanges(s) {
+			p.need(transcript.SameRanges)
+		}
+	}
+	return p.confined()
+}
+
+func (v *variable) family() string {
+	a, _ := netip.ParseAddr(v.value) // of a malformed transcript, either family will do
+	return familyOf(a)
+}
+
+// allowAnyPod lets any pod answer where the check knew which one session affinity had chosen.
+func (p *plan) allowAnyPod() {
+	for _, s := range p.steps {
+		if s.probe != nil && s.probe.Spread != transcript.EachPod && slices.ContainsFunc(s.probe.Allowed, isAnswer) {
+			relaxed := *s.probe
+			relaxed.Allowed = append(slices.DeleteFunc(slices.Clone(relaxed.Allowed), isAnswer), "any-pod")
+			s.probe = &relaxed
+		}
+	}
+}
+
+// dropUnusedPods drops the pods that no Service can select, and that are neither a client nor in a request or a probe.
+func (p *plan) dropUnusedPods() {
+	used := map[string]bool{}
+	for _, s := range p.steps {
+		for _, v := range p.uses(s) {
+			if v.step != nil && v.step.Pod != nil {
+				used[v.step.Pod.Name] = true
+			}
+		}
+		if s.probe != nil {
+			used[s.probe.Pod] = true
+		}
+		if s.Pod != nil && (s.Pod.HostNetwork || p.selected(s.Pod)) {
+			used[s.Pod.Name] = true
+		}
+	}
+	p.steps = slices.DeleteFunc(p.steps, func(s *step) bool { return s.Pod != nil && !used[s.Pod.Name] })
+	for _, s := range p.steps {
+		if s.probe != nil && s.probe.Spread != transcript.EachPod {
+			shorter := *s.probe
+			shorter.Allowed = slices.DeleteFunc(slices.Clone(shorter.Allowed), func(outcome string) bool {
+				pod, _, answer := strings.Cut(outcome, ":")
+				return answer && !used[pod]
+			})
+			s.probe = &shorter
+		}
+	}
+}
+
+// selected reports whether a request names the value of one of a pod's labels.
+func (p *plan) selected(pod *transcript.Pod) bool {
+	for _, value := range pod.Labels {
+		if p.named[value] {
+			return true
+		}
+	}
+	return false
+}

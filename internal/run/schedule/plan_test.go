@@ -1,0 +1,139 @@
+package schedule
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/durations"
+	_ "github.com/service-conformance/conformance/suites/allocation"
+	_ "github.com/service-conformance/conformance/suites/apischema"
+	_ "github.com/service-conformance/conformance/suites/proxy"
+)
+
+func defaultUnits(t *testing.T, focus ...string) []Unit {
+	t.Helper()
+	var clusters []kindcluster.Options
+	for _, file := range kindcluster.Matrix() {
+		cidrs, err := spec.ParseServiceCIDRs(file.ServiceCIDR)
+		if err != nil {
+			t.Fatal(err)
+		}
+		clusters = append(clusters, kindcluster.Options{ServiceCIDRs: cidrs, Workers: ptr.Deref(file.Workers, 2)})
+	}
+	return Units(runner.Selection{Focus: focus, OtherRanges: true}, clusters)
+}
+
+func assignments(units []Unit) (all []string) {
+	for _, u := range units {
+		for _, i := range u.Items {
+			all = append(all, u.ServiceCIDR()+" "+i.Key())
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func TestEveryCheckGetsAClusterThatCanRunIt(t *testing.T) {
+	assigned := map[string]bool{}
+	for _, u := range defaultUnits(t) {
+		for _, i := range u.Items {
+			if assigned[i.Name] = true; i.Traffic && !u.CarriesTraffic {
+				t.Errorf("%q is on a cluster that carries no traffic", i.Key())
+			}
+		}
+	}
+	for _, d := range check.All() {
+		if !assigned[d.Name] {
+			t.Errorf("no cluster runs %q", d.Name)
+		}
+	}
+}
+
+func TestTheFirstClusterAnswersForEveryBehaviorFirst(t *testing.T) {
+	first := Ordered(defaultUnits(t))[0]
+	for _, b := range spec.Behaviors() {
+		for _, id := range b.DefinedBy {
+			if !slices.ContainsFunc(first.Items, func(i durations.Item) bool { return i.First && slices.Contains(i.Requirements, id) }) {
+				t.Errorf("no first check tests %s of %s", id, b.Name)
+			}
+		}
+	}
+}
+
+func TestShardsRunEachCheckOnTheClusterOfTheWholeRun(t *testing.T) {
+	for focus, counts := range map[string][]int{"*": {1, 2, 4, 7}, "api-type-values": {2, 6}, "alloc-example-*": {3}} {
+		whole := defaultUnits(t, focus)
+		for _, n := range counts {
+			shards := divide(Ordered(whole), n)
+			all := slices.Concat(shards...)
+			if !slices.Equal(assignments(all), assignments(whole)) || len(all) > len(whole)+n-1 || slices.ContainsFunc(shards, func(s []Unit) bool { return len(s) == 0 }) {
+				t.Errorf("%d shards of %s: %d items on %d clusters, but the whole run has %d on %d", n, focus, len(assignments(all)), len(all), len(assignments(whole)), len(whole))
+			}
+		}
+	}
+}
+
+func TestAShardCreatesAnotherClusterOnlyForAClearGain(t *testing.T) {
+	unit := func(seconds int) Unit {
+		item := durations.Item{Declaration: &check.Declaration{Traffic: true}, Time: time.Second}
+		return Unit{CarriesTraffic: true, Items: slices.Repeat([]durations.Item{item}, seconds)}
+	}
+	for second, want := range map[int]int{440: 2, 200: 3} {
+		if got := len(slices.Concat(divide([]Unit{unit(500), unit(second)}, 2)...)); got != want {
+			t.Errorf("two shards for 500 s and %d s of checks create %d clusters, want %d", second, got, want)
+		}
+	}
+}
+
+func TestSlowRunsArePlannedWithTheirOwnDurations(t *testing.T) {
+	planned := func(slow bool) time.Duration {
+		u := Unit{Items: durations.Items(runner.Selection{Focus: []string{"alloc-upper-band-first"}, ServiceCIDRs: []string{"10.96.0.0/16"}, Slow: slow})}
+		return u.Time()
+	}
+	if sampled, filled := planned(false), planned(true); filled < sampled+time.Minute {
+		t.Errorf("filling a /16 is planned at %s, and sampling it at %s", filled, sampled)
+	}
+}
+
+func TestTheDigestTellsPlansApart(t *testing.T) {
+	units := defaultUnits(t, "alloc-*")
+	_, first := Shard(units, candidate.Shard{Index: 1, Of: 2})
+	_, second := Shard(units, candidate.Shard{Index: 2, Of: 2})
+	if _, other := Shard(units[1:], candidate.Shard{Index: 2, Of: 2}); first != second || first == other {
+		t.Errorf("digests %s and %s of one plan, and %s of another", first, second, other)
+	}
+}
+
+// With -v, this prints the simulated times of docs/performance.md.
+func TestSimulatedRunsScaleOut(t *testing.T) {
+	whole, took := defaultUnits(t), map[int]time.Duration{}
+	for _, cores := range []int{2, 4, 8, 16} {
+		m := Machine{Cores: cores, Clusters: cores}
+		plan := m.Spread(whole, func([]Unit) bool { return true })
+		took[cores] = m.Time(plan)
+		t.Logf("%d cores: %.0f s on %d clusters", cores, took[cores].Seconds(), len(plan))
+		if !slices.Equal(assignments(plan), assignments(whole)) {
+			t.Errorf("%d cores run other checks than the whole run has", cores)
+		}
+		if tight := m.Spread(whole, func([]Unit) bool { return false }); len(tight) != len(whole) {
+			t.Errorf("%d cores without memory to spare: %d clusters", cores, len(tight))
+		}
+	}
+	if took[16] > took[4]/2 {
+		t.Errorf("16 cores take %s, and 4 take %s", took[16], took[4])
+	}
+	for i, shard := range divide(Ordered(whole), 4) {
+		d := shardMachine.Time(Ordered(shard))
+		if t.Logf("shard %d/4: %.0f s on %d clusters", i+1, d.Seconds(), len(shard)); d > took[2]/3 {
+			t.Errorf("that is more than a third of %s", took[2])
+		}
+	}
+}

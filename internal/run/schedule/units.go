@@ -1,0 +1,138 @@
+// Package schedule plans a run on kind from recorded durations: which cluster runs each check, and how the clusters are
+// divided among shards and cores. It uses integers only, so that every machine computes the same plan.
+package schedule
+
+import (
+	"cmp"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/durations"
+)
+
+// Unit is a cluster and the checks that run on it.
+type Unit struct {
+	// Cluster has no spare nodes yet, see Options.
+	Cluster kindcluster.Options
+	// CarriesTraffic says that checks may send traffic on it.
+	CarriesTraffic bool
+	Items          []durations.Item
+}
+
+// ServiceCIDR is that of the cluster, or two joined by a comma.
+func (u *Unit) ServiceCIDR() string { return spec.ServiceCIDRs(u.Cluster.ServiceCIDRs).String() }
+
+// SendsTraffic reports whether any of its checks does.
+func (u *Unit) SendsTraffic() bool {
+	return u.CarriesTraffic && slices.ContainsFunc(u.Items, func(i durations.Item) bool { return i.Traffic })
+}
+
+// Options describes the cluster with the spare nodes that its checks can use to reconfigure kube-proxy. A single-node
+// cluster gets none, because kind would then leave its control plane tainted.
+func (u *Unit) Options() kindcluster.Options {
+	const mostSpares = 3
+	c, wanted := u.Cluster, 0
+	if c.Workers > 0 && c.ProxyMode != kindcluster.NoProxy {
+		for _, i := range u.Items {
+			wanted += i.OwnNodes()
+		}
+	}
+	c.Spares = max(0, min(wanted, mostSpares, c.MaxNodes()-1-c.Workers))
+	return c
+}
+
+// Nodes counts the nodes of the cluster.
+func (u *Unit) Nodes() int { return 1 + u.Cluster.Workers + u.Options().Spares }
+
+// Time is the expected time to create and test the cluster.
+func (u *Unit) Time() time.Duration {
+	total := durations.Creation(u.Nodes())
+	for _, i := range u.Items {
+		total += i.Time
+	}
+	return total
+}
+
+func (u *Unit) with(items []durations.Item) Unit { return Unit{u.Cluster, u.CarriesTraffic, items} }
+
+// Units assigns the selected checks of a whole run to clusters, and omits the clusters that get none.
+func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
+	s.Shard = candidate.Shard{}
+	units, cidrs := make([]Unit, len(clusters)), make([]string, len(clusters))
+	for i, c := range clusters {
+		units[i] = Unit{Cluster: c, CarriesTraffic: carriesTraffic(clusters, i)}
+		cidrs[i] = units[i].ServiceCIDR()
+	}
+	taken := map[string]bool{} // a check that names no Service CIDR runs on the last cluster that is meant for it
+	for i := range slices.Backward(units) {
+		u, meant := &units[i], shares(clusters, i)
+		s.ServiceCIDRs, s.Elsewhere = cidrs[i:i+1], slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return c == cidrs[i] })
+		var first []durations.Item
+		for _, item := range durations.Items(s) {
+			switch {
+			case (i == 0 || slices.Contains(meant, item.SharingOn(item.ServiceCIDR, cidrs[i]))) && !taken[item.Key()]:
+				u.Items, taken[item.Key()] = append(u.Items, item), item.ServiceCIDR == ""
+			case item.First && !item.Traffic:
+				first = append(first, item)
+			}
+		}
+		if u.SendsTraffic() { // this cluster is tested first, so it answers for every behavior
+			u.Items = append(u.Items, first...)
+		}
+		// Any slice of the items then needs few API servers, and has its share of the long checks.
+		slices.SortStableFunc(u.Items, func(a, b durations.Item) int {
+			return cmp.Or(trueFirst(a.First, b.First), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR), cmp.Compare(scatter(a.Name), scatter(b.Name)))
+		})
+	}
+	return slices.DeleteFunc(units, func(u Unit) bool { return len(u.Items) == 0 })
+}
+
+func scatter(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// carriesTraffic reports whether checks may send traffic on the i-th cluster. Those with workers carry it. If none has
+// any, the first dual-stack cluster does, or else the first.
+func carriesTraffic(clusters []kindcluster.Options, i int) bool {
+	if slices.ContainsFunc(clusters, func(o kindcluster.Options) bool { return o.Workers > 0 }) {
+		return clusters[i].Workers > 0
+	}
+	return i == max(0, slices.IndexFunc(clusters, func(o kindcluster.Options) bool { return len(o.ServiceCIDRs) > 1 }))
+}
+
+// shares returns the classes of checks that the i-th cluster is meant for: those about its Service CIDR, and those that no
+// earlier cluster can run. It is nil for the first cluster, which takes all that remain.
+func shares(clusters []kindcluster.Options, i int) []check.Sharing {
+	if i == 0 {
+		return nil
+	}
+	here := clusters[i]
+	var traffic, dualStackTraffic bool // on an earlier cluster
+	for k := range i {
+		if carriesTraffic(clusters, k) {
+			traffic, dualStackTraffic = true, dualStackTraffic || len(clusters[k].ServiceCIDRs) > 1
+		}
+	}
+	all := []check.Sharing{check.OwnRange}
+	if len(here.ServiceCIDRs) > 1 && !dualStackTraffic {
+		all = append(all, check.BothFamilies)
+	}
+	if carriesTraffic(clusters, i) && !traffic {
+		all = append(all, check.WithNodes)
+	}
+	return all
+}

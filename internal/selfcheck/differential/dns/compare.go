@@ -1,0 +1,167 @@
+// Package dns compares the DNS records of the reference and of a real implementation for random scenarios.
+package dns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
+)
+
+// Patience is how long the real side may take to follow a state.
+const Patience = 5 * time.Second
+
+// Parse reads a saved scenario.
+func Parse(data []byte) (scenario.Scenario, error) {
+	s, err := scenario.Parse(data)
+	if err == nil && slices.ContainsFunc(s.States, func(state scenario.State) bool { return len(state.Probes) > 0 }) {
+		err = errors.New("it has probes: replay it with differential traffic")
+	}
+	return s, err
+}
+
+// Observer implements pair.Observer.
+type Observer struct{}
+
+// Prepare starts nothing, because no traffic is sent to the endpoints.
+func (Observer) Prepare(context.Context, *pair.Side) error { return nil }
+
+// ForReference changes nothing.
+func (Observer) ForReference(s scenario.Scenario) scenario.Scenario { return s }
+
+// Compare asks the questions until only tolerated differences are left.
+func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state *scenario.State, patience time.Duration) ([]pair.Difference, error) {
+	want, err := ask(ctx, reference, state.Questions)
+	if err != nil {
+		return nil, err
+	}
+	for began := time.Now(); ; {
+		late := time.Since(began) >= patience
+		got, err := ask(ctx, other, state.Questions)
+		if err != nil {
+			return nil, err
+		}
+		var differences []pair.Difference
+		for i, q := range state.Questions {
+			if want[i] != got[i] {
+				differences = append(differences, (&mismatch{q, kindOf(reference.Stored()[q.Service]), want[i], got[i]}).difference())
+			}
+		}
+		if late || !slices.ContainsFunc(differences, func(d pair.Difference) bool { return d.Tolerated == "" }) {
+			return differences, nil
+		}
+		if err := pair.Pause(ctx, patience/100); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// kindOf goes by the stored Service, because an update may have been rejected. It is empty if there is none.
+func kindOf(svc *corev1.Service) scenario.Kind {
+	switch {
+	case svc == nil:
+		return ""
+	case svc.Spec.Type == corev1.ServiceTypeExternalName:
+		return scenario.ExternalName
+	case svc.Spec.ClusterIP == corev1.ClusterIPNone:
+		return scenario.Headless
+	}
+	return scenario.Virtual
+}
+
+// mismatch is a question with different answers.
+type mismatch struct {
+	Question        scenario.Question
+	Kind            scenario.Kind
+	Reference, Real string
+}
+
+var numbers = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
+
+func (m *mismatch) difference() pair.Difference {
+	test := fmt.Sprintf("%s, %s", cmp.Or(m.Kind, "no Service"), m.Question.Type)
+	if m.Question.Below != "" {
+		test += " below the name"
+	}
+	d := pair.Difference{
+		Test: m.Question, Reference: m.Reference, Real: m.Real,
+		Kind: pair.Classify(test, numbers.ReplaceAllString(m.Reference, "#"), numbers.ReplaceAllString(m.Real, "#")),
+	}
+	if t := toleranceOf(m); t != nil {
+		d.Tolerated = t.Name
+	}
+	return d
+}
+
+// ask returns the answers in a form that is comparable between sides.
+func ask(ctx context.Context, p pair.Placed, questions []scenario.Question) ([]string, error) {
+	texts := make([]string, len(questions))
+	var asked []candidate.Question
+	var indexes []int
+	for i, q := range questions {
+		texts[i] = "no such address"
+		if question, exists := p.Question(q); exists {
+			asked, indexes = append(asked, question), append(indexes, i)
+		}
+	}
+	answers, err := p.Plane.Resolve(ctx, asked)
+	for k, a := range answers {
+		texts[indexes[k]] = describe(p, asked[k], a)
+	}
+	return texts, err
+}
+
+// describe leaves out what each side chooses freely: cluster IPs, and the names of endpoints without a hostname.
+func describe(p pair.Placed, q candidate.Question, a candidate.Resolution) string {
+	if a.Said != candidate.Found {
+		return string(a.Said)
+	}
+	var all []string
+	for _, r := range a.Records {
+		text := string(r.Type) + " "
+		if !strings.EqualFold(r.Name, q.Name) {
+			text = r.Name + " " + text
+		}
+		switch r.Type {
+		case candidate.A, candidate.AAAA:
+			text += describeAddress(p, r.Address)
+		case candidate.SRV:
+			text += fmt.Sprintf("%s:%d", describeName(r.Target), r.Port)
+		case candidate.TXT:
+			text += r.Text
+		default:
+			text += describeName(r.Target)
+		}
+		all = append(all, text)
+	}
+	slices.Sort(all)
+	return strings.Join(all, ", ")
+}
+
+func describeAddress(p pair.Placed, a netip.Addr) string {
+	for id, svc := range p.Stored() {
+		if i := slices.Index(svc.Spec.ClusterIPs, a.String()); i >= 0 {
+			return fmt.Sprintf("cluster IP %d of Service %d", i, id)
+		}
+	}
+	return a.String()
+}
+
+func describeName(name string) string {
+	first, rest, _ := strings.Cut(name, ".")
+	if strings.HasPrefix(first, "198-") || strings.HasPrefix(first, "2001-") {
+		return "(a name)." + rest
+	}
+	return name
+}

@@ -1,0 +1,45 @@
+package dns
+
+import (
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Tolerance is a difference that is known and decided.
+type Tolerance struct {
+	// Name is short, Why says what differs and why it stays, and Source is where the real one does it.
+	Name, Why, Source string
+	covers            func(*mismatch) bool
+}
+
+// Tolerances are all of them.
+var Tolerances = []Tolerance{
+	{
+		Name:   "names-below-virtual",
+		Why:    "CoreDNS also serves names for the endpoints of a Service that has a cluster IP. The DNS specification does not define these but allows additional records.",
+		Source: "plugin/kubernetes/kubernetes.go of github.com/coredns/coredns (v1.14.6) lines 510-534",
+		covers: func(d *mismatch) bool {
+			return d.Kind == scenario.Virtual && d.Question.Below != "" && !strings.HasPrefix(d.Question.Below, "_") && d.Reference == string(candidate.NoName)
+		},
+	},
+	{
+		Name:   "dangling-alias",
+		Why:    "CoreDNS omits a CNAME record whose in-cluster target has no address (a known deviation from proxy-dns-externalname-dangling).",
+		Source: "plugin/backend_lookup.go of github.com/coredns/coredns (v1.14.6) lines 46-61",
+		covers: func(d *mismatch) bool {
+			return d.Kind == scenario.ExternalName && (d.Question.Type == candidate.A || d.Question.Type == candidate.AAAA) && strings.HasPrefix(d.Reference, "CNAME ") && d.Real == string(candidate.NoRecords)
+		},
+	},
+}
+
+// toleranceOf is what covers a difference; nil if nothing does.
+func toleranceOf(d *mismatch) *Tolerance {
+	for i := range Tolerances {
+		if Tolerances[i].covers(d) {
+			return &Tolerances[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,194 @@
+// Package traffic compares how the reference and a real implementation route traffic in random scenarios.
+package traffic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
+)
+
+const (
+	// shotsOfReference meet every endpoint that can be met: of eight the chance to miss one is below 1e-9.
+	shotsOfReference = 200
+	// shotsOfReal meet no endpoint that must not be met. How many are needed to meet each one is counted by enough.
+	shotsOfReal = 10
+	// falseAlarm bounds the chance that an endpoint is missed by chance.
+	falseAlarm = 1e-9
+)
+
+// enough is how many shots miss none of n endpoints.
+func enough(n int) int {
+	if n < 2 {
+		return shotsOfReal
+	}
+	return int(math.Ceil((math.Log(falseAlarm) - math.Log(float64(n))) / math.Log(1-1/float64(n))))
+}
+
+// Patience is how long the real side may take to follow a state.
+const Patience = 12 * time.Second
+
+// Parse reads a saved scenario.
+func Parse(data []byte) (scenario.Scenario, error) {
+	s, err := scenario.Parse(data)
+	if err == nil && slices.ContainsFunc(s.States, func(state scenario.State) bool { return len(state.Questions) > 0 }) {
+		err = errors.New("it has questions: replay it with differential dns")
+	}
+	return s, err
+}
+
+// Observer implements pair.Observer.
+type Observer struct{}
+
+// Prepare starts the backends and a client pod on each node.
+func (Observer) Prepare(ctx context.Context, side *pair.Side) error {
+	pods := make([]candidate.Pod, backends+nodes)
+	errs := make([]error, len(pods))
+	var starts sync.WaitGroup
+	for i := range pods {
+		pod := candidate.Pod{PodName: candidate.PodName{Namespace: side.Namespace, Name: fmt.Sprint("client-", i%nodes)}, Node: side.Nodes[i%nodes].Name}
+		if i < backends {
+			pod.Name = fmt.Sprint(backendPrefix, i)
+			for _, number := range []int{firstBackendPort, secondBackendPort} {
+				pod.Ports = append(pod.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: number}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: number})
+			}
+		} else {
+			side.ClientPods[i%nodes].Pod = pod.PodName
+		}
+		starts.Go(func() { pods[i], errs[i] = side.Plane.StartPod(ctx, pod) })
+	}
+	starts.Wait()
+	side.Backends = pods[:backends]
+	side.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr { // known only for pods
+		for _, pod := range pods {
+			for _, a := range pod.Addresses {
+				if pod.PodName == client.Pod && a.Is4() == (family == corev1.IPv4Protocol) {
+					return a
+				}
+			}
+		}
+		return netip.Addr{}
+	}
+	return errors.Join(errs...)
+}
+
+// ForReference turns session affinity off, so that the reference shows every endpoint that a client may get.
+func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
+	s = scenario.Clone(s)
+	for _, state := range s.States {
+		for i := range state.Services {
+			state.Services[i].Affinity = false
+		}
+	}
+	return s
+}
+
+// Compare sends the probes until the real side has the results of the reference.
+func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *scenario.State, patience time.Duration) ([]pair.Difference, error) {
+	want, err := observe(ctx, reference, s.Probes, shotsOfReference)
+	if err != nil {
+		return nil, err
+	}
+	left := make([]int, len(s.Probes))
+	for i := range left {
+		left[i] = i
+	}
+	last := make([]Seen, len(s.Probes))
+	for began := time.Now(); len(left) > 0; {
+		late := time.Since(began) >= patience
+		allTolerated := len(last[left[0]]) > 0
+		if left, err = tryAgain(ctx, other, s, want, last, left); err != nil {
+			return nil, err
+		}
+		for _, i := range left {
+			allTolerated = allTolerated && toleranceOf(s, &s.Probes[i], want[i], last[i]) != nil
+		}
+		if late || allTolerated && time.Since(began) > patience/4 {
+			break
+		}
+		if len(left) > 0 {
+			if err := pair.Pause(ctx, patience/60); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var differences []pair.Difference
+	for _, i := range left {
+		d := pair.Difference{Test: s.Probes[i], Reference: want[i].String(), Real: last[i].String()}
+		d.Kind = pair.Classify(fmt.Sprintf("%s to %s", s.Probes[i].From, s.Probes[i].To), kindOf(d.Reference), kindOf(d.Real))
+		if t := toleranceOf(s, &s.Probes[i], want[i], last[i]); t != nil {
+			d.Tolerated = t.Name
+		}
+		differences = append(differences, d)
+	}
+	return differences, nil
+}
+
+// tryAgain sends the probes that are left, and returns those that still see something else. last is what each saw at last.
+func tryAgain(ctx context.Context, other pair.Placed, s *scenario.State, want, last []Seen, left []int) (still []int, err error) {
+	byShots := map[int][]int{}
+	for _, i := range left {
+		shots := shotsOfReal
+		if want[i].answered() == 0 {
+			shots = 2 // silence takes its time
+		}
+		byShots[shots] = append(byShots[shots], i)
+	}
+	affine := func(i int) bool {
+		v := s.Service(s.Probes[i].Service)
+		return v != nil && v.Affinity
+	}
+	var sparse []int // may have missed something by chance
+	for shots, of := range byShots {
+		seen, err := observe(ctx, other, choose(s.Probes, of), shots)
+		if err != nil {
+			return nil, err
+		}
+		for k, i := range of {
+			last[i] = seen[k]
+			switch {
+			case !within(seen[k], want[i]) || affine(i) && len(seen[k]) > 1:
+				still = append(still, i)
+			case !affine(i) && len(seen[k]) < len(want[i]):
+				sparse = append(sparse, i)
+			}
+		}
+	}
+	for _, i := range sparse {
+		seen, err := observe(ctx, other, choose(s.Probes, []int{i}), enough(len(want[i])))
+		if err != nil {
+			return nil, err
+		}
+		if last[i] = seen[0]; !within(last[i], want[i]) || len(last[i]) < len(want[i]) {
+			still = append(still, i)
+		}
+	}
+	return still, nil
+}
+
+func choose(probes []scenario.Probe, of []int) (chosen []scenario.Probe) {
+	for _, i := range of {
+		chosen = append(chosen, probes[i])
+	}
+	return chosen
+}
+
+// within reports whether all that was seen may be seen.
+func within(seen, want Seen) bool {
+	for what := range seen {
+		if !want[what] {
+			return false
+		}
+	}
+	return true
+}

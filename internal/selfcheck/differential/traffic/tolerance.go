@@ -1,0 +1,82 @@
+package traffic
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Tolerance is a difference that no document decides, and that stays.
+type Tolerance struct {
+	// Name is for the count of a run.
+	Name string
+	// Why says what both sides do, and Source where the real one does it.
+	Why, Source string
+	// covers reports whether what a probe saw in a state is covered.
+	covers func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool
+}
+
+// Tolerances are all of them.
+var Tolerances = []Tolerance{
+	{
+		Name:   "node-to-outside-address",
+		Why:    "The reference rejects a node's own traffic to an external address of a Service without endpoints. kube-proxy in iptables mode lets it leave the node.",
+		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 365-366",
+		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+			return p.From == scenario.FromHost && (p.To == scenario.ToExternal || p.To == scenario.ToIngress) && (want.only("refused") || want.only("dropped") && len(s.Service(p.Service).Sources) > 0) && (seen.only("unreachable") || seen.only("dropped"))
+		},
+	},
+	{
+		Name:   "source-range-of-nothing",
+		Why:    "For a Service without endpoints, the reference still drops traffic from outside loadBalancerSourceRanges. kube-proxy rejects traffic from all clients.",
+		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 893-896 and 1035-1048",
+		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+			return p.To == scenario.ToIngress && len(s.Service(p.Service).Sources) > 0 && want.only("dropped") && seen.only("refused")
+		},
+	},
+	{
+		Name:   "hairpin-without-node",
+		Why:    "The reference forwards hairpin traffic. kube-proxy in nftables mode does so only if the endpoint has a nodeName (a known deviation from proxy-hairpin).",
+		Source: "pkg/proxy/nftables/proxier.go (v1.37.1) lines 1347-1358",
+		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+			if p.From != scenario.FromBackend || !seen["dropped"] {
+				return false
+			}
+			return slices.ContainsFunc(s.Slices, func(l scenario.Slice) bool {
+				return l.Service == p.Service && slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return e.Pod == p.Node && e.Node != scenario.OwnNode })
+			})
+		},
+	},
+	{
+		Name:   "health-of-other-ports",
+		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
+		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
+		covers: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
+			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // it counts more, never less
+				return false
+			}
+			v := s.Service(p.Service)
+			return slices.ContainsFunc(s.Slices, func(l scenario.Slice) bool {
+				return l.Service == v.ID && slices.ContainsFunc(l.Ports, func(port scenario.SlicePort) bool {
+					return !slices.ContainsFunc(v.Ports, func(of scenario.Port) bool {
+						return port.Name != nil && of.Name == *port.Name || port.Name == nil && of.Name == ""
+					})
+				})
+			})
+		},
+	},
+}
+
+// only reports whether nothing else was seen.
+func (s Seen) only(what string) bool { return len(s) == 1 && s[what] }
+
+// toleranceOf is what covers a difference; nil if nothing does.
+func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {
+	for i := range Tolerances {
+		if Tolerances[i].covers(s, p, want, seen) {
+			return &Tolerances[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package selftest
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/absent"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/run/quick"
+)
+
+// Setup is a way in which users run the checks. The reference imitates it with the same claim, capabilities and known deviations.
+type Setup struct {
+	Name, Title string
+	// ServiceCIDR is that of the only cluster, or empty for the default matrix.
+	ServiceCIDR string
+	// Without are the capabilities of the reference that the cluster lacks.
+	Without []spec.Capability
+	// Existing is set for a cluster that the run has not created, and Certificate if it is disposable and claims distribution.
+	Existing, Certificate bool
+	Quick                 bool
+}
+
+var (
+	notOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS}
+	// notOnTwoWorkers describes a single-stack cluster with the testing machine as the external client.
+	notOnTwoWorkers = slices.Concat(notOnKind, []spec.Capability{
+		spec.ChosenServiceCIDR, spec.DualStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.RestartControllers, spec.ServiceCIDRController,
+		spec.NarrowLinks, spec.OutsideBackends, spec.OwnNodes, spec.ProxyConfiguration, spec.ThreeNodes, spec.RoutedClient,
+	})
+)
+
+// Setups are the columns of the scorecard. A test compares their capabilities with the published reports.
+var Setups = []Setup{
+	{Name: "kind", Title: "default kind matrix", Without: notOnKind},
+	{Name: "quick", Title: "kind with `--quick`", Without: notOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
+	{Name: "in-use", Title: "cluster in use, /16", ServiceCIDR: "10.96.0.0/16", Existing: true,
+		Without: slices.Concat(notOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
+	{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: notOnTwoWorkers, Existing: true, Certificate: true},
+	{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: notOnTwoWorkers, Existing: true, Certificate: true},
+}
+
+func (s *Setup) selection() runner.Selection {
+	selection := runner.Selection{Slow: s.Certificate, OtherRanges: true}
+	if s.ServiceCIDR != "" {
+		selection.ServiceCIDRs = []string{s.ServiceCIDR}
+	}
+	if s.Certificate {
+		selection.Profiles = []spec.Profile{spec.ProfileDistribution}
+	}
+	if s.Quick {
+		selection.Focus = quick.Checks()
+	}
+	return selection
+}
+
+// concerns reports whether a fault breaks a MUST that the setup claims.
+func (s *Setup) concerns(f *fault.Fault) bool {
+	claim := verdict.Claim{Profiles: s.selection().Profiles}
+	return slices.ContainsFunc(f.Breaks, func(id spec.ID) bool {
+		q := spec.Default().Get(id)
+		return q.Level == spec.Must && claim.Includes(q)
+	})
+}
+
+// imitation is the reference as the cluster of a Setup.
+type imitation struct {
+	*Setup
+	api, nodes  *reference.Reference
+	cidrs       []netip.Prefix
+	description candidate.Description
+}
+
+func (s *Setup) imitate(o reference.Options) (_ *imitation, err error) {
+	c := &imitation{Setup: s}
+	if c.api, err = reference.New(o); err != nil {
+		return nil, err
+	}
+	what := c.api.Describe()
+	what.Implementation, what.DataPlane.Name, what.ProxyMode = catalogues.Kubernetes, catalogues.KubeProxy, candidate.DefaultProxyMode
+	what.Lacks, what.Careful, what.Disposable = s.Without, s.Existing, s.Certificate
+	if what.Declarations[spec.LoadBalancers] = "none"; s.Existing {
+		delete(what.Declarations, spec.LoadBalancers)
+		c.cidrs = []netip.Prefix{netip.MustParsePrefix(s.ServiceCIDR)}
+		if o.Absent, err = absent.Parse(spec.FeatureDualStack); err != nil {
+			return nil, err
+		}
+	}
+	c.description = what
+	c.nodes, err = reference.New(o)
+	return c, err
+}
+
+func (c *imitation) Describe() candidate.Description { return c.description }
+
+func (c *imitation) ControlPlane(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
+	if c.Existing {
+		if len(request.ServiceCIDRs) > 0 && !slices.Equal(request.ServiceCIDRs, c.cidrs) {
+			return nil, candidate.Unavailable("the cluster has another Service CIDR")
+		}
+		if request.NodePorts != "" && request.NodePorts != spec.DefaultNodePorts.String() {
+			return nil, candidate.Unavailable("the cluster has another node port range")
+		}
+		request.ServiceCIDRs = c.cidrs
+	}
+	return c.api.ControlPlane(ctx, request)
+}
+
+func (c *imitation) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+	plane, err := c.nodes.DataPlane(ctx, request)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Existing:
+		return struct{ candidate.DataPlane }{plane}, nil
+	}
+	// On kind, checks control nodes and controllers, but not the API server that the nodes use.
+	return struct {
+		candidate.DataPlane
+		candidate.NodeOwner
+		candidate.ControllerOwner
+	}{plane, plane.(candidate.NodeOwner), plane.(candidate.ControllerOwner)}, nil
+}
+
+func (c *imitation) Close(ctx context.Context) error {
+	return errors.Join(c.api.Close(ctx), c.nodes.Close(ctx))
+}

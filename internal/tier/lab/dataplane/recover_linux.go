@@ -1,0 +1,55 @@
+package dataplane
+
+import (
+	"context"
+	"errors"
+
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
+)
+
+// Crashed describes the crash of a component that watches Services for all checks, or returns nil.
+func (w *World) Crashed() error {
+	if w.Server.Alive() != nil { // then the others are not at fault
+		return nil // Alive reports it to the checks
+	}
+	if w.dns.mu.TryLock() { // it is held while the server starts
+		defer w.dns.mu.Unlock()
+		if p := w.dns.process; p != nil && p.Died() {
+			return p.DiedError()
+		}
+	}
+	return w.Alive()
+}
+
+// Recover deletes the objects of a run and restarts the components that crashed. No check may be running.
+func (w *World) Recover(ctx context.Context, runID string) error {
+	if err := apiservers.DeleteServiceObjects(ctx, w.Api, runID); err != nil {
+		return err
+	}
+	for _, n := range w.Shared {
+		// Every proxy is restarted: one that is still running may be about to crash on what it has read.
+		n.StopProxy()
+		if err := n.StartProxy(SharedProxy()); err != nil {
+			return err
+		}
+	}
+	for _, p := range w.parts.Dir.Processes() {
+		p.MarkRecovered()
+	}
+	w.dns.mu.Lock()
+	if p := w.dns.process; p != nil && !p.Alive() {
+		w.dns.process = nil // the next query starts it
+	}
+	w.dns.mu.Unlock()
+	var errs []error
+	if w.Controllers.Alive() != nil {
+		errs = append(errs, w.Controllers.start(w, w.Controllers.names))
+	}
+	if w.Balancers != nil && !w.Balancers.Alive() {
+		errs = append(errs, w.startBalancers())
+	}
+	for _, n := range w.Shared {
+		errs = append(errs, n.WaitUntilItServes(ctx))
+	}
+	return errors.Join(errs...)
+}

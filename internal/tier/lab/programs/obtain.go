@@ -1,0 +1,117 @@
+package programs
+
+import (
+	"cmp"
+	"context"
+	"debug/buildinfo"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
+)
+
+// Download says where Obtain gets release binaries. The zero value downloads nothing.
+type Download struct {
+	Sources Sources
+	// Progress is that of FetchOptions.
+	Progress func(done, total int64)
+	// answerWithin replaces the constant of that name in tests.
+	answerWithin time.Duration
+}
+
+// answerWithin is how long the sources may take to send the checksums before a build takes the place of the download.
+const answerWithin = 10 * time.Second
+
+// Obtain returns the components. It downloads those that are not cached and have a release binary, and builds the rest.
+// If the download fails, it builds them all.
+func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) {
+	v, err := o.complete()
+	if err != nil {
+		return nil, err
+	}
+	if d.Sources == (Sources{}) || runtime.GOOS != "linux" || isolation.Isolated() {
+		return CachedOrBuilt(ctx, o)
+	}
+	if b, err := lookUpCache(o.CacheDir, v, o.Components); err == nil {
+		return b, nil
+	}
+	_, err = Fetch(ctx, FetchOptions{
+		Version: o.Version, CacheDir: o.CacheDir, Components: o.Components, Sources: d.Sources,
+		AnswerWithin: cmp.Or(d.answerWithin, answerWithin), Say: o.Say, Progress: d.Progress,
+	})
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		o.Say(fmt.Sprintf("warning: building the lab's binaries because the download failed: %v", err))
+	}
+	return CachedOrBuilt(ctx, o)
+}
+
+// checksOf names the checks that need each optional component.
+var checksOf = map[Component]string{
+	CoreDNS:           "the cluster DNS checks (proxy-dns-*)",
+	ServiceController: "the checks of load balancer provisioning and cleanup",
+}
+
+// CachedOrBuilt returns the components, which it builds unless they are cached. If only optional components cannot be
+// built, it returns the others and says which checks are lost.
+func CachedOrBuilt(ctx context.Context, o BuildOptions) (*Binaries, error) {
+	v, err := o.complete()
+	if err != nil {
+		return nil, err
+	}
+	if isolation.Isolated() { // there is no network here, and the parent process has already tried
+		if b, err := lookUpRequired(o.CacheDir, v, o.Components); err == nil {
+			return b, nil
+		}
+	}
+	b, cause := Build(ctx, o)
+	if cause == nil || ctx.Err() != nil {
+		return b, cause
+	}
+	if b, err = lookUpRequired(o.CacheDir, v, o.Components); err != nil {
+		return nil, cause
+	}
+	for _, c := range b.lacking {
+		o.Say(fmt.Sprintf("warning: %s will not run, because %s could not be built: %v", checksOf[c], c, cause))
+	}
+	return b, nil
+}
+
+// InFolder takes the programs from a folder that the user names. It checks that they run and, if a version is asked
+// for, that they are of it.
+func InFolder(ctx context.Context, dir, want string, components []Component, servers ServerOptions) (Version, *Binaries, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return Version{}, nil, err
+	}
+	b := &Binaries{Dir: dir, Servers: servers}
+	var missing []string
+	for _, c := range components {
+		if info, err := os.Stat(b.Path(c)); err != nil || !info.Mode().IsRegular() {
+			missing = append(missing, binaryName(c))
+		}
+	}
+	if len(missing) > 0 {
+		return Version{}, nil, fmt.Errorf("directory %s does not contain %s: add it, or omit --kubernetes-bin-dir to build all binaries", dir, strings.Join(missing, ", nor "))
+	}
+	v, err := b.ServedVersion(ctx, want)
+	if err != nil {
+		return Version{}, nil, err
+	}
+	if servers.EtcdCommand != "" {
+		return v, b, nil
+	}
+	if b.EtcdVersion, err = etcdSays(ctx, b.Path(Etcd)); err != nil {
+		return Version{}, nil, err
+	}
+	if info, err := buildinfo.ReadFile(b.Path(APIServer)); err == nil && servers.APIServerCommand == "" {
+		b.GoVersion = info.GoVersion
+	}
+	return v, b, nil
+}

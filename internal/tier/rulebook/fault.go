@@ -1,0 +1,40 @@
+package rulebook
+
+import (
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+//go:generate go run ./generate ../../../framework/reference
+
+// undeclared holds the generated variables of package fault whose declarations have not run yet.
+var undeclared = func() map[string]*fault.Fault {
+	all := fault.All()
+	byName := make(map[string]*fault.Fault, len(all))
+	for _, f := range all {
+		byName[f.Name] = f
+	}
+	return byName
+}()
+
+// Fault declares a fault and the requirements that it breaks. Call it next to the fault's edit, in the initializer of a package
+// variable in a faults*.go file, with literals and spec constants. It panics if the name is declared twice.
+//
+// The variables of package fault are generated from these calls, so that the package is complete when imported alone.
+// A new or changed declaration takes effect even before they are regenerated.
+func Fault(name, description string, breaks ...spec.ID) *fault.Fault {
+	f, generated := undeclared[name]
+	if !generated {
+		return fault.New(name, description, breaks...)
+	}
+	delete(undeclared, name)
+	*f = fault.Fault{Name: name, Description: description, Breaks: breaks}
+	return f
+}
+
+// SlowFault is like Fault, for a fault that only slow checks can catch.
+func SlowFault(name, description string, breaks ...spec.ID) *fault.Fault {
+	f := Fault(name, description, breaks...)
+	f.Slow = true
+	return f
+}
