@@ -349,15 +349,16 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 	}
 	n.Diagnose(ctx, destinations...)
 	unexplained := n.blamePaths(ctx, cases, outcomes, failed)
-	table, seen := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes)
+	table, seen, recorded := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(what, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
 		if current != nil {
 			current.unmetUses, current.seen = n.unmetUses(cases, outcomes), seen
 		}
+		noteCases(recorded...)
 		ginkgo.Fail(table)
 	}
 	for _, i := range unexplained {
-		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOf(&cases[i]), cases: seen})
+		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOf(&cases[i]), cases: seen, Observations: recorded})
 	}
 	return failed
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // This file supports checks that test many requirements at once, and only know which one is broken after a failure.
@@ -95,12 +96,14 @@ type Observation struct {
 	Outcomes []candidate.Outcome
 	// Failure is a table with the expected and observed result, or empty if the case holds.
 	Failure string
+	// Case is the same as data, for Finding.Observations. Its Go type is not a stable API.
+	Case verdict.Case
 }
 
 // Await is ExpectWithin, except that it returns the result of each case instead of failing the check.
 func (n *Network) Await(ctx context.Context, what string, within time.Duration, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	return n.observe(cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
+	return n.observe(what, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
 		within = Bounded(n.Patiently(within))
 		outcomes, failed, held := n.await(ctx, what, within, claimed)
 		if failed != nil {
@@ -119,7 +122,7 @@ func (n *Network) Await(ctx context.Context, what string, within time.Duration, 
 // be the only reason for one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	return n.observe(cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
+	return n.observe(what, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
 		probes := make([]candidate.Probe, len(claimed))
 		for i := range claimed {
 			probes[i] = claimed[i].probe()
@@ -136,7 +139,7 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	})
 }
 
-func (n *Network) observe(cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
+func (n *Network) observe(what string, cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.choose(cases)
 	observations := make([]Observation, len(cases))
@@ -144,7 +147,7 @@ func (n *Network) observe(cases []Case, send func(claimed []Case) (_ [][]candida
 		Asserted()
 		outcomes, failure := send(s.cases)
 		for k, i := range s.places {
-			observations[i] = Observation{outcomes[k], failure(k)}
+			observations[i] = Observation{outcomes[k], failure(k), n.recordedCases(what, s.cases[k:k+1], outcomes[k:k+1])[0]}
 		}
 	}
 	return observations
@@ -158,6 +161,8 @@ type Finding struct {
 	Uses []string
 	// Commands reproduce it.
 	Commands []string
+	// Observations are the cases that show it. Their Go type is not a stable API.
+	Observations []verdict.Case
 
 	cases []CaseSeen
 }

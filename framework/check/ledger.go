@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/onsi/ginkgo/v2"
-	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // ledger records what the running check has shown about each of its requirements. A requirement passes only if an
@@ -33,6 +33,8 @@ type ledger struct {
 	stopped bool
 	// findings are failures after which the check went on.
 	findings []Finding
+	// cases are those of the assertion that ended the check.
+	cases []verdict.Case
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
 	// converged is set once the controllers have done something that the check waited for.
@@ -204,26 +206,4 @@ func (r *running) finish() {
 	if r.finished = true; len(r.findings) > 0 {
 		ginkgo.Fail(findingsText(r.findings))
 	}
-}
-
-// countingGomega counts the assertions that checks make with Gomega's package-level functions.
-type countingGomega struct{ gomega.Gomega }
-
-func countAssertions() {
-	if _, done := gomega.Default.(countingGomega); !done {
-		gomega.Default = countingGomega{gomega.Default}
-	}
-}
-
-// Inner lets Gomega configure the instance that is wrapped.
-func (g countingGomega) Inner() gomega.Gomega { return g.Gomega }
-
-func (g countingGomega) Expect(actual any, extra ...any) gomega.Assertion {
-	Asserted()
-	return g.Gomega.Expect(actual, extra...)
-}
-
-func (g countingGomega) ExpectWithOffset(offset int, actual any, extra ...any) gomega.Assertion {
-	Asserted()
-	return g.Gomega.ExpectWithOffset(offset, actual, extra...)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // notReached is the reason of a requirement about which a check made no assertion.
@@ -86,23 +86,23 @@ func (r *running) record(report *ginkgo.SpecReport) {
 // failures returns an outcome for each claimed requirement that failed, first those of the assertion that ended the check.
 // Findings stand however the check ended.
 func (r *running) failures(end Outcome) (all []Outcome) {
-	add := func(id spec.ID, message string, incidental, setUp bool) {
+	add := func(id spec.ID, message string, cases []verdict.Case, incidental, setUp bool) {
 		if i := slices.IndexFunc(all, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
-			all[i].Cases = append(all[i].Cases, failedCases(message)...)
+			all[i].Cases, all[i].Observations = append(all[i].Cases, failedCases(message)...), slices.Concat(all[i].Observations, cases)
 		} else if setup.unclaimed(id) == "" {
 			incidental = incidental || !slices.Contains(r.declared.Requirements, id)
-			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Cases: failedCases(message), Incidental: incidental, SetUp: setUp})
+			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: failedCases(message), Incidental: incidental, SetUp: setUp})
 		}
 	}
 	if behind := r.behindSetUp(r.subject()); end.State == verdict.Violated && behind != "" {
-		add(behind, "the set-up failed, before the change that the check is about\n"+end.Evidence, false, true)
+		add(behind, "the set-up failed, before the change that the check is about\n"+end.Evidence, r.cases, false, true)
 	} else if end.State == verdict.Violated {
 		for _, id := range r.subject() {
-			add(id, end.Evidence, false, false)
+			add(id, end.Evidence, r.cases, false, false)
 		}
 	}
 	for _, f := range r.findings {
-		add(f.Requirement, f.Message, r.diagnosed, false)
+		add(f.Requirement, f.Message, f.Observations, r.diagnosed, false)
 	}
 	return all
 }

@@ -18,7 +18,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/verdict"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Run judges the candidate with every check of the suites that the calling program imports. It reports whether all of
@@ -442,6 +442,7 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 		}
 	}
 	Asserted()
+	noteCases()
 	record(what, watch.elapsed())
 	return ""
 }
