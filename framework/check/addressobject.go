@@ -48,7 +48,7 @@ func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.
 // address was given back is shown. In the end it fails with spec.AllocFreedStaysFree alone.
 func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 	ginkgo.GinkgoHelper()
-	unmet := converge(ctx, "a Service that has "+ip, settles, nil, func(g gomega.Gomega) {
+	unmet, cases := converge(ctx, "a Service that has "+ip, settles, nil, func(g gomega.Gomega) {
 		if cp.AddressObject(ctx, ip) == "" {
 			return
 		}
@@ -58,7 +58,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 			To(gomega.BeTrue(), "a Service owns %s, which was released and reallocated", ip)
 	})
 	if unmet != "" {
-		failLater(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet})
+		failLater(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet, Observations: cases})
 		return
 	}
 	ShownFree()

@@ -12,13 +12,7 @@ import (
 // AssertAbout is About for an assertion that is not a Case. failure describes what went wrong, and is empty if it held.
 func AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
-	switch {
-	case !setup.canTest(id):
-	case failure == "":
-		note(func(l *ledger) { l.decided = append(l.decided, id) })
-	default:
-		failLater(Finding{Requirement: id, Message: failure})
-	}
+	As("").AssertAbout(id, failure)
 }
 
 // NotStored asserts that a rejected create has not stored the Service. That is a requirement of its own, so the check
@@ -26,7 +20,8 @@ func AssertAbout(id spec.ID, failure string) {
 func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
 	if a := cp.Get(ctx, name); a.Accepted() {
-		AssertAbout(spec.AllocRefusedCreateLeaksNothing, fmt.Sprintf("a rejected Service must not be stored\nexpected 404 NotFound\nobserved %s", a))
+		As("a Service whose create was rejected").Expected("404 NotFound").Got(a).
+			AssertAbout(spec.AllocRefusedCreateLeaksNothing, fmt.Sprintf("a rejected Service must not be stored\nexpected 404 NotFound\nobserved %s", a))
 		cp.Delete(ctx, name)
 	}
 }

@@ -24,18 +24,20 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		n.Pass(ctx, bound)
-		if unmet := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
+		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
+			noteCases(cases...)
 			ginkgo.Fail(strings.Replace(unmet, "within "+patiently(time.Nanosecond).String(), "within "+bound.String(), 1))
 		}
 		return
 	}
 	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*Bounded(patiently(bound))) }
 	short := n.unlessKnownToFail(bound)
-	unmet := converge(ctx, what, short, more, demand)
+	unmet, cases := converge(ctx, what, short, more, demand)
 	if unmet != "" && short < bound && !KnownSymptom(plainMessage(unmet)) {
-		unmet = converge(ctx, what, bound, more, demand)
+		unmet, cases = converge(ctx, what, bound, more, demand)
 	}
 	if unmet != "" {
+		noteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
 	note(func(l *ledger) { l.converged = true })

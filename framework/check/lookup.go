@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Lookup is a question to the DNS of the cluster, and what is demanded of the answer.
@@ -199,6 +200,13 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		if !met && passed >= within || held > flaps {
 			n.controlDNS(ctx, lookups, said)
 			n.keepQuestions(lookups, said)
+			var cases []verdict.Case
+			for i, l := range lookups {
+				cases = append(cases, As("the DNS response to %s %s", l.Type, l.Name).After("%s", what).complete(verdict.Case{
+					Met: l.Want.Met(l.Question, said[i]), Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
+				}))
+			}
+			noteCases(cases...)
 			ginkgo.Fail(answersOf(what, within, held, lookups, said))
 		}
 		if n.virtual {

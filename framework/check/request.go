@@ -171,7 +171,8 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, svc)
 	if !a.Accepted() {
-		ginkgo.Fail(fmt.Sprintf("a Service that the check depends on was rejected: %s", a))
+		As("a Service that the check depends on").Expected("the request to be accepted").Got(a).
+			Fail(fmt.Sprintf("a Service that the check depends on was rejected: %s", a))
 	}
 	return a.Service
 }

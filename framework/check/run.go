@@ -405,16 +405,21 @@ func Concurrently(n int, f func(i int)) {
 // check is unknown instead: the bound may have passed before the demand was looked at.
 func Converge(ctx context.Context, what string, within time.Duration, demand func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
-	if unmet := converge(ctx, what, within, nil, demand); unmet != "" {
+	if unmet, cases := converge(ctx, what, within, nil, demand); unmet != "" {
+		noteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
 }
 
 // converge says what is not met in the end; empty if the demand is met. If it is not met within the bound, more, if not nil, says how much longer it may take.
-func converge(ctx context.Context, what string, within time.Duration, more func() time.Duration, demand func(g gomega.Gomega)) (unmet string) {
+func converge(ctx context.Context, what string, within time.Duration, more func() time.Duration, demand func(g gomega.Gomega)) (unmet string, cases []verdict.Case) {
 	ginkgo.GinkgoHelper()
 	within = Bounded(patiently(within))
-	demand = polled(demand, within)
+	var last *failedAssertion
+	attempt := polled(func(g gomega.Gomega) {
+		last = nil
+		demand(&recordingGomega{g, &last})
+	}, within)
 	bound, left, interval, later := within, min(within, eagerFor), patiently(pollInterval), patiently(laterPollInterval)
 	if onVirtualClock() { // nothing happens by itself there: a demand that waits lets time pass
 		bound, interval, later = min(within, virtualBound), virtualPolling, reluctantPolling
@@ -423,7 +428,7 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 	defer watch.stop()
 	givenUp, meter := readsGivenUp.Load(), meterMemory()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	for !g.Eventually(ctx, demand).WithTimeout(left).WithPolling(interval).Should(gomega.Succeed(), "%s: not met within %s", what, within) {
+	for !g.Eventually(ctx, attempt).WithTimeout(left).WithPolling(interval).Should(gomega.Succeed(), "%s: not met within %s", what, within) {
 		interval = later
 		if left = bound - watch.elapsed(); left <= 0 || ctx.Err() != nil {
 			if n := readsGivenUp.Load() - givenUp; n > 0 {
@@ -437,14 +442,16 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 				if short := meter.shortage(); short != "" && !onVirtualClock() {
 					Abort("%s; %s", short, plainMessage(unmet))
 				}
-				return unmet
+				if last != nil {
+					cases = append(cases, last.record("waited for: "+what))
+				}
+				return unmet, cases
 			}
 		}
 	}
 	Asserted()
-	noteCases()
 	record(what, watch.elapsed())
-	return ""
+	return "", nil
 }
 
 // Polls are pollInterval apart for the first eagerFor. After that, frequent polls would only slow the API server down.

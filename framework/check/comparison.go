@@ -1,0 +1,271 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"reflect"
+	"strconv"
+	"strings"
+
+	"github.com/onsi/gomega/matchers"
+	"github.com/onsi/gomega/types"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file says what a matcher expects and what it got, from the matcher's fields.
+
+// compare describes a value that does not satisfy a matcher, or that does although want is false. The subject of the
+// case is set if the matcher looks at one field.
+func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
+	c.Expected.Text, c.Observed.Text = expectation(m, want, actual), valueText(actual)
+	if response, ok := actual.(Response); ok {
+		c.Observed = response.observation()
+	}
+	v := reflect.Indirect(reflect.ValueOf(actual))
+	if _, ok := actual.(metav1.Object); ok && !v.IsValid() {
+		c.Observed.Text = "no such object"
+	}
+	switch m := m.(type) {
+	case *matcher:
+		for _, condition := range m.conditions {
+			if want && condition.Subject == transcript.Status && condition.Operator == transcript.Is {
+				c.Expected.Status, _ = strconv.Atoi(condition.Value)
+			}
+		}
+	case *matchers.AndMatcher:
+		for _, part := range m.Matchers {
+			if ok, _ := part.Match(actual); want && !ok {
+				return compare(actual, part, true)
+			}
+		}
+	case *matchers.HaveFieldMatcher:
+		if path, field := goField(v, m.Field); field.IsValid() && field.CanInterface() {
+			c = compare(field.Interface(), asMatcher(m.Expected), want)
+			c.Subject = strings.TrimSuffix(path+"."+c.Subject, ".")
+		}
+	case *matchers.EqualMatcher:
+		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.Kind() == reflect.Struct && expected.IsValid() && expected.Type() == v.Type() {
+			if left, right := differences("", expected, v); len(left) > 0 {
+				c.Expected.Text, c.Observed.Text = strings.Join(left, ", "), strings.Join(right, ", ")
+			}
+		}
+	case *matchers.HaveLenMatcher:
+		if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() > 0 {
+			c.Observed.Text = entries(v.Len()) + ": " + c.Observed.Text
+		}
+	}
+	return c
+}
+
+// observation is a response without its request.
+func (a Response) observation() verdict.Observation {
+	text := fmt.Sprintf("%d %s", a.Code, http.StatusText(a.Code))
+	switch {
+	case a.Status != nil && !a.Accepted():
+		text = fmt.Sprintf("%d %s: %s", a.Code, cmp.Or(string(a.Status.Reason), http.StatusText(a.Code)), a.Status.Message)
+	case a.Service != nil:
+		if allocated := allocations(&a.Service.Spec); len(allocated) > 0 {
+			text += ", with " + strings.Join(allocated, ", ")
+		}
+	}
+	if len(a.Warnings) > 0 {
+		text += "; warnings: " + valueText(a.Warnings)
+	}
+	return verdict.Observation{Text: text, Status: a.Code}
+}
+
+// allocations lists the cluster IPs and the first node ports of a Service.
+func allocations(spec *corev1.ServiceSpec) (all []string) {
+	if len(spec.ClusterIPs) > 1 {
+		all = append(all, "clusterIPs "+valueText(spec.ClusterIPs))
+	} else if spec.ClusterIP != "" {
+		all = append(all, "clusterIP "+spec.ClusterIP)
+	}
+	for _, p := range spec.Ports[:min(len(spec.Ports), 4)] {
+		if p.NodePort != 0 {
+			all = append(all, fmt.Sprint("nodePort ", p.NodePort))
+		}
+	}
+	if spec.HealthCheckNodePort != 0 {
+		all = append(all, fmt.Sprint("healthCheckNodePort ", spec.HealthCheckNodePort))
+	}
+	return all
+}
+
+// goField follows a path of Go field names, and returns it as the API spells it.
+func goField(v reflect.Value, path string) (string, reflect.Value) {
+	var names []string
+	for name := range strings.SplitSeq(path, ".") {
+		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+			return "", reflect.Value{}
+		}
+		f, ok := v.Type().FieldByName(name)
+		if !ok {
+			return "", reflect.Value{}
+		}
+		if outer := jsonName(v.Type().Field(f.Index[0])); len(f.Index) > 1 && outer != "" {
+			names = append(names, outer)
+		}
+		if v.Type() != reflect.TypeFor[Response]() || name != "Service" && name != "Status" { // those are the body itself
+			names = append(names, jsonName(f))
+		}
+		v = v.FieldByIndex(f.Index)
+	}
+	return strings.Join(names, "."), v
+}
+
+// differences returns the fields in which two values of one type differ.
+func differences(path string, a, b reflect.Value) (left, right []string) {
+	if a.Kind() == reflect.Pointer && !a.IsNil() && !b.IsNil() {
+		a, b = a.Elem(), b.Elem()
+	}
+	add := func(path string, a, b reflect.Value) {
+		l, r := differences(path, a, b)
+		left, right = append(left, l...), append(right, r...)
+	}
+	_, opaque := ownText(a)
+	switch {
+	case a.Kind() == reflect.Struct && !opaque:
+		for i := range a.NumField() {
+			add(strings.Trim(path+"."+jsonName(a.Type().Field(i)), "."), a.Field(i), b.Field(i))
+		}
+	case a.Kind() == reflect.Slice && a.Len() == b.Len() && a.Type().Elem().Kind() == reflect.Struct:
+		for i := range a.Len() {
+			add(fmt.Sprintf("%s[%d]", path, i), a.Index(i), b.Index(i))
+		}
+	case path != "" && reflectedText(a) != reflectedText(b):
+		return []string{path + ": " + reflectedText(a)}, []string{path + ": " + reflectedText(b)}
+	}
+	return left, right
+}
+
+func asMatcher(v any) types.GomegaMatcher {
+	if m, ok := v.(types.GomegaMatcher); ok {
+		return m
+	}
+	return &matchers.EqualMatcher{Expected: v}
+}
+
+func entries(n int) string {
+	if n == 1 {
+		return "1 entry"
+	}
+	return fmt.Sprintf("%d entries", n)
+}
+
+// comparators are those of BeNumerically and BeTemporally, and their negations.
+var comparators = map[string][2]string{
+	"==": {"", "not "}, "~": {"about ", "not about "},
+	">": {"more than ", "at most "}, ">=": {"at least ", "less than "}, "<": {"less than ", "at least "}, "<=": {"at most ", "more than "},
+}
+
+// expectation describes the values that satisfy a matcher, or those that do not. like is such a value, or nil.
+func expectation(m types.GomegaMatcher, want bool, like any) string {
+	side := 1
+	if want {
+		side = 0
+	}
+	either := func(positive, negative string) string { return [2]string{positive, negative}[side] }
+	each := func(all []types.GomegaMatcher, separator string) string {
+		var texts []string
+		for _, m := range all {
+			texts = append(texts, expectation(m, want, like))
+		}
+		return strings.Join(texts, separator)
+	}
+	list := func(elements []any) string {
+		if len(elements) == 1 && reflect.ValueOf(elements[0]).Kind() == reflect.Slice {
+			return valueText(elements[0])
+		}
+		return valueText(elements)
+	}
+	quoted := func(text string, args []any) string {
+		if len(args) > 0 {
+			text = fmt.Sprintf(text, args...)
+		}
+		return strconv.Quote(text)
+	}
+	not, v := either("", "not "), reflect.ValueOf(like)
+	switch m := m.(type) {
+	case *matcher:
+		return not + m.wanted
+	case *matchers.NotMatcher:
+		return expectation(m.Matcher, !want, like)
+	case *matchers.HaveValueMatcher:
+		return expectation(m.Matcher, want, nil)
+	case *matchers.AndMatcher:
+		return each(m.Matchers, either(" and ", " or "))
+	case *matchers.OrMatcher:
+		return each(m.Matchers, either(", or ", ", and "))
+	case *matchers.HaveFieldMatcher:
+		return lowerCamel(m.Field) + ": " + expectation(asMatcher(m.Expected), want, nil)
+	case *matchers.EqualMatcher:
+		return either("", "a value other than ") + valueText(m.Expected)
+	case *matchers.BeEquivalentToMatcher:
+		return either("", "a value other than ") + valueText(m.Expected)
+	case *matchers.BeTrueMatcher:
+		return either("true", "false")
+	case *matchers.BeFalseMatcher:
+		return either("false", "true")
+	case *matchers.BeZeroMatcher:
+		if v.CanInt() || v.CanFloat() {
+			return either("0", "at least 1")
+		}
+		return either(notSet, "a value")
+	case *matchers.BeNilMatcher:
+		if _, ok := like.(metav1.Object); ok {
+			return either("none", "one "+v.Type().Elem().Name())
+		}
+		return either(notSet, "a value")
+	case *matchers.BeEmptyMatcher:
+		if v.Kind() == reflect.String {
+			return either(notSet, "a value")
+		}
+		return either("none", "at least one")
+	case *matchers.HaveOccurredMatcher:
+		return either("an error", "no error")
+	case *matchers.SucceedMatcher:
+		return either("no error", "an error")
+	case *matchers.BeNumericallyMatcher:
+		if len(m.CompareTo) == 2 {
+			return fmt.Sprintf("%s%s ± %s", not, valueText(m.CompareTo[0]), valueText(m.CompareTo[1]))
+		}
+		return comparators[m.Comparator][side] + strings.Trim(valueText(m.CompareTo), "[]")
+	case *matchers.BeTemporallyMatcher:
+		return comparators[m.Comparator][side] + valueText(m.CompareTo)
+	case *matchers.HaveLenMatcher:
+		if v.Kind() == reflect.String {
+			return fmt.Sprintf("%s%d characters", not, m.Count)
+		}
+		return not + entries(m.Count)
+	case *matchers.ConsistOfMatcher:
+		return not + list(m.Elements) + " in any order"
+	case *matchers.HaveExactElementsMatcher:
+		return not + list(m.Elements)
+	case *matchers.ContainElementsMatcher:
+		return not + "all of " + list(m.Elements)
+	case *matchers.BeElementOfMatcher:
+		return either("one of ", "none of ") + list(m.Elements)
+	case *matchers.ContainElementMatcher:
+		return either("an entry ", "no entry ") + valueText(m.Element)
+	case *matchers.HaveEachMatcher:
+		return not + "every entry to be " + valueText(m.Element)
+	case *matchers.HaveKeyMatcher:
+		return either("the key ", "no key ") + valueText(m.Key)
+	case *matchers.HaveKeyWithValueMatcher:
+		return either("an entry ", "no entry ") + valueText(m.Key) + ": " + nestedText(reflect.ValueOf(m.Value))
+	case *matchers.ContainSubstringMatcher:
+		return either("text with ", "text without ") + quoted(m.Substr, m.Args)
+	case *matchers.HavePrefixMatcher:
+		return either("text that starts with ", "text that does not start with ") + quoted(m.Prefix, m.Args)
+	case *matchers.MatchRegexpMatcher:
+		return either("text that matches ", "text that does not match ") + quoted(m.Regexp, m.Args)
+	}
+	name := reflect.Indirect(reflect.ValueOf(m)).Type().Name()
+	return not + "a value that satisfies " + cmp.Or(strings.TrimSuffix(name, "Matcher"), "the check")
+}

@@ -1,0 +1,179 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// Subject tells the reader of a failure what an assertion looked at. It follows the actual value:
+//
+//	Expect(moved, check.As("clients that moved to another backend, of %d", n)).NotTo(BeZero())
+//
+// It is formatted only if the assertion fails, and is no part of the message that symptoms match.
+type Subject struct {
+	name, step, expected, observed phrase
+	// object is the API object that has the field called name, and remark the description of that assertion.
+	object   any
+	remark   string
+	response *Response
+}
+
+// phrase is text that is not formatted yet.
+type phrase struct {
+	format string
+	args   []any
+}
+
+func (p phrase) String() string { return fmt.Sprintf(p.format, p.args...) }
+
+// As names the subject of an assertion. In the failure, it replaces the assertion's description.
+func As(format string, args ...any) *Subject { return &Subject{name: phrase{format, args}} }
+
+// After says what the check had done.
+func (s *Subject) After(format string, args ...any) *Subject {
+	s.step = phrase{format, args}
+	return s
+}
+
+// Expected replaces the text that is derived from the matcher.
+func (s *Subject) Expected(format string, args ...any) *Subject {
+	s.expected = phrase{format, args}
+	return s
+}
+
+// Observed replaces the text that is derived from the actual value.
+func (s *Subject) Observed(format string, args ...any) *Subject {
+	s.observed = phrase{format, args}
+	return s
+}
+
+// Got says which API response was wrong.
+func (s *Subject) Got(response Response) *Subject {
+	s.response = &response
+	return s
+}
+
+// Fail ends the check like ginkgo.Fail, for an assertion that no matcher expresses.
+func (s *Subject) Fail(message string) {
+	ginkgo.GinkgoHelper()
+	noteCases(s.failure(message))
+	ginkgo.Fail(message)
+}
+
+// AssertAbout is the function AssertAbout with a subject.
+func (s *Subject) AssertAbout(id spec.ID, failure string) {
+	ginkgo.GinkgoHelper()
+	switch {
+	case !setup.canTest(id):
+	case failure == "":
+		note(func(l *ledger) { l.decided = append(l.decided, id) })
+	default:
+		failLater(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failure(failure)}})
+	}
+}
+
+// failure is the case of an assertion without a matcher. The message stands in for an observation that is missing.
+func (s *Subject) failure(message string) verdict.Case {
+	c := verdict.Case{Observed: verdict.Observation{Text: message}}
+	if s.response != nil {
+		c.Observed = s.response.observation()
+	}
+	return s.complete(c)
+}
+
+// complete adds the subject to what was expected and observed.
+func (s *Subject) complete(c verdict.Case) verdict.Case {
+	name := s.name.String()
+	if name != "" && c.Subject != "" { // a matcher has narrowed the assertion to a field
+		if s.object != nil {
+			name += "." + c.Subject
+		} else {
+			name = c.Subject + " (" + name + ")"
+		}
+	}
+	c.Subject = cmp.Or(name, c.Subject)
+	if object, ok := s.object.(metav1.Object); ok && object.GetName() != "" {
+		c.Subject += " of " + reflect.TypeOf(object).Elem().Name() + " " + object.GetName()
+	}
+	if s.remark != "" && !strings.Contains(c.Subject, s.remark) {
+		c.Subject += " (" + s.remark + ")"
+	}
+	c.Step = cmp.Or(s.step.String(), c.Step)
+	c.Expected.Text, c.Observed.Text = cmp.Or(s.expected.String(), c.Expected.Text), cmp.Or(s.observed.String(), c.Observed.Text)
+	if s.response != nil {
+		c.Request = s.response.Request
+	}
+	return c
+}
+
+// Field reads a field of an API object by its path in the API, and returns it with its subject:
+//
+//	Expect(check.Field(svc, "spec.ports[%d].nodePort", i)).NotTo(BeZero())
+//
+// The value has the Go type of the field. A path that does not lead to a value panics, as the Go expression would.
+func Field(object any, path string, indexes ...any) (any, *Subject) {
+	v, next := reflect.ValueOf(object), 0
+	for part := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' || r == '[' || r == ']' }) {
+		switch v = reflect.Indirect(v); {
+		case part == "%d":
+			v, next = v.Index(indexes[next].(int)), next+1
+		case v.Kind() == reflect.Slice:
+			i, _ := strconv.Atoi(part)
+			v = v.Index(i)
+		default:
+			v = fieldNamed(v, part)
+		}
+		if !v.IsValid() {
+			panic(fmt.Sprintf("%T has no value at %s", object, path))
+		}
+	}
+	return v.Interface(), &Subject{name: phrase{path, indexes}, object: object}
+}
+
+// StatusCode returns the HTTP status code of a response with its subject, like Field.
+func StatusCode(a Response) (int, *Subject) { return a.Code, As("the response").Got(a) }
+
+// Warnings returns the warnings of a response with their subject, like Field.
+func Warnings(a Response) ([]string, *Subject) { return a.Warnings, As("Warning headers").Got(a) }
+
+// fieldNamed returns the field of a struct that has this name in JSON, or the zero Value.
+func fieldNamed(v reflect.Value, name string) reflect.Value {
+	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
+		switch f := v.Type().Field(i); {
+		case jsonName(f) == name:
+			return v.Field(i)
+		case f.Anonymous && jsonName(f) == "":
+			if inlined := fieldNamed(v.Field(i), name); inlined.IsValid() {
+				return inlined
+			}
+		}
+	}
+	return reflect.Value{}
+}
+
+// jsonName is the name of a field in the API. It is empty for a struct that is inlined.
+func jsonName(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	if name == "" && !f.Anonymous {
+		return lowerCamel(f.Name)
+	}
+	return name
+}
+
+// leadingCapitals matches the start of each name in a path of Go names, such as "UID" or "Spec.IPMode".
+var leadingCapitals = regexp.MustCompile(`\b(?:IP|UID|API|[A-Z])`)
+
+// lowerCamel spells Go names as the API does.
+func lowerCamel(path string) string {
+	return leadingCapitals.ReplaceAllStringFunc(path, strings.ToLower)
+}

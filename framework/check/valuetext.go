@@ -1,0 +1,100 @@
+package check
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onsi/gomega/matchers"
+	"github.com/onsi/gomega/types"
+)
+
+// notSet stands for a field without a value.
+const notSet = "not set"
+
+// listedEntries is how many entries of a list or map a failure shows.
+const listedEntries = 24
+
+// valueText writes a value on one line in the flow style of YAML, with the field names of the API and without the
+// fields that are not set.
+func valueText(v any) string { return reflectedText(reflect.ValueOf(v)) }
+
+func reflectedText(v reflect.Value) string {
+	switch text := nestedText(v); {
+	case text == "null", text == `""` && v.Kind() == reflect.String:
+		return notSet
+	case text == "[]", text == "{}" && v.Kind() == reflect.Map:
+		return "none"
+	default:
+		return text
+	}
+}
+
+// ownText returns the text of a value that has one of its own, such as an address or an IntOrString.
+func ownText(v reflect.Value) (string, bool) {
+	if !v.IsValid() || !v.CanInterface() || v.Kind() == reflect.Pointer && v.IsNil() {
+		return "", false
+	}
+	switch own := v.Interface().(type) {
+	case *matchers.AndMatcher, *matchers.HaveFieldMatcher:
+		return "{" + expectation(own.(types.GomegaMatcher), true, nil) + "}", true
+	case types.GomegaMatcher:
+		return expectation(own, true, nil), true
+	case error:
+		return own.Error(), true
+	case []byte:
+		return string(own), true
+	case json.Marshaler:
+		data, err := own.MarshalJSON()
+		return strings.Trim(string(data), `"`), err == nil
+	case fmt.Stringer:
+		return own.String(), v.Kind() != reflect.Pointer // API types print Go syntax
+	}
+	return "", false
+}
+
+func nestedText(v reflect.Value) string {
+	if text, ok := ownText(v); ok {
+		return text
+	}
+	var parts []string
+	switch v.Kind() {
+	case reflect.Invalid:
+		return "null"
+	case reflect.Pointer, reflect.Interface:
+		return nestedText(v.Elem())
+	case reflect.String:
+		if s := v.String(); s == "" || strings.ContainsAny(s, " ,") || strconv.Quote(s) != `"`+s+`"` {
+			return strconv.Quote(s)
+		}
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			parts = append(parts, nestedText(v.Index(i)))
+		}
+		return "[" + listText(parts) + "]"
+	case reflect.Map:
+		for key, value := range v.Seq2() {
+			parts = append(parts, nestedText(key)+": "+nestedText(value))
+		}
+		slices.Sort(parts)
+		return "{" + listText(parts) + "}"
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if name := jsonName(v.Type().Field(i)); !v.Field(i).IsZero() && name != "managedFields" {
+				parts = append(parts, strings.TrimPrefix(name+": "+nestedText(v.Field(i)), ": "))
+			}
+		}
+		return "{" + strings.Join(parts, ", ") + "}"
+	}
+	return fmt.Sprint(v)
+}
+
+func listText(parts []string) string {
+	if len(parts) > listedEntries {
+		parts = append(parts[:listedEntries], fmt.Sprintf("and %d more", len(parts)-listedEntries))
+	}
+	return strings.Join(parts, ", ")
+}
