@@ -87,6 +87,12 @@ func save(dir, snapshot string) error {
 	return os.WriteFile(snapshot, data.Bytes(), 0o644)
 }
 
+const internal = "github.com/service-conformance/conformance/internal/"
+
+// moved has the internal packages whose types appear in the released API, with their present paths. No program can import them,
+// so a move breaks none.
+var moved = map[string]string{"catalogues": "result/definition", "scratch": "util/scratch", "transcript": "result/transcript", "verdict": "result/verdict"}
+
 func read(snapshot string) (api []*types.Package, err error) {
 	archive, err := zip.OpenReader(snapshot)
 	if err != nil {
@@ -94,6 +100,9 @@ func read(snapshot string) (api []*types.Package, err error) {
 	}
 	defer archive.Close()
 	positions, imports := token.NewFileSet(), map[string]*types.Package{}
+	for old, now := range moved {
+		imports[internal+old] = types.NewPackage(internal+now, old)
+	}
 	for _, file := range archive.File {
 		entry, err := file.Open()
 		if err != nil {
