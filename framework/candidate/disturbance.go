@@ -1,6 +1,7 @@
 package candidate
 
 import (
+	"time"
 	"context"
 	"slices"
 
@@ -18,6 +19,9 @@ type Disturbable interface {
 	Disturbance(ctx context.Context, use Use) (string, error)
 }
 
+// OutageDelay is how long after a request an outage may be noticed and still count as right after it.
+const OutageDelay = 3 * time.Second
+
 // Use is what a check has seen of its lease.
 type Use struct {
 	// LeftOut says that the check ended without testing its requirement.
@@ -27,6 +31,8 @@ type Use struct {
 	// Failed says that the check did not pass, and Outage that an outage of the API server could explain that.
 	Failed bool `json:"failed,omitempty"`
 	Outage bool `json:"outage,omitempty"`
+	// LastWrite, if set, asks only whether the API server went down within OutageDelay of that time.
+	LastWrite time.Time `json:"lastWrite,omitzero"`
 }
 
 // LimitNodes takes away the capabilities that need more than n nodes.

@@ -138,10 +138,10 @@ func TestARefusedFeatureIsNotClaimed(t *testing.T) {
 		t.Error("what is refused counts as claimed, or what is not does not")
 	}
 	d := Declaration{Requirements: []spec.ID{spec.ProxyExternalIPReachable}}
-	if why := setup.inapplicable(&candidate.Description{}, &d); !strings.Contains(why, "no external IPs here") {
+	if _, why := setup.inapplicable(&candidate.Description{}, &d); !strings.Contains(why, "no external IPs here") {
 		t.Errorf("its checks: %q", why)
 	}
-	if why := setup.inapplicable(&candidate.Description{}, &Declaration{Requirements: []spec.ID{spec.ProxyClusterIPReachable}}); why != "" {
+	if _, why := setup.inapplicable(&candidate.Description{}, &Declaration{Requirements: []spec.ID{spec.ProxyClusterIPReachable}}); why != "" {
 		t.Errorf("others: %q", why)
 	}
 }

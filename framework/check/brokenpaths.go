@@ -104,7 +104,7 @@ func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.known(c)
 	switch {
-	case known, c.Want.Silent, c.From.Balanced, n.isPod(c.To), !p.laterPort && slices.ContainsFunc(outcomes, answeredByPod):
+	case known, c.From.Balanced, n.isPod(c.To), (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod):
 		return false
 	case current == nil, n.ownNodes > 0, familyOf(c.To.Addr()) != n.PrimaryFamily(), p.protocol == corev1.ProtocolSCTP:
 		return false
@@ -118,7 +118,9 @@ func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 // returns the indexes of the cases that remain unexplained.
 func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
 	ginkgo.GinkgoHelper()
-	if slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
+	// A case that expects silence fails on a broken path only together with its positive control.
+	controlFailed := slices.ContainsFunc(failed, func(i int) bool { return !cases[i].Want.Silent })
+	if !controlFailed || slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
 		return failed // the check ends in any case
 	}
 	defer n.journal.aside()()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Claiming makes the check apply only to candidates that claim the features, beside those of its requirements: it cannot do without them.
@@ -86,7 +87,7 @@ func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
 		if !usable(f) {
-			ginkgo.Skip(notClaimed(f))
+			skip(verdict.UsesUnclaimed, notClaimed(f))
 		}
 		uses(f)
 	}
@@ -187,7 +188,7 @@ func (n *Network) claimedForm(svc *corev1.Service) *corev1.Service {
 		svc.Spec.AllocateLoadBalancerNodePorts = new(false)
 	}
 	if svc.Spec.ExternalTrafficPolicy != "" && svc.Spec.Type == corev1.ServiceTypeClusterIP && len(svc.Spec.ExternalIPs) == 0 && len(lost) > 0 {
-		ginkgo.Skip(notClaimed(lost...))
+		skip(verdict.UsesUnclaimed, notClaimed(lost...))
 	}
 	return svc
 }

@@ -47,6 +47,7 @@ type ControlPlane struct {
 	traffic   bool
 	further   []string // ranges that addresses come from as well
 	random    *rand.Rand
+	drew      atomic.Bool // the check has used random
 	journal   *journal
 	server    string        // which of several API servers this is; empty for the first
 	serial    *atomic.Int64 // of names
@@ -165,7 +166,10 @@ func (cp *ControlPlane) OfVersion(constraint string) bool {
 func (cp *ControlPlane) Client() apiclient.Interface { return cp.client }
 
 // Rand is a source of random numbers that depends on the run's seed and the check. It is not safe for concurrent use.
-func (cp *ControlPlane) Rand() *rand.Rand { return cp.random }
+func (cp *ControlPlane) Rand() *rand.Rand {
+	cp.drew.Store(true)
+	return cp.random
+}
 
 // Namespace is the namespace of the check.
 func (cp *ControlPlane) Namespace() string {

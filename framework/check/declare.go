@@ -48,6 +48,7 @@ type Declaration struct {
 	needs       []spec.Capability
 	claiming    []string
 	aside       []spec.ID // of the requirements, those that Aside has bound
+	mayFail     []spec.ID
 	versions    []string
 	exclusive   bool
 	withoutDNS  bool
@@ -144,6 +145,14 @@ func Aside(ids ...spec.ID) Option {
 		d.aside = append(d.aside, ids...)
 	}
 }
+
+// MayFail names requirements that the check does not set out to test, but can find broken. --focus on one of them selects the check.
+func MayFail(ids ...spec.ID) Option {
+	return func(d *Declaration) { d.mayFail = append(d.mayFail, ids...) }
+}
+
+// CanFail returns the requirements that the check tests, and those of MayFail.
+func (d *Declaration) CanFail() []spec.ID { return slices.Concat(d.Requirements, d.mayFail) }
 
 // Slow leaves the check undecided, as not applicable, unless the run asks for slow checks.
 func Slow() Option { return func(d *Declaration) { d.Slow = true } }

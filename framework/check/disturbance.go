@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	gopath "path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ type exposure struct {
 	// cutOff says that a request may have met an outage.
 	cutOff  atomic.Bool
 	deleted sync.Map // the namespaces that the check itself has deleted
+	writes  writeLog
 }
 
 type exposureTransport struct {
@@ -33,6 +35,7 @@ func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, err
 	if err != nil || response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusForbidden || request.URL.Query().Has("watch") {
 		t.cutOff.Store(true)
 	}
+	t.writes.add(request, response, err)
 	return response, err
 }
 
@@ -48,22 +51,59 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	return evidence
 }
 
-// noteDisturbance voids the result of a check that was disturbed, whether it passed or not. It runs before the namespaces are deleted.
-func (cp *ControlPlane) noteDisturbance() {
-	r := current
-	if summary := cp.others.summary(); summary != "" {
-		Record("other writers", "%s", summary)
-	}
-	use := candidate.Use{Failed: ginkgo.CurrentSpecReport().Failed(), LeftOut: r.unjudged}
-	use.Outage = cp.exposure.cutOff.Load() || use.Failed && (cp.traffic || r.unknown != "")
+// use is what the check has seen of its lease so far.
+func (cp *ControlPlane) use(failed bool) candidate.Use {
+	use := candidate.Use{Failed: failed, Outage: cp.exposure.cutOff.Load() || failed && cp.traffic}
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
 	for _, name := range cp.spaces {
 		if _, own := cp.exposure.deleted.Load(name); !own {
 			use.Namespaces = append(use.Namespaces, name)
 		}
 	}
+	return use
+}
+
+// noteDisturbance voids the result of a check that was disturbed, whether it passed or not, except for the failures that were
+// confirmed before that. It runs before the namespaces are deleted.
+func (cp *ControlPlane) noteDisturbance() {
+	r := current
+	if summary := cp.others.summary(); summary != "" {
+		Record("other writers", "%s", summary)
+	}
+	use := cp.use(ginkgo.CurrentSpecReport().Failed())
+	use.LeftOut, use.Outage = r.unjudged, use.Outage || use.Failed && r.unknown != ""
 	if r.disturbed = cp.disturbance(use); r.disturbed == "" && use.Failed && cp.others.stuck.Load() != nil {
 		r.unknown = *cp.others.stuck.Load()
 	}
+	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
+		r.findings = append(r.findings, cp.duplicates()...)
+	}
+}
+
+// undisturbed reports whether a failure that the check has just observed stands, whatever happens to the check afterwards.
+func (r *running) undisturbed() bool {
+	if r.cp == nil || ended() || r.cp.others.stuck.Load() != nil {
+		return false
+	}
+	if l, ok := r.cp.lease.(candidate.Living); ok && l.Alive(r.ctx) != nil {
+		return false
+	}
+	return r.cp.disturbance(r.cp.use(true)) == ""
+}
+
+// noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first, and no request had gone
+// unanswered, its failure stands although other goroutines may yet leave the check unknown.
+func (r *running) noteGoroutineFailure() {
+	first := false
+	note(func(l *ledger) { first, l.goroutineFailed = !l.goroutineFailed && r.unknown == "", true })
+	if first && r.ctx.Err() == nil && r.withheld.Load() == nil && r.undisturbed() {
+		note(func(l *ledger) { l.confirmed = true })
+	}
+}
+
+func (r *running) dropUnconfirmed() {
+	r.findings = slices.DeleteFunc(r.findings, func(f Finding) bool { return !f.confirmed })
 }
 
 // withFewerNodes is a candidate while some of its nodes are drained.

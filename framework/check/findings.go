@@ -38,7 +38,8 @@ func (s *Setup) canTest(ids ...spec.ID) bool {
 	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
 		r := spec.Default().Get(id)
 		d := Declaration{Requirements: []spec.ID{id}, needs: r.Needs, versions: []string{r.Versions}}
-		return !s.CanRun(&d, &what) || s.inapplicable(&proxy, &d) != ""
+		reason, _ := s.inapplicable(&proxy, &d)
+		return !s.CanRun(&d, &what) || reason != ""
 	})
 }
 
@@ -47,7 +48,7 @@ func NeedClaimed(ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, id := range ids {
 		if feature := spec.Default().Get(id).Feature; !claimed(feature) {
-			ginkgo.Skip(notClaimed(feature))
+			skip(verdict.UsesUnclaimed, notClaimed(feature))
 		} else if spec.IsOptional(feature) {
 			uses(feature)
 		}
@@ -165,6 +166,8 @@ type Finding struct {
 	Observations []verdict.Case
 
 	cases []CaseSeen
+	// confirmed says that nothing had disturbed the check when it made the finding.
+	confirmed bool
 }
 
 // FailWith fails the check with findings, whose requirements it need not have declared. othersMet says whether the

@@ -26,8 +26,8 @@ func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 
 // obstacle returns the outcome of a check that cannot start on a candidate, and Held for one that can.
 func (s *Setup) obstacle(what *candidate.Description, d *Declaration) Outcome {
-	if reason := s.inapplicable(what, d); reason != "" {
-		return Outcome{State: verdict.Inapplicable, Evidence: reason}
+	if reason, text := s.inapplicable(what, d); reason != "" {
+		return Outcome{State: verdict.Inapplicable, Reason: reason, Evidence: text}
 	}
 	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
 		return Outcome{State: verdict.Inapplicable}

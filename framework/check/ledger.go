@@ -41,12 +41,18 @@ type ledger struct {
 	converged bool
 	// goroutineFailed is set when an assertion has ended a goroutine, until that has ended the check too.
 	goroutineFailed bool
+	// confirmed is set if that assertion failed before anything disturbed the check, or left it unknown.
+	confirmed bool
 }
 
 // Guarded runs f as the body of a goroutine. If an assertion in it fails, the check gets no credit for what follows.
 func Guarded(f func()) {
 	completed := false
-	defer func() { note(func(l *ledger) { l.goroutineFailed = l.goroutineFailed || !completed }) }()
+	defer func() {
+		if !completed {
+			current.noteGoroutineFailure()
+		}
+	}()
 	defer ginkgo.GinkgoRecover()
 	f()
 	completed = true
@@ -192,6 +198,7 @@ func failLater(f Finding) {
 	if current == nil {
 		ginkgo.Fail(f.Message)
 	}
+	f.confirmed = current.undisturbed()
 	note(func(l *ledger) {
 		if !slices.ContainsFunc(l.findings, func(g Finding) bool { return g.Requirement == f.Requirement && g.Message == f.Message }) {
 			l.findings = append(l.findings, f)

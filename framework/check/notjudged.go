@@ -67,7 +67,26 @@ func SlowAsked() bool { return setup.Slow }
 // DoesNotBind ends the check as not applicable: the requirement does not bind the candidate.
 func DoesNotBind(format string, args ...any) {
 	ginkgo.GinkgoHelper()
-	ginkgo.Skip(fmt.Sprintf(format, args...))
+	skip(verdict.Unsupported, fmt.Sprintf(format, args...))
+}
+
+// skip ends the check as not applicable.
+func skip(reason verdict.Reason, text string) {
+	ginkgo.GinkgoHelper()
+	if current != nil {
+		current.reason = reason
+	}
+	ginkgo.Skip(text)
+}
+
+// NeedOtherServiceCIDR ends the check as not tested, because the Service CIDR does not suit it. which completes the advice
+// to use another one, such as "of at most a /20".
+func NeedOtherServiceCIDR(which, format string, args ...any) {
+	ginkgo.GinkgoHelper()
+	if current != nil {
+		current.reason = verdict.OtherServiceCIDR
+	}
+	LeaveUnjudged(strings.TrimSpace(ByAnotherRange+" "+which), format, args...)
 }
 
 // LeaveUnjudged ends the check as not judged: the requirement binds the candidate, and this run cannot decide it. by names what would, or is empty.
@@ -95,7 +114,8 @@ func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.
 
 // CanRun is Declaration.Runnable for a run with this setup.
 func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
-	return s.inapplicable(what, d) == "" && (!d.Slow || s.Slow) && (d.disruptive == "" || !inUse(what)) &&
+	reason, _ := s.inapplicable(what, d)
+	return reason == "" && (!d.Slow || s.Slow) && (d.disruptive == "" || !inUse(what)) &&
 		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
 }
 
@@ -108,7 +128,7 @@ func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capabil
 	// A check is lost to a failed setup only if nothing else would have kept it from running.
 	n := missing[0]
 	if missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" }); len(missing) == 0 {
-		return Outcome{State: verdict.Inconclusive, Evidence: candidate.SetupFailed + what.SetupErrors[n]}, n
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: candidate.SetupFailed + what.SetupErrors[n]}, n
 	}
 	// What does not bind the candidate is no matter of the tier. But without nodes nobody knows what their proxies are.
 	if slices.Contains(missing, spec.DataPlane) {
@@ -118,7 +138,7 @@ func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capabil
 	n = missing[max(0, unbound)]
 	reason := fmt.Sprintf("%s does not offer the capability %s", what.Implementation, n)
 	if unbound >= 0 {
-		return Outcome{State: verdict.Inapplicable, Evidence: reason}, n
+		return Outcome{State: verdict.Inapplicable, Reason: verdict.NoCapability, Evidence: reason}, n
 	}
 	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionOf[n].Reason, reason), TestedBy: cmp.Or(omissionOf[n].TestedBy, byCapability[n])}, n
 }
@@ -128,9 +148,10 @@ func needed(what *candidate.Description, d *Declaration) {
 	ginkgo.GinkgoHelper()
 	switch o, missing := lacking(what, d); o.State {
 	case verdict.Inconclusive:
+		current.reason = o.Reason
 		Abort("%s", o.Evidence)
 	case verdict.Inapplicable:
-		DoesNotBind("%s", o.Evidence)
+		skip(o.Reason, o.Evidence)
 	case verdict.LeftOut:
 		if path, ok := omissionOf[missing]; ok {
 			omit(path)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -28,23 +27,24 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
 	}
 	switch {
+	case r.confirmed && report.State == types.SpecStateFailed && r.shortOfMemory == "":
 	case r.disturbed != "":
-		if r.findings = nil; message != "" {
-			return unknown("%s; the check then saw: %.300s", r.disturbed, strings.Join(strings.Fields(message), " "))
+		if r.dropUnconfirmed(); message != "" {
+			message = fmt.Sprintf("; the check then saw: %.300s", strings.Join(strings.Fields(message), " "))
 		}
-		return unknown("%s", r.disturbed)
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
 	case r.withheld.Load() != nil:
 		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(*r.withheld.Load()), TestedBy: byDisposable}
 	case report.State == types.SpecStatePassed:
 		return Outcome{State: verdict.Held}
 	case report.State == types.SpecStateSkipped && r.unjudged:
-		return Outcome{State: verdict.LeftOut, Evidence: report.Failure.Message, TestedBy: r.result.JudgedBy}
+		return Outcome{State: verdict.LeftOut, Reason: r.reason, Evidence: report.Failure.Message, TestedBy: r.result.JudgedBy}
 	case report.State == types.SpecStateSkipped:
-		return Outcome{State: verdict.Inapplicable, Evidence: report.Failure.Message}
+		return Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
 	case interrupted(report.State):
-		return unknown(Interrupted)
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: Interrupted}
 	case r.unknown != "":
-		return unknown("%s", r.unknown)
+		return Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
 	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // what it says after that, it saw too late
 		r.transient = true
 		return unknown("timed out after %s", r.declared.Timeout)
@@ -67,6 +67,7 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	end := r.ending(report)
 	outcomes := r.failures(end)
 	if len(outcomes) > 0 {
+		r.noteCircumstances(outcomes)
 		r.result.Failure = r.describe(outcomes, end, location(report.Failure.Location))
 	}
 	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusive)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
@@ -77,9 +78,8 @@ func (r *running) record(report *ginkgo.SpecReport) {
 			outcomes = append(outcomes, o)
 		}
 	}
-	r.result = r.result.WithOutcomes(outcomes)
-	if r.result.Outcomes = nil; r.result.Failure != nil || !reflect.DeepEqual(r.result.Recorded(), outcomes) {
-		r.result.Outcomes = outcomes // otherwise they would only repeat the verdict
+	if r.result = r.result.WithOutcomes(outcomes); !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.State != verdict.Held }) {
+		r.result.Outcomes = nil // they would only repeat the verdict
 	}
 }
 
@@ -112,7 +112,7 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	gap := slices.IndexFunc(r.gaps, func(g Gap) bool { return g.Requirement == id })
 	switch {
 	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
-		return Outcome{State: verdict.Inapplicable, Evidence: setup.unclaimed(id)}
+		return Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
 	case r.inconclusive[id] != "":
 		return Outcome{State: verdict.Inconclusive, Evidence: r.inconclusive[id]}
 	case end.State != verdict.Held && end.State != verdict.Violated:

@@ -2,9 +2,7 @@ package check
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -18,35 +16,23 @@ func (r *Result) Recorded() []Outcome {
 	if len(r.Outcomes) > 0 {
 		return r.Outcomes
 	}
-	var all []Outcome
-	for i, id := range r.Requirements {
-		if slices.Contains(r.Requirements[:i], id) {
-			continue
+	return r.impliedOutcomes()
+}
+
+// Interrupted reports whether the run ended before the check did.
+func (r *Result) Interrupted() bool {
+	return slices.ContainsFunc(r.Recorded(), func(o Outcome) bool { return o.Reason == verdict.Interrupted })
+}
+
+// AllAttempts returns the earlier attempts of the check, followed by this one. Its Go type is not a stable API.
+func (r *Result) AllAttempts() []verdict.Attempt {
+	last := verdict.Attempt{State: verdict.Held, Outage: r.Outage}
+	for _, o := range r.Recorded() {
+		if o.State == verdict.Inconclusive {
+			last.State, last.Reason, last.Evidence = o.State, o.Reason, o.Evidence
 		}
-		o := Outcome{Requirement: id, State: verdict.Inconclusive, Evidence: r.Reason, TestedBy: r.JudgedBy}
-		switch on, f, gap := r.VerdictOn(id), r.Failure, r.Gap(id); {
-		case on == Conformant:
-			o.State = verdict.Held
-		case on == NotApplicable:
-			o.State = verdict.Inapplicable
-		case on == NotJudged:
-			if o.State = verdict.LeftOut; gap != nil {
-				o.Evidence, o.TestedBy = gap.Reason, gap.TestedBy
-			}
-			if o.Evidence == notReached {
-				o.State = verdict.NoCase
-			}
-		case on == NonConformant:
-			if o.State = verdict.Violated; f != nil {
-				o.Evidence, o.Cases, o.Incidental = f.Message, failedCases(f.Message), f.Diagnosed
-				o.SetUp = f.SetUp && slices.Index(f.Violated, id) == 0
-			}
-		case f != nil:
-			o.State = verdict.NotReached
-		}
-		all = append(all, o)
 	}
-	return all
+	return append(slices.Clip(r.Attempts), last)
 }
 
 // WithOutcomes returns the result with these outcomes, and with the fields that summarize them: Verdict, Reason, JudgedBy,
@@ -97,22 +83,3 @@ func (r *Result) FollowsFromOutcomes() bool {
 	slices.Sort(ids)
 	return slices.Equal(ids, slices.Compact(slices.Sorted(slices.Values(r.Requirements)))) && reflect.DeepEqual(*r, r.WithOutcomes(r.Outcomes))
 }
-
-// failedCases turns a failure message into one line for each failed row of its table, each with the text above the table. A
-// message without a table is one case.
-func failedCases(message string) (cases []string) {
-	flat := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	heading, rows, isTable := strings.Cut(message, "\n✗")
-	if !isTable {
-		return []string{flat(message)}
-	}
-	heading = heading[:max(0, strings.LastIndex(heading, "\n"))] // without the names of the columns
-	for row := range strings.Lines("✗" + rows) {
-		if strings.HasPrefix(row, "✗") || strings.Contains(row, "more failing rows") && !strings.HasPrefix(row, "and 0 ") {
-			cases = append(cases, flat(heading+" "+betweenCells.ReplaceAllString(strings.TrimSpace(row), " | ")))
-		}
-	}
-	return cases
-}
-
-var betweenCells = regexp.MustCompile(` {2,}`)

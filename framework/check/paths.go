@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // This file decides which cases of an assertion can run. One that cannot is left out and recorded, and the rest go on.
@@ -195,7 +196,7 @@ func (n *Network) account(s *selection) {
 		missing := slices.IndexFunc(lost, func(l leftOut) bool { return l.missing != nil })
 		switch {
 		case count == len(lost):
-			ginkgo.Skip(notClaimed(unclaimed...))
+			skip(verdict.UsesUnclaimed, notClaimed(unclaimed...))
 		case slices.ContainsFunc(lost, func(l leftOut) bool { return l.missing == nil && l.unclaimed == "" }):
 			lose(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:

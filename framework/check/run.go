@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -87,10 +88,11 @@ var reporting bool
 // running is the state of the check that runs in this process; Ginkgo runs one at a time.
 type running struct {
 	result    Result
-	unknown   string // set when the environment failed
-	transient bool   // what set unknown may pass
-	disturbed string // the evidence that voids the result
-	unjudged  bool   // set when the check ends as not judged, and not as not applicable
+	unknown   string         // set when the environment failed
+	transient bool           // what set unknown may pass
+	disturbed string         // the evidence that voids the result
+	reason    verdict.Reason // of an ending that is unknown or skipped
+	unjudged  bool           // set when the check ends as not judged, and not as not applicable
 	ctx       context.Context
 	ledger
 	failedInSetUp bool // its body ended before its first change
@@ -129,8 +131,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	}}
 	emit(Event{Check: d.Name, ServiceCIDR: cidr, Time: time.Now()})
 	what := setup.Candidate.Describe()
-	if reason := setup.inapplicable(&what, d); reason != "" {
-		DoesNotBind("%s", reason)
+	if reason, text := setup.inapplicable(&what, d); reason != "" {
+		skip(reason, text)
 	}
 	needClaimed(d.claiming)
 	needed(&what, d)
@@ -180,6 +182,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	cp, err := newControlPlane(lease, d, cidr, &what)
 	if err == nil {
 		current.cp = cp
+		ginkgo.DeferCleanup(cp.noteOutage)
 		ginkgo.DeferCleanup(cp.clean, ginkgo.NodeTimeout(cleanTimeout))
 		ginkgo.DeferCleanup(cp.noteDisturbance)
 		if lender, ok := lease.(candidate.NamespaceLender); ok && lender.LentNamespace() != "" {
@@ -243,7 +246,7 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 	}
 	if err := l.Alive(context.WithoutCancel(ctx)); err != nil && current != nil {
 		current.unknown = strings.TrimSuffix(err.Error()+"; before that: "+current.unknown, "; before that: ")
-		current.findings = nil
+		current.dropUnconfirmed()
 		ginkgo.Fail("unknown: " + current.unknown)
 	}
 }
@@ -261,21 +264,21 @@ func acquire(ctx context.Context, d *Declaration, request candidate.Request) (ca
 // cleanTimeout bounds the removal of what a check created. A check may fill a /20, and a slow server deletes five Services a second.
 const cleanTimeout = 15 * time.Minute
 
-// inapplicable says why the check does not bind the candidate; empty if it does.
-func (s *Setup) inapplicable(what *candidate.Description, d *Declaration) string {
+// inapplicable says why the check does not apply to the implementation. The reason is empty if it does.
+func (s *Setup) inapplicable(what *candidate.Description, d *Declaration) (_ verdict.Reason, text string) {
 	for _, v := range d.versions {
 		admits, err := spec.ParseVersions(v)
 		if err == nil && !admits(what.Version) {
-			return fmt.Sprintf("applies to Kubernetes %s, not to %s", v, what.Version)
+			return verdict.OtherVersion, fmt.Sprintf("applies to Kubernetes %s, not to %s", v, what.Version)
 		}
 	}
 	// One claimed requirement is reason enough to run the check, unless it is about a feature that must not be used.
 	first := spec.Default().Get(d.Requirements[0])
 	usable := s.claims(first.Feature) && refusedFeature(first.Feature) == ""
 	if usable && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return s.unclaimed(id) == "" }) {
-		return ""
+		return "", ""
 	}
-	return s.unclaimed(first.ID)
+	return verdict.Unclaimed, s.unclaimed(first.ID)
 }
 
 // unclaimed says why a requirement is outside the claim, or returns "".
@@ -295,9 +298,7 @@ func (s *Setup) unclaimed(id spec.ID) string {
 func Abort(format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	reason := fmt.Sprintf(format, args...)
-	if current != nil && current.unknown == "" {
-		current.unknown = reason
-	}
+	note(func(l *ledger) { current.unknown = cmp.Or(current.unknown, reason) })
 	ginkgo.Fail("unknown: " + reason)
 }
 
@@ -322,6 +323,9 @@ func Must(err error) {
 	}
 	if current != nil && Transient(err) {
 		current.transient = true
+	}
+	if current != nil && candidate.IsSetupError(err) {
+		current.reason = verdict.SetupFailed
 	}
 	Abort("%v", err)
 }
@@ -356,7 +360,7 @@ func judge(report ginkgo.SpecReport) {
 	if setup.Requests > 0 && current.cp != nil {
 		r.Requests = current.cp.journal.commands(setup.Requests)
 	}
-	open := r.Verdict == Unknown && r.Reason != Interrupted
+	open := r.Verdict == Unknown && !r.Interrupted()
 	emit(Event{Check: r.Check, ServiceCIDR: r.ServiceCIDR, Time: time.Now(), Result: r, Transient: open && current.transient, Disturbed: open && current.disturbed != ""})
 	current = nil
 }
@@ -365,7 +369,7 @@ func judge(report ginkgo.SpecReport) {
 const EarlierAttempt = "first attempt"
 
 // Interrupted is the reason of a verdict that an interruption left unknown.
-const Interrupted = verdict.Interrupted
+const Interrupted = "interrupted"
 
 // interrupted reports whether the check ended because the run was interrupted: whatever it says then, it saw that and no more.
 func interrupted(state types.SpecState) bool {

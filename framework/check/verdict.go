@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Verdict is what a check says of a candidate.
@@ -43,8 +44,12 @@ type Result struct {
 	Requirements []spec.ID `json:"requirements"`
 	Verdict      Verdict   `json:"verdict"`
 	// Outcomes are what the check has shown about each requirement; Verdict, Untested and Failure summarize them. They are
-	// omitted where those fields say the same, so read them with Recorded.
+	// omitted for a plain pass and in older reports, so read them with Recorded.
 	Outcomes []Outcome `json:"outcomes,omitempty"`
+	// Attempts are the earlier runs of the check, and Outage is set if the API server went down during this one. Their Go types
+	// are not a stable API.
+	Attempts []verdict.Attempt `json:"attempts,omitempty"`
+	Outage   *verdict.Outage   `json:"outage,omitempty"`
 	// Uses are optional features that the check used and none of its requirements is about.
 	Uses []string `json:"uses,omitempty"`
 	// Untested are those of the requirements that the check did not test, although it tested others.

@@ -356,7 +356,7 @@ func (c *Cluster) lease(ctx context.Context, request candidate.Request) (candida
 	case c.options.Servers != nil:
 		return c.options.Servers.ControlPlane(ctx, request)
 	case c.options.SetupErrors[spec.ChosenServiceCIDR] != "":
-		return nil, errors.New(candidate.SetupFailed + c.options.SetupErrors[spec.ChosenServiceCIDR])
+		return nil, &candidate.SetupError{Err: errors.New(c.options.SetupErrors[spec.ChosenServiceCIDR])}
 	case request.OwnServer:
 		return nil, candidate.UnavailableHere("--tier lab or kind", "checks cannot stop or start this API server")
 	case !ranges && len(request.ServiceCIDRs) > 0:

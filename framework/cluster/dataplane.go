@@ -46,7 +46,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		return nil, candidate.UnavailableHere("a dual-stack cluster, such as --service-cidr 10.96.0.0/16,fd00:10:96::/112", "the cluster is single-stack")
 	}
 	if why := c.options.SetupErrors[spec.OwnNodes]; why != "" && request.OwnNodes > 0 {
-		return nil, errors.New(candidate.SetupFailed + why)
+		return nil, &candidate.SetupError{Err: errors.New(why)}
 	}
 	if err := c.awaitServer(ctx); err != nil {
 		return nil, err

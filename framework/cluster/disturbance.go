@@ -55,6 +55,9 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 		}
 		evidence = c.outages.since(cp.began)
 	}
+	if !use.LastWrite.IsZero() {
+		return c.server.outageAfter(use.LastWrite), nil
+	}
 	for _, name := range use.Namespaces {
 		if c.isDeleted(ctx, name) {
 			evidence = cmp.Or(evidence, "someone else deleted namespace "+name)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +25,9 @@ const heartbeat = time.Second
 type serverWatch struct {
 	asking singleflight.Group
 	lost   chan struct{}
-	err    atomic.Pointer[error]
+	// outages has the time at which each outage was noticed as a key.
+	outages sync.Map
+	err     atomic.Pointer[error]
 	// stopped ends with the run.
 	stopped context.Context
 }
@@ -48,6 +51,26 @@ func (c *Cluster) WatchCredentials() func(context.Context) error {
 			}
 		}
 	}
+}
+
+// Outages returns how often the API server has gone down since WatchCredentials.
+func (c *Cluster) Outages() (n int) {
+	if c.server != nil {
+		for range c.server.outages.Range {
+			n++
+		}
+	}
+	return n
+}
+
+// outageAfter describes an outage that began right after a time, or returns "".
+func (w *serverWatch) outageAfter(t time.Time) string {
+	for began := range w.outages.Range {
+		if delay := began.(time.Time).Sub(t); delay > -heartbeat && delay < candidate.OutageDelay {
+			return "the API server went down"
+		}
+	}
+	return ""
 }
 
 // awaitServer returns once the API server is up. If it is lost, the caller first gets time to stop the run: otherwise every remaining
@@ -113,6 +136,7 @@ func (c *Cluster) outlast(ctx context.Context) error {
 		case time.Since(began) > OutageLimit:
 			return fmt.Errorf("it has been down for %s: %w; when it is back, repeat the command with --resume", OutageLimit, err)
 		case !down:
+			c.server.outages.Store(began, true)
 			down, path = true, "/readyz" // a server that starts answers before it can authorize or allocate
 			c.disturb(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
 		}

@@ -129,7 +129,7 @@ func (p *pod) create(ctx context.Context) error {
 	port := controlPort
 	if p.HostNetwork {
 		if err := p.cluster.hostNetworkError; err != nil {
-			return fmt.Errorf("%s%w", candidate.SetupFailed, err)
+			return &candidate.SetupError{Err: err}
 		}
 		port = p.cluster.nextHostPort()
 	}

@@ -78,7 +78,7 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.Titled(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
 		fail("not verified (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())
-	case c.Reason == check.Interrupted:
+	case c.Interrupted():
 		t.Errorf("unknown: %s: the run was interrupted", c.Titled())
 	default:
 		t.Errorf("unknown: %s: inconclusive because of a problem in the test environment: %s", c.Titled(), c.Reason)

@@ -29,7 +29,7 @@ func (r *Report) Baseline() ([]byte, error) {
 		return nil, errors.New("the run did not finish, so it may lack failures; resume or repeat it first")
 	}
 	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
-	symptoms := map[Expectation][]string{}
+	symptoms, signatures := map[Expectation][]string{}, map[Expectation][]verdict.Signature{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		for _, o := range c.found().Recorded() {
@@ -44,18 +44,26 @@ func (r *Report) Baseline() ([]byte, error) {
 				continue
 			case o.Incidental && !o.SetUp:
 				// The check reported one example. Once the failure is known, it reports each case, at whichever step.
-				o.Cases = nil
+				o.Cases, o.Observations = nil, nil
 			}
 			if _, listed := symptoms[x]; !listed {
 				file.Deviations, symptoms[x] = append(file.Deviations, x), nil
 			}
-			for _, text := range o.Cases {
+			for _, s := range o.Signatures() {
+				if o.Cases = nil; !slices.Contains(signatures[x], s) {
+					signatures[x] = append(signatures[x], s)
+				}
+			}
+			for _, text := range o.Cases { // of an older report, or of an unknown result
 				symptoms[x] = append(symptoms[x], symptomOf(text))
 			}
 		}
 	}
 	for i, x := range file.Deviations {
 		file.Deviations[i].Symptom = strings.Join(slices.Compact(slices.Sorted(slices.Values(symptoms[x]))), "|")
+		if cases := signatures[x]; len(cases) > 0 {
+			file.Deviations[i].Cases = &cases
+		}
 	}
 	text, err := yaml.Marshal(file)
 	return append([]byte("# Known deviations, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err

@@ -17,17 +17,32 @@ func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
 		records[i] = r.Checks[i].record(r.Checks[i].Deviations())
-		if r.Revision < decidedOnce {
+		if records[i].Outcomes = r.outcomes(&r.Checks[i]); r.Revision < decidedOnce {
 			r.Checks[i].amendLegacy(&records[i])
 		}
 	}
-	return verdict.Decide(records, r.claim(catalogue), catalogue)
+	return verdict.Decide(records, r.claim(catalogue), verdict.Policy{RequireComplete: r.RequireComplete, Revision3: r.Revision < typedRecord}, catalogue)
+}
+
+// outcomes returns the outcomes of a check, with their reason codes even in an older report.
+func (r *Report) outcomes(c *CheckVerdict) []check.Outcome {
+	if r.Revision < typedRecord {
+		return c.found().RecordedBeforeReasons()
+	}
+	return c.found().Recorded()
+}
+
+func (r *Report) hasReason(c *CheckVerdict, reason verdict.Reason) bool {
+	return slices.ContainsFunc(r.outcomes(c), func(o check.Outcome) bool { return o.Reason == reason })
 }
 
 func (c *CheckVerdict) record(deviations []*Expectation) verdict.Record {
 	record := verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), OutOfScope: c.OutOfScope != ""}
 	for _, x := range deviations {
 		d := verdict.Deviation{Requirement: x.Requirement, Own: x.Own, Inconclusive: x.Inconclusive}
+		if x.Cases != nil {
+			d.Signatures = *x.Cases
+		}
 		if x.Symptom != "" {
 			var err error
 			if d.Symptom, err = regexp.Compile(x.Symptom); err != nil {
@@ -71,11 +86,14 @@ func (c *CheckVerdict) Deviations() []*Expectation {
 
 // store keeps the decisions on the outcomes of a check.
 func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expectation) {
-	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy = *c.found(), nil, nil, nil
+	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy, c.Effect = *c.found(), nil, nil, nil, ""
 	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
 	for k, o := range c.Recorded() {
 		if o.State == verdict.Violated || decisions[k].Verdict == verdict.Excused {
 			failures++
+		}
+		if effect := decisions[k].Effect; effect != "" {
+			c.Effect = check.Worse(c.Effect, check.Verdict(effect))
 		}
 		switch d := decisions[k]; d.Verdict {
 		case verdict.Excused:
@@ -93,7 +111,7 @@ func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expecta
 		c.Excused = excused
 	}
 	if len(blocked) > 0 {
-		if c.BlockedBy = blocked; !open && c.Reason != check.Interrupted {
+		if c.BlockedBy = blocked; !open {
 			c.Verdict = check.Blocked
 		}
 	}
@@ -103,9 +121,14 @@ func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expecta
 func (r *Report) conclude(catalogue *spec.Catalogue) {
 	v := r.decide(catalogue)
 	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
+	if r.Objections = v.Objections; r.Revision >= typedRecord {
+		r.StoredExitCode = &v.ExitCode
+	}
 	for i := range r.Checks {
 		c := &r.Checks[i]
-		c.store(v.Outcomes[i], c.Deviations())
+		if c.store(v.Outcomes[i], c.Deviations()); r.Revision < typedRecord {
+			c.Effect = ""
+		}
 		r.Summary.Checks.add(c.Verdict, c.KnownDeviation != nil)
 	}
 	for _, q := range v.Requirements {
@@ -164,7 +187,7 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 		return c
 	}
 	records := append(slices.Clip(*l.failed), c.record(deviations))
-	if c.store(verdict.Decide(records, verdict.Claim{}, spec.Default()).Outcomes[len(records)-1], deviations); c.Verdict == check.NonConformant {
+	if c.store(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations); c.Verdict == check.NonConformant {
 		*l.failed = records
 	}
 	return c

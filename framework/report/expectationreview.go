@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // reviewExpectations records the known deviations that no longer describe the candidate. covered holds the verdicts of
@@ -47,8 +48,12 @@ func (r *Report) noteOtherSymptoms(run *Run) {
 		for _, d := range c.record(run.deviationsOf(c.found())).Deviations {
 			for _, o := range c.Outcomes {
 				other := slices.IndexFunc(o.Cases, func(text string) bool { return d.Symptom != nil && !d.Symptom.MatchString(text) })
-				if o.Requirement == d.Requirement && other >= 0 && c.For(o.Requirement).KnownDeviation == nil {
+				switch {
+				case o.Requirement != d.Requirement || o.State != verdict.Violated || c.For(o.Requirement).KnownDeviation != nil:
+				case other >= 0:
 					r.noteExpectation("the known deviation of %s has another symptom than this: %s", o.Requirement, cut(o.Cases[other], blockWidth))
+				case len(d.Signatures) > 0:
+					r.noteExpectation("the known deviation of %s lists other cases than those that failed", o.Requirement)
 				}
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
@@ -29,6 +31,9 @@ type Expectation struct {
 	Check string `json:"check,omitempty"`
 	// Symptom is a regular expression that every failed case must match (the cases of an outcome in report.json); empty matches any failure.
 	Symptom string `json:"symptom,omitempty"`
+	// Cases lists the failed cases that the entry covers, field by field, as `report baseline` writes them. Nil covers any. Its Go type
+	// is not a stable API.
+	Cases *[]verdict.Signature `json:"cases,omitempty"`
 	// Inconclusive makes the entry cover an unknown result in place of a failure: that of a check which another known failure keeps from
 	// reaching a verdict. The requirement then counts as an expected failure, never as a pass.
 	Inconclusive bool `json:"inconclusive,omitempty"`
@@ -63,7 +68,7 @@ func (x *Expectation) Excuses(other *Expectation) bool {
 	reworded := *x
 	reworded.Reason, reworded.Source, reworded.Link = other.Reason, other.Source, other.Link
 	reworded.Class, reworded.WaitsFor, reworded.Expires = other.Class, other.WaitsFor, other.Expires
-	return reworded == *other
+	return reflect.DeepEqual(reworded, *other)
 }
 
 // Expectations is the list for one implementation.
@@ -234,6 +239,9 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		if _, err := regexp.Compile(x.Symptom); err != nil {
 			bad("symptom: %w; use Go's regular expression syntax", err)
 		}
+		if x.Cases != nil && len(*x.Cases) == 0 {
+			bad("cases is empty; list at least one, or omit it to cover any failure")
+		}
 		if x.Inconclusive && x.Symptom == "" {
 			bad("inconclusive needs a symptom, or it would cover a broken environment")
 		}
@@ -322,7 +330,7 @@ func (e *Expectations) Known(c *candidate.Description, at time.Time) map[spec.ID
 func (e *Expectations) Symptoms(c *candidate.Description) map[string][]string {
 	all := map[string][]string{}
 	for i := range e.Deviations {
-		if x := &e.Deviations[i]; x.excludes(c) == "" {
+		if x := &e.Deviations[i]; x.excludes(c) == "" && x.Cases == nil {
 			key := cmp.Or(x.Check, string(x.Requirement))
 			all[key] = append(all[key], x.Symptom)
 		}

@@ -60,14 +60,13 @@ func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
 
 func TestJUnitErrorsHaveABodyAndPassesNoOutput(t *testing.T) {
 	must := requirement(t, spec.Must)
-	isMust := func(spec.ID) bool { return true }
 	unknown := CheckVerdict{Result: result(must, "a", check.Unknown)}
-	if j := unknown.junit(isMust); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
+	if j := unknown.junit(check.Unknown); j.Error == nil || !strings.Contains(j.Error.Text, unknown.Reason) {
 		t.Errorf("an unknown check: %+v", j.Error)
 	}
 	passed := CheckVerdict{Result: result(must, "b", check.Conformant)}
 	passed.Evidence = []check.Evidence{{Name: "n", Value: "v"}}
-	if j := passed.junit(isMust); j.Output != "" {
+	if j := passed.junit(""); j.Output != "" {
 		t.Errorf("a check that passed has the output %q", j.Output)
 	}
 }

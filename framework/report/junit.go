@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 type junitSuites struct {
@@ -55,8 +56,8 @@ type junitMessage struct {
 	Text    string `xml:",chardata"`
 }
 
-// JUnit renders the report as JUnit XML, with a failure or an error exactly if the exit code of the run is not 0. A check that finds a MUST not met is a
-// failure, one that cannot decide a MUST an error. Known deviations, what only SHOULD be met, and what was blocked or does not apply are skipped with the reason.
+// JUnit renders the report as JUnit XML, with a failure or an error exactly if the exit code of the run is not 0. A check is a failure or an
+// error by its Effect. Any other that did not pass is skipped with the reason.
 func (r *Report) JUnit() ([]byte, error) {
 	all := junitSuites{Name: "service conformance", Time: seconds(r.Seconds)}
 	must := map[spec.ID]bool{}
@@ -71,7 +72,11 @@ func (r *Report) JUnit() ([]byte, error) {
 			all.Suites = append(all.Suites, junitSuite{Name: c.Suite, Timestamp: r.Started.Format("2006-01-02T15:04:05"), Properties: properties})
 		}
 		s := &all.Suites[len(all.Suites)-1]
-		j := c.junit(isMust)
+		effect := c.Effect
+		if r.Revision < typedRecord {
+			effect = c.onMusts(isMust)
+		}
+		j := c.junit(effect)
 		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		switch {
 		case j.Failure != nil:
@@ -105,7 +110,7 @@ func (r *Report) JUnit() ([]byte, error) {
 var releasedClasses = map[spec.ID]string{spec.ProxyRestartKeepsTraffic: "KubeProxy"}
 
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
-func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
+func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
 	j := junitCase{Classname: "conformance." + c.Suite, Time: seconds(c.Seconds)}
 	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
@@ -113,11 +118,14 @@ func (c *CheckVerdict) junit(isMust func(spec.ID) bool) junitCase {
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
 		j.Classname += "." + cmp.Or(releasedClasses[first.ID], first.Feature)
 	}
+	if len(c.BlockedBy) > 0 {
+		j.Output = blockedText(c) + "\n" + j.Output
+	}
 	skipped := func(why, text string) { j.Skipped = &junitMessage{Message: printable(why), Text: printable(text)} }
-	switch must := c.onMusts(isMust); {
-	case must == check.NonConformant:
+	switch {
+	case effect == check.NonConformant:
 		j.Failure = &junitMessage{Message: printable(c.Line()), Type: string(check.NonConformant), Text: printable(c.junitBody())}
-	case must == check.Unknown:
+	case effect == check.Unknown:
 		why := cmp.Or(oneLine(c.alsoUnknown(c.Requirements...)), c.Line())
 		j.Error = &junitMessage{Message: printable(why), Type: string(check.Unknown), Text: printable(c.junitBody())}
 	case c.KnownDeviation != nil:
@@ -161,18 +169,6 @@ func (c *CheckVerdict) aboutText() string {
 	return printable(b.String())
 }
 
-// onMusts is the worst verdict of the check on requirements that MUST be met, known deviations left aside; not applicable if there are none.
-func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
-	worst := check.NotApplicable
-	for _, id := range c.Requirements {
-		on := c.VerdictOn(id)
-		if isMust(id) && (c.For(id).KnownDeviation == nil || on != check.NonConformant && !c.For(id).KnownDeviation.Inconclusive) {
-			worst = check.Worse(worst, on)
-		}
-	}
-	return worst
-}
-
 // Red reports whether the check finds a MUST not met, or cannot decide one, and no known deviation excuses it. Then the
 // run cannot end well.
 func (c *CheckVerdict) Red() bool {
@@ -180,7 +176,7 @@ func (c *CheckVerdict) Red() bool {
 		r := spec.Default().Get(id)
 		return r != nil && r.Level == spec.Must
 	})
-	return worst == check.NonConformant || worst == check.Unknown
+	return c.Effect != "" || worst == check.NonConformant || worst == check.Unknown
 }
 
 // StableName names the check and its range, the same when its title is reworded.
@@ -235,6 +231,9 @@ func (r *Report) asAWhole() junitSuite {
 	}
 	if r.NotRun > 0 && !r.Interrupted {
 		fail("judges every check", counted(r.NotRun, "check")+" gave no result")
+	}
+	for i, line := range r.ObjectionLines() {
+		fail(map[verdict.Reason]string{verdict.SetupFailed: "sets up what the checks need", verdict.Incomplete: "tests every selected MUST"}[r.Objections[i].Reason], line)
 	}
 	if r.Verdict == check.Blocked {
 		fail("finds what blocks", "some requirements are blocked by a failure that this run does not report")

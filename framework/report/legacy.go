@@ -195,3 +195,15 @@ func (r *Report) qualify() {
 		r.Verdict = InPart
 	}
 }
+
+// onMusts is the worst verdict of the check on requirements that MUST be met, known deviations left aside; not applicable if there are none.
+func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
+	worst := check.NotApplicable
+	for _, id := range c.Requirements {
+		on := c.VerdictOn(id)
+		if isMust(id) && (c.For(id).KnownDeviation == nil || on != check.NonConformant && !c.For(id).KnownDeviation.Inconclusive) {
+			worst = check.Worse(worst, on)
+		}
+	}
+	return worst
+}

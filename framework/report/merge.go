@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Part is the report of a part of a run: of one of several clusters of the same implementation, or of one shard.
@@ -37,7 +38,7 @@ func Merge(run Run, parts []Part) *Report {
 	}
 	at := map[[3]string]int{} // where in results a check of a range is
 	for _, p := range parts {
-		run.Planned += p.Report.NotRun
+		run.Planned, run.Outages = run.Planned+p.Report.NotRun, run.Outages+p.Report.Outages
 		run.Interrupted = run.Interrupted || p.Report.Interrupted
 		run.Ended = append(run.Ended, p.Report.Ended...)
 		run.Programs = together(run.Programs, p.Report.Programs)
@@ -53,9 +54,7 @@ func Merge(run Run, parts []Part) *Report {
 			}
 			key := [3]string{r.Suite, r.Check, r.ServiceCIDR}
 			if i, before := at[key]; before {
-				if check.Worse(results[i].Verdict, r.Verdict) != results[i].Verdict {
-					results[i] = r
-				}
+				results[i] = worseResult(results[i], r)
 				continue
 			}
 			at[key] = len(results)
@@ -64,6 +63,29 @@ func Merge(run Run, parts []Part) *Report {
 	}
 	run.Planned += len(results)
 	return Build(run, results)
+}
+
+// worseResult returns the worse of two results of one check. If both failed, it has the failures of both.
+func worseResult(a, b check.Result) check.Result {
+	if check.Worse(a.Verdict, b.Verdict) != a.Verdict {
+		return b
+	}
+	if b.Failure == nil {
+		return a
+	}
+	outcomes := slices.Clone(a.Recorded())
+	for _, o := range b.Recorded() {
+		switch i := slices.IndexFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == o.Requirement }); {
+		case o.State != verdict.Violated:
+		case i < 0:
+			outcomes = append(outcomes, o)
+		case outcomes[i].State != verdict.Violated:
+			outcomes[i] = o
+		default:
+			outcomes[i].Cases, outcomes[i].Observations = slices.Concat(outcomes[i].Cases, o.Cases), slices.Concat(outcomes[i].Observations, o.Observations)
+		}
+	}
+	return a.WithOutcomes(outcomes)
 }
 
 // leftTogether is what two parts have left; nil if nobody has looked in either.

@@ -2,11 +2,11 @@ package report
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Exemption says why a check is out of scope: one ordinary cluster cannot run it, so leaving it untested neither makes a
@@ -59,7 +59,7 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 			return ComponentControl
 		}
 		passedElsewhere := func(other CheckVerdict) bool { return other.Check == c.Check && other.Verdict == check.Conformant }
-		if strings.HasPrefix(c.JudgedBy, check.ByAnotherRange) && (slices.Contains(d.Needs, spec.ManageServiceCIDRs) || slices.ContainsFunc(r.Checks, passedElsewhere)) {
+		if r.hasReason(c, verdict.OtherServiceCIDR) && (slices.Contains(d.Needs, spec.ManageServiceCIDRs) || slices.ContainsFunc(r.Checks, passedElsewhere)) {
 			return OtherServiceCIDR
 		}
 	}

@@ -12,22 +12,23 @@ import (
 
 // beginning is the first line of the results that a run keeps while it lasts: what the run is.
 type beginning struct {
-	SchemaVersion int                   `json:"schemaVersion"`
-	SuiteVersion  string                `json:"suiteVersion"`
-	Candidate     candidate.Description `json:"candidate"`
-	Started       time.Time             `json:"started"`
-	Seed          int64                 `json:"seed"`
-	Planned       int                   `json:"planned"`
-	Selection     *Selection            `json:"selection,omitempty"`
-	Submitter     *Submitter            `json:"submitter,omitempty"`
-	Expectations  Expectations          `json:"expectations"`
-	Parts         []Invocation          `json:"parts,omitempty"`
-	Ended         []EndedProgram        `json:"endedPrograms,omitempty"`
+	SchemaVersion   int                   `json:"schemaVersion"`
+	SuiteVersion    string                `json:"suiteVersion"`
+	Candidate       candidate.Description `json:"candidate"`
+	Started         time.Time             `json:"started"`
+	Seed            int64                 `json:"seed"`
+	Planned         int                   `json:"planned"`
+	Selection       *Selection            `json:"selection,omitempty"`
+	Submitter       *Submitter            `json:"submitter,omitempty"`
+	Expectations    Expectations          `json:"expectations"`
+	Parts           []Invocation          `json:"parts,omitempty"`
+	Ended           []EndedProgram        `json:"endedPrograms,omitempty"`
+	RequireComplete bool                  `json:"requireComplete,omitempty"`
 }
 
 // Begin keeps what the run is, so that a report can be made of its results if it does not come to make it.
 func (f *Folder) Begin(run *Run) error {
-	return f.keep(beginning{SchemaVersion, run.SuiteVersion, run.Candidate, run.Started, run.Seed, run.Planned, run.Selection, run.Submitter, run.Expectations, run.Parts, run.Ended})
+	return f.keep(beginning{SchemaVersion, run.SuiteVersion, run.Candidate, run.Started, run.Seed, run.Planned, run.Selection, run.Submitter, run.Expectations, run.Parts, run.Ended, run.RequireComplete})
 }
 
 // openPartial makes a report of the results that a run had when it ended without one. A last line that is cut off is left out.
@@ -46,7 +47,7 @@ func openPartial(path string) (*Report, error) {
 	}
 	run := Run{
 		SuiteVersion: begun.SuiteVersion, Candidate: begun.Candidate, Started: begun.Started, Seed: begun.Seed, Planned: begun.Planned, Interrupted: true,
-		Expectations: begun.Expectations, Selection: begun.Selection, Submitter: begun.Submitter, Parts: begun.Parts, Ended: begun.Ended,
+		Expectations: begun.Expectations, Selection: begun.Selection, Submitter: begun.Submitter, Parts: begun.Parts, Ended: begun.Ended, RequireComplete: begun.RequireComplete,
 	}
 	var results []check.Result
 	for i, line := range lines[1:] {

@@ -41,8 +41,8 @@ func (r *Report) Problems() (problems []error) {
 	if r.oversized() {
 		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, the limit", maxPerCheck)
 	}
-	if r.Revision > decidedOnce && catalogues.Version(r.Catalogue) > 0 {
-		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, decidedOnce, r.SuiteVersion)
+	if r.Revision > typedRecord && catalogues.Version(r.Catalogue) > 0 {
+		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, typedRecord, r.SuiteVersion)
 	}
 	catalogue, version := r.catalogue(), catalogues.Version(r.Catalogue)
 	seen := map[[3]string]bool{}
@@ -128,11 +128,12 @@ func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
 func (r *Report) recomputed(unreachedUnknown bool) *Report {
 	fresh := *r
 	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots, fresh.TimeToConsistency = Summary{}, nil, nil, nil, nil
+	fresh.StoredExitCode, fresh.Objections = nil, nil
 	fresh.Checks = slices.Clone(r.Checks)
 	results := make([]check.Result, len(r.Checks))
 	for i := range fresh.Checks {
 		c := &fresh.Checks[i]
-		c.Result, c.BlockedBy, c.unreachedUnknown = *c.found(), nil, unreachedUnknown
+		c.Result, c.BlockedBy, c.Effect, c.unreachedUnknown = *c.found(), nil, "", unreachedUnknown
 		results[i] = c.Result
 	}
 	if fresh.TimeToConsistency = timeToConsistency(results); r.Revision < decidedOnce {
@@ -151,7 +152,8 @@ func (r *Report) differences(want *Report) (problems []error) {
 	}{
 		{"verdict", r.Verdict, want.Verdict}, {"requirements", r.Requirements, want.Requirements}, {"summary", r.Summary, want.Summary},
 		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", blocks(r), blocks(want)},
-		{"timeToConsistency", r.TimeToConsistency, want.TimeToConsistency},
+		{"timeToConsistency", r.TimeToConsistency, want.TimeToConsistency}, {"exitCode", r.StoredExitCode, want.StoredExitCode},
+		{"objections", r.Objections, want.Objections},
 	} {
 		if got, want := asJSON(field.got), asJSON(field.want); !bytes.Equal(got, want) {
 			problems = append(problems, fmt.Errorf("field %s does not follow from the check results: found %s, expected %s", field.name, shown(got, want), shown(want, got)))
@@ -163,8 +165,8 @@ func (r *Report) differences(want *Report) (problems []error) {
 // blocks lists the blocked checks and what blocks them.
 func blocks(r *Report) (all []any) {
 	for _, c := range r.Checks {
-		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 {
-			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})
+		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
+			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.Effect, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})
 		}
 	}
 	return all

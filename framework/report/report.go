@@ -33,6 +33,9 @@ const scoped = 2
 // decidedOnce is the first Revision whose verdicts come from package verdict.
 const decidedOnce = 3
 
+// typedRecord is the first Revision that stores reason codes, every attempt, the policy and the exit code.
+const typedRecord = 4
+
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
 	SchemaVersion int                   `json:"schemaVersion"`
@@ -49,6 +52,16 @@ type Report struct {
 	Submitter *Submitter `json:"submitter,omitempty"`
 	// Verdict is the worst verdict over all MUST requirements, known deviations left aside, or one of InPart, AsExpected and Unlisted.
 	Verdict check.Verdict `json:"verdict"`
+	// StoredExitCode is the exit code of the run. Reports below revision 4 have none, so read it with ExitCode.
+	StoredExitCode *int `json:"exitCode,omitempty"`
+	// RequireComplete says that the run may pass only if every selected MUST requirement was tested.
+	RequireComplete bool `json:"requireComplete,omitempty"`
+	// Objections say why the verdict is unknown although no MUST requirement is. Their Go type is not a stable API.
+	Objections []verdict.Objection `json:"objections,omitempty"`
+	// Outages counts how often the API server went down.
+	Outages int `json:"outages,omitempty"`
+	// ShardClusters identifies the existing cluster of each shard, in a merged report.
+	ShardClusters []string `json:"shardClusters,omitempty"`
 	// Selection is what the run was asked to judge; nil in reports of before it was recorded.
 	Selection *Selection `json:"selection,omitempty"`
 	Summary   Summary    `json:"summary"`
@@ -189,6 +202,8 @@ type CheckVerdict struct {
 	OutOfScope Exemption `json:"outOfScope,omitempty"`
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
+	// Effect is NonConformant or Unknown if the check keeps the run from passing. Reports below revision 4 do not store it.
+	Effect check.Verdict `json:"effect,omitempty"`
 
 	unreachedUnknown bool // see lastUnreachedUnknown
 }
@@ -209,6 +224,9 @@ type Run struct {
 	Selection    *Selection
 	Submitter    *Submitter
 	Parts        []Invocation
+	// RequireComplete and Outages are those of Report.
+	RequireComplete bool
+	Outages         int
 }
 
 // Build makes the report of a run. The order of results does not matter.
@@ -216,7 +234,7 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
-		SchemaVersion: SchemaVersion, Revision: decidedOnce, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
+		SchemaVersion: SchemaVersion, Revision: typedRecord, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))
@@ -271,6 +289,9 @@ const (
 // deviation. It is 1 when one is not, or an expected failure passed. It is 2 when none is non-conformant but something
 // is unknown, or nothing was decided.
 func (r *Report) ExitCode() int {
+	if r.StoredExitCode != nil {
+		return *r.StoredExitCode
+	}
 	if code := verdict.Verdict(r.Verdict).ExitCode(); code != ExitConformant || !r.Interrupted {
 		return code
 	}
@@ -280,8 +301,8 @@ func (r *Report) ExitCode() int {
 // CutOff is how many checks the end of an interrupted run left without a verdict.
 func (r *Report) CutOff() int {
 	n := r.NotRun
-	for _, c := range r.Checks {
-		if c.Verdict == check.Unknown && c.Reason == check.Interrupted {
+	for i := range r.Checks {
+		if c := &r.Checks[i]; c.Verdict == check.Unknown && r.hasReason(c, verdict.Interrupted) {
 			n++
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Invocation is one part of a run that can be resumed.
@@ -63,7 +64,20 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 		}
 	}
 	run.Parts = append(countResults(r.Parts, len(kept)), run.Parts...)
+	run.Outages = r.Outages
 	return kept, nil
+}
+
+// UnknownAttempts returns the attempts of the checks that are unknown, by check.DisplayName, for the run that repeats them. Their Go type is
+// not a stable API.
+func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
+	all := map[string][]verdict.Attempt{}
+	for i := range r.Checks {
+		if c := r.Checks[i].found(); c.Verdict == check.Unknown {
+			all[check.DisplayName(c.Check, c.ServiceCIDR)] = c.AllAttempts()
+		}
+	}
+	return all
 }
 
 // Unsettled returns the names of the checks that failed without an excuse, or are blocked or unknown.
@@ -79,17 +93,17 @@ func (r *Report) Unsettled() (names []string) {
 // repeatsRow says what was not done in one go.
 func (r *Report) repeatsRow() summaryRow {
 	var g grouping
-	repeated := 0
-	for i := range r.Checks {
-		if slices.ContainsFunc(r.Checks[i].Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt }) {
-			repeated++
+	d := r.Disturbances()
+	for _, x := range []struct {
+		n          int
+		when, what string
+	}{
+		{d.Repeated, "after a disturbance", "check"}, {d.Resumed, "with --resume", "check"},
+		{d.Outages, "the API server went down", "time"}, {d.Clusters, "the shards ran on different clusters", "cluster"},
+	} {
+		if x.n > 0 {
+			g.add(x.when, counted(x.n, x.what))
 		}
-	}
-	if repeated > 0 {
-		g.add("after a disturbance", counted(repeated, "check"))
-	}
-	for _, part := range r.Parts[min(1, len(r.Parts)):] {
-		g.add("with --resume", counted(part.Results, "check"))
 	}
 	return summaryRow{Label: "repeated", Class: "na", Items: g.items()}
 }

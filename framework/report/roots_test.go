@@ -151,11 +151,11 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 	}
 }
 
-func TestABlockedCheckIsSkippedInJUnitAndSaysWhy(t *testing.T) {
+func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	musts := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}
 	r := build(catalogue(t, musts, chain), Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-c", "x", check.NonConformant)})
 	xml, err := r.JUnit()
-	if err != nil || !strings.Contains(string(xml), `<skipped message="blocked by alloc-a">`) || !strings.Contains(string(xml), `failures="1" errors="0" skipped="1"`) {
+	if err != nil || !strings.Contains(string(xml), "blocked by alloc-a") || !strings.Contains(string(xml), `failures="2" errors="0" skipped="0"`) {
 		t.Errorf("%v\n%s", err, xml)
 	}
 	data, err := json.Marshal(r)

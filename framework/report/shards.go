@@ -51,6 +51,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		Expectations: Expectations{Deviations: first.Expectations, BuiltIn: first.BuiltInExpectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
 	}
 	var end time.Time
+	var clusters []string
 	parts := make([]Part, len(shards))
 	for i, s := range shards {
 		if s.Started.Before(run.Started) {
@@ -59,6 +60,10 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		if e := s.Started.Add(time.Duration(s.Seconds * float64(time.Second))); e.After(end) {
 			end = e
 		}
+		for _, p := range s.Parts[:min(1, len(s.Parts))] {
+			clusters = append(clusters, p.Cluster)
+		}
+		run.RequireComplete = run.RequireComplete || s.RequireComplete
 		part := *s.Report
 		part.Ended = slices.Clone(part.Ended)
 		for k := range part.Ended {
@@ -67,7 +72,9 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		parts[i].Report = &part
 	}
 	run.Duration = end.Sub(run.Started)
-	return Merge(run, parts), nil
+	merged := Merge(run, parts)
+	merged.ShardClusters = clusters
+	return merged, nil
 }
 
 // LogsFolder holds, in the folder of a report, the logs of programs that were judged.

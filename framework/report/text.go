@@ -60,6 +60,9 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 	if r.Residue != nil && len(r.Residue.Left) > 0 {
 		fmt.Fprintf(w, "%sleaked resources%s  %s\n", p.Yellow, p.Reset, visible(r.ResidueLine()))
 	}
+	for _, line := range r.ObjectionLines() {
+		fmt.Fprintln(w, line)
+	}
 	if r.NotRun > 0 {
 		fmt.Fprintf(w, "%s did not run\n", counted(r.NotRun, "check"))
 	}

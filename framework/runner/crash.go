@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Supervisor watches the components that all checks share, and restarts them after a crash.
@@ -53,7 +55,11 @@ func (s *supervision) run(ctx context.Context) error {
 	unstable := errors.Is(err, errUnstable)
 	for _, e := range s.culprits {
 		if r := e.Result; unstable || s.unexplained > 0 { // the component also crashes without this check
-			r.Verdict, r.Reason, r.Failure = check.Unknown, r.Failure.Message, nil
+			outcomes := slices.Clone(r.Outcomes)
+			for i, o := range outcomes {
+				outcomes[i] = check.Outcome{Requirement: o.Requirement, State: verdict.Inconclusive, Evidence: r.Failure.Message}
+			}
+			*r = r.WithOutcomes(outcomes)
 		}
 		s.Sink(e)
 	}
@@ -171,12 +177,34 @@ func (r *round) blame() check.Event {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}
 	}
-	result.Verdict, result.Reason, result.JudgedBy, result.Outcomes, result.Untested = check.NonConformant, "", "", nil, nil
-	result.Failure = &check.Failure{
-		Message: "a component crashed during this check, and again when the check ran alone: " + r.crash.Error(), Location: result.Location,
-	}
-	if ids := result.Requirements; len(ids) > 1 {
-		result.Failure.Violated, result.Failure.Undecided = ids[:1], ids[1:]
-	}
+	result.Outcomes, result.Failure = nil, nil // it saw them while the component was down
+	crashed(result, "a component", r.crash.Error(), nil)
 	return e
+}
+
+// crashed records that a check took a component down in two attempts: its first requirement fails. What else it has found
+// violated stands, and the rest was not reached. commands are the requests that did it, if they are known.
+func crashed(r *check.Result, component, how string, commands []string) {
+	message := "a component crashed during this check, and again when the check ran alone: " + how
+	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}}
+	if len(commands) > 0 {
+		c.Step = "sent " + strings.Join(commands, ", then ")
+	}
+	outcomes := slices.DeleteFunc(slices.Clone(r.Outcomes), func(o check.Outcome) bool { return o.State != verdict.Violated })
+	for i, id := range r.Requirements {
+		k := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == id })
+		if k < 0 {
+			k, outcomes = len(outcomes), append(outcomes, check.Outcome{Requirement: id, State: verdict.NotReached})
+		}
+		if o := &outcomes[k]; i == 0 {
+			o.State, o.Reason, o.Evidence = verdict.Violated, verdict.Crashed, strings.TrimSpace(o.Evidence+"\n"+message)
+			o.Observations, o.Cases = append(o.Observations, c), append(o.Cases, strings.Join(strings.Fields(message), " "))
+		}
+	}
+	if r.Failure == nil {
+		r.Failure = &check.Failure{Location: r.Location}
+	}
+	r.Failure.Message = strings.TrimSpace(r.Failure.Message + "\n" + strings.Join(append([]string{message}, commands...), "\n"))
+	r.Failure.Offending = commands
+	*r = r.WithOutcomes(outcomes)
 }

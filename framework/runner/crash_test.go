@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // fragile is a component that crashes a moment after certain checks have passed.
@@ -48,7 +49,7 @@ func (f *fragile) execute(ctx context.Context, b batch, sink check.Sink) error {
 		if f.down.Load() {
 			verdict = check.NonConformant
 		}
-		sink(check.Event{Check: name, Time: time.Now(), Result: &check.Result{Check: name, Verdict: verdict}})
+		sink(check.Event{Check: name, Time: time.Now(), Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: verdict}})
 	}
 	return nil
 }

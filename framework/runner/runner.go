@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -89,6 +90,8 @@ type Options struct {
 	Requests int
 	// SecondAttempt runs checks a second time that the environment left unknown by what may pass, see secondAttempt. It needs a binary that is a worker (Work).
 	SecondAttempt bool
+	// Attempts are those that an earlier part of the run has made, by check.DisplayName. Their Go type is not a stable API.
+	Attempts map[string][]verdict.Attempt
 	// First are checks, by check.DisplayName, that finish before any other starts. It needs a binary that is a worker (Work).
 	First []string
 	// Sink receives the events of the run, one at a time.
@@ -200,17 +203,17 @@ func (s *Selection) selects(d check.Declaration) bool {
 			return false
 		}
 	}
-	return (len(s.Focus) == 0 || matchAny(s.Focus, d)) && !matchAny(s.Skip, d)
+	return (len(s.Focus) == 0 || matchAny(s.Focus, d, d.CanFail())) && !matchAny(s.Skip, d, d.Requirements)
 }
 
-// matchAny reports whether one of the patterns is of the check's name or of one of its requirements.
-func matchAny(patterns []string, d check.Declaration) bool {
+// matchAny reports whether one of the patterns is of the check's name or of one of the requirements.
+func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		if id, _, _ := strings.Cut(d.Name, ": "); id == p && spec.DefaultCheckNames().Stable(d.Name) == p {
 			return true // its name in JUnit, which it keeps when it moves to another requirement
 		}
 		matches := spec.Glob(p)
-		return matches(d.Name) || matches(string(d.Requirements[0])+": "+d.Title) || slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return matches(string(id)) })
+		return matches(d.Name) || matches(string(d.Requirements[0])+": "+d.Title) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })
 	})
 }
 
@@ -278,7 +281,7 @@ func Run(ctx context.Context, o Options) error {
 	open := &gate{sink: o.Sink}
 	o.Sink = open.pass
 	defer open.close()
-	first := &attempts{sink: open.pass}
+	first := &attempts{sink: open.pass, earlier: o.Attempts}
 	if o.SecondAttempt {
 		o.Sink = first.pass
 		defer first.settle()
@@ -286,15 +289,8 @@ func Run(ctx context.Context, o Options) error {
 	ended := make(chan error, 1)
 	go func() {
 		err := runInOrder(ctx, o)
-		for o.round = repeatRound; err == nil && ctx.Err() == nil; {
-			if o.batch.Only = first.next(); len(o.batch.Only) == 0 {
-				break
-			}
-			o.round, o.Parallel = o.round+1, min(o.Parallel, len(o.batch.Only))
-			if err = runParallel(ctx, o, nil); o.Supervisor != nil && o.Supervisor.Crashed() != nil {
-				o.Unexplained(o.Supervisor.Crashed())
-				break
-			}
+		if err == nil {
+			err = repeatHeld(ctx, o, first)
 		}
 		ended <- err
 	}()
@@ -309,6 +305,29 @@ func Run(ctx context.Context, o Options) error {
 	case <-time.After(EndsWithin): // a check that does not heed its context is left to itself
 		return nil
 	}
+}
+
+// repeatHeld runs the checks again whose results are held back.
+func repeatHeld(ctx context.Context, o Options, held *attempts) error {
+	workers := o.Parallel
+	o.round = repeatRound
+	for batches := held.next(); len(batches) > 0; batches = held.next() {
+		for _, names := range batches {
+			if ctx.Err() != nil || held.harmful(names[0]) {
+				continue
+			}
+			o.batch.Only, o.round, o.Parallel = names, o.round+1, min(workers, len(names))
+			err := runParallel(ctx, o, nil)
+			if o.Supervisor != nil && o.Supervisor.Crashed() != nil {
+				o.Unexplained(o.Supervisor.Crashed())
+				return err
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Repeat runs the named checks in worker processes, after Run has returned. It needs a binary that is a worker (Work).

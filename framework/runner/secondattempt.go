@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 const (
@@ -18,15 +19,19 @@ const (
 // FirstAttempt names the evidence that a result has of each attempt before it.
 const FirstAttempt = check.EarlierAttempt
 
-// attempts holds back the unknown results that another attempt may decide, and passes on everything else. A pass or a failure is
-// final. It is safe for concurrent use.
+// attempts holds back the results that another attempt may change, and passes on everything else. Those are unknown results, and
+// passes that an outage followed. A failure is final. It is safe for concurrent use.
 type attempts struct {
 	sink check.Sink
+	// earlier are the attempts of the run that this one continues, by display name.
+	earlier map[string][]verdict.Attempt
 
 	mu          sync.Mutex
 	kept        map[string]check.Event // by display name
 	round       int
 	unexplained int
+	// fatal are the digests of the requests that have taken the API server down twice.
+	fatal map[string]bool
 }
 
 func (a *attempts) pass(e check.Event) {
@@ -37,15 +42,22 @@ func (a *attempts) pass(e check.Event) {
 	case e.Result == nil:
 		a.sink(e)
 		return
-	case repeated && e.Result.Reason == check.Interrupted: // the earlier attempt says more
+	case repeated && e.Result.Interrupted(): // the earlier attempt says more
 		return
 	case repeated:
-		earlier := slices.DeleteFunc(before.Result.Evidence, func(x check.Evidence) bool { return x.Name != FirstAttempt })
-		e.Result.Evidence = slices.Concat(earlier, []check.Evidence{{Name: FirstAttempt, Value: "unknown: " + before.Result.Reason}}, e.Result.Evidence)
+		addAttempts(e.Result, before.Result.AllAttempts())
 		delete(a.kept, e.DisplayName())
+	default:
+		addAttempts(e.Result, a.earlier[e.DisplayName()])
 	}
+	r, why := e.Result, e.Result.Reason
 	switch {
-	case e.Disturbed && a.round < mostRepeats:
+	case a.blameRequest(r), r.Verdict == check.NonConformant, a.round >= mostRepeats:
+		a.sink(e)
+		return
+	case e.Disturbed:
+	case r.Outage != nil && r.Verdict == check.Conformant:
+		why = "the API server went down right after it"
 	case e.Transient && a.round == 0 && a.unexplained < mostSecondAttempts:
 		a.unexplained++
 	default:
@@ -56,17 +68,71 @@ func (a *attempts) pass(e check.Event) {
 		a.kept = map[string]check.Event{}
 	}
 	a.kept[e.DisplayName()] = e
-	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: e.Result.Reason})
+	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
 }
 
-// next begins another round, and returns the display names of its checks. There are none after the last round.
-func (a *attempts) next() []string {
+// addAttempts puts earlier attempts into a result, also as evidence for people.
+func addAttempts(r *check.Result, earlier []verdict.Attempt) {
+	var evidence []check.Evidence
+	for _, x := range earlier {
+		text := "unknown: " + x.Evidence
+		if x.State == verdict.Held {
+			text = "passed, but the API server went down right after it"
+		}
+		evidence = append(evidence, check.Evidence{Name: FirstAttempt, Value: text})
+	}
+	r.Attempts, r.Evidence = earlier, append(evidence, r.Evidence...)
+}
+
+// blameRequest fails a check if the API server has gone down after the same request in two of its attempts. It was up in between,
+// or the later one could not have come so far.
+func (a *attempts) blameRequest(r *check.Result) bool {
+	for _, earlier := range r.Attempts {
+		requests := r.Outage.Repeats(earlier.Outage)
+		if len(requests) == 0 {
+			continue
+		}
+		var commands []string
+		for _, q := range requests {
+			if commands = append(commands, q.Command); a.fatal == nil {
+				a.fatal = map[string]bool{}
+			}
+			a.fatal[q.Digest] = true
+		}
+		crashed(r, "the API server", "it went down right after this request, in two attempts", commands)
+		return true
+	}
+	return false
+}
+
+// next begins another round, and returns its batches of display names. There are none after the last round. A check that may have
+// caused an outage runs alone, so that no other is blamed for it.
+func (a *attempts) next() (batches [][]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.round++; a.round > mostRepeats {
 		return nil
 	}
-	return slices.Sorted(maps.Keys(a.kept))
+	var together []string
+	for _, name := range slices.Sorted(maps.Keys(a.kept)) {
+		if a.kept[name].Result.Outage != nil {
+			batches = append(batches, []string{name})
+		} else {
+			together = append(together, name)
+		}
+	}
+	if len(together) > 0 {
+		batches = slices.Insert(batches, 0, together)
+	}
+	return batches
+}
+
+// harmful reports whether a check would send a request again that is known to take the API server down. It keeps the result that it has.
+func (a *attempts) harmful(name string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	e, ok := a.kept[name]
+	return ok && e.Result.Outage != nil && slices.ContainsFunc(e.Result.Outage.Requests, func(q verdict.Request) bool { return a.fatal[q.Digest] })
 }
 
 // settle passes on what no later attempt has replaced.

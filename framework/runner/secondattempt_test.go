@@ -8,11 +8,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // ends is the event of a check that ends.
-func ends(name string, verdict check.Verdict, transient bool) check.Event {
-	return check.Event{Check: name, Transient: transient, Result: &check.Result{Check: name, Verdict: verdict, Reason: "of " + name}}
+func ends(name string, v check.Verdict, transient bool) check.Event {
+	return check.Event{Check: name, Transient: transient, Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: v, Reason: "of " + name}}
 }
 
 // TestEveryCheckHasOneResult demands that each check has one result after two attempts, and that only an unknown one is replaced.
@@ -35,7 +37,7 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 			}
 			f.pass(ends(name, first[name], passing))
 		}
-		again := f.next()
+		again := slices.Concat(f.next()...)
 		want := min(transient, mostSecondAttempts)
 		if len(again) != want {
 			t.Fatalf("%d of %d transient results get a second attempt, want %d", len(again), transient, want)
@@ -55,8 +57,8 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 		if len(results) != len(first)+1 {
 			t.Fatalf("%d results of %d checks", len(results)-1, len(first))
 		}
-		for name, verdict := range first {
-			want, attempts := verdict, 1
+		for name, was := range first {
+			want, attempts := was, 1
 			if v, ok := second[name]; ok {
 				want, attempts = v, 2
 			}
@@ -99,7 +101,7 @@ func TestDisturbedChecksAreRepeatedWithinALimit(t *testing.T) {
 	for i := range 3 * mostSecondAttempts {
 		names = append(names, fmt.Sprint(i))
 	}
-	for ; len(names) > 0; names = a.next() {
+	for ; len(names) > 0; names = slices.Concat(a.next()...) {
 		for _, name := range names {
 			e := ends(name, check.Unknown, false)
 			e.Disturbed = true
@@ -108,5 +110,39 @@ func TestDisturbedChecksAreRepeatedWithinALimit(t *testing.T) {
 	}
 	if len(got) != 3*mostSecondAttempts || slices.ContainsFunc(got, func(r check.Result) bool { return r.Verdict != check.Unknown || len(r.Evidence) != mostRepeats }) {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestOnlyTheSameRequestBeforeTwoOutagesIsAFailure(t *testing.T) {
+	after := func(v check.Verdict, number int, digest string) check.Event {
+		e := ends("a", v, false)
+		e.Disturbed, e.Result.Outage = v == check.Unknown, &verdict.Outage{Requests: []verdict.Request{{Number: number, Digest: digest, Command: "kubectl " + digest}}}
+		return e
+	}
+	for name, c := range map[string]struct {
+		attempts []check.Event
+		want     check.Verdict
+	}{
+		"the same request":          {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 1, "x")}, check.NonConformant},
+		"although the check passed": {[]check.Event{after(check.Conformant, 1, "x"), after(check.Conformant, 1, "x")}, check.NonConformant},
+		"with another in between":   {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 2, "y"), after(check.Unknown, 1, "x")}, check.NonConformant},
+		"once":                      {[]check.Event{after(check.Unknown, 1, "x"), ends("a", check.Conformant, false)}, check.Conformant},
+		"other requests":            {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 1, "y"), after(check.Unknown, 2, "x"), after(check.Unknown, 3, "z")}, check.Unknown},
+	} {
+		var got []check.Result
+		a := &attempts{sink: func(e check.Event) {
+			if e.Result != nil {
+				got = append(got, *e.Result)
+			}
+		}}
+		for i, e := range c.attempts {
+			a.pass(e)
+			if again := len(a.next()) > 0; again != (i < len(c.attempts)-1) {
+				t.Errorf("%s: another attempt after number %d: %t", name, i+1, again)
+			}
+		}
+		if len(got) != 1 || got[0].Verdict != c.want || len(got[0].Attempts) != len(c.attempts)-1 {
+			t.Errorf("%s: got %+v, want %s", name, got, c.want)
+		}
 	}
 }

@@ -121,7 +121,7 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 	})
 	switch {
 	case err != nil || ctx.Err() != nil:
-		return nil, exitOf(ctx, &p.Config, result, errors.Join(err, ctx.Err()))
+		return nil, exitOf(ctx, result, errors.Join(err, ctx.Err()))
 	case len(result.Ended) > 0:
 		return nil, &exitError{report.ExitUnknown, fmt.Errorf("%s failed: %s", result.Ended[0].Program, result.Ended[0].How)}
 	}

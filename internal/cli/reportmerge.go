@@ -50,6 +50,9 @@ flags, implementation and seed. The exit code is that of the whole run.
 			if err != nil {
 				return usage("%w", errors.Join(err, setReportAside(out)))
 			}
+			if c.RequireComplete {
+				merged = merged.RequiringComplete()
+			}
 			folder, err := report.OpenFolder(out)
 			if err != nil {
 				return usage("%w", errors.New(strings.ReplaceAll(err.Error(), "--report-dir", "--out")))
@@ -58,7 +61,7 @@ flags, implementation and seed. The exit code is that of the whole run.
 				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
 			c.Out, c.Palette = cmd.OutOrStdout(), paletteOf(isTerminal(cmd.OutOrStdout()))
-			return exitOf(cmd.Context(), &c, merged, errors.Join(err, c.Finish(folder, merged)))
+			return exitOf(cmd.Context(), merged, errors.Join(err, c.Finish(folder, merged)))
 		},
 	}
 	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any shard")

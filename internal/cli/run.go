@@ -107,16 +107,16 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
 		fmt.Fprintln(out, "to continue, repeat the command with --resume")
 	}
-	return exitOf(ctx, &p.Config, result, err)
+	return exitOf(ctx, result, err)
 }
 
 // exitOf turns the outcome of the pipeline into an exit code.
-func exitOf(ctx context.Context, c *pipeline.Config, result *report.Report, err error) error {
+func exitOf(ctx context.Context, result *report.Report, err error) error {
 	exit, environment := (*exitError)(nil), (*pipeline.EnvironmentError)(nil)
 	switch {
 	case err == nil:
-		if code, why := c.ExitCode(result); code != report.ExitConformant {
-			return &exitError{code, why}
+		if code := result.ExitCode(); code != report.ExitConformant {
+			return &exitError{code: code}
 		}
 		return nil
 	case ctx.Err() != nil:

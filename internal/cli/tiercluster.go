@@ -185,7 +185,10 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		program, _ := digestOfProgram() // the suite's version stands in for a binary that cannot be read
 		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
 	}
-	target.Annotate = func(run *report.Run) { c.NoteDrains(&run.Candidate) }
+	target.Annotate = func(run *report.Run) {
+		c.NoteDrains(&run.Candidate)
+		run.Outages += c.Outages()
+	}
 	t.watch(ctx, c, p, target)
 	return target, nil
 }

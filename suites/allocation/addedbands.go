@@ -35,7 +35,7 @@ const (
 	// mostAmbiguous bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
 	mostAmbiguous = 0.2
 
-	bySmallCIDR = check.ByAnotherRange + " of at most a /20"
+	smallCIDR = "of at most a /20"
 )
 
 var _ = ginkgo.Describe("bands of added ServiceCIDRs", func() {
@@ -105,7 +105,7 @@ func assertAdded(fills []*fill, lastAttempt bool) (again []int) {
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
 		switch {
 		case len(f.rest) < unreserved:
-			check.LeaveUnjudged(bySmallCIDR, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.rest), f.cidr)
+			check.NeedOtherServiceCIDR(smallCIDR, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.rest), f.cidr)
 		case len(f.rest) < unreserved+smallestBand:
 			// This withholds a certificate, but is no failure: the server may prefer the upper band of any other ServiceCIDR.
 			check.Abort("the API server allocated the whole upper band of the added ServiceCIDR %s, but only %d addresses of its lower band; a cluster with a Service CIDR of at most a /20 decides whether it ever uses that band",

@@ -35,14 +35,14 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	ginkgo.DeferCleanup(remove)
 	allowed := func(err error) {
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-			check.LeaveUnjudged(bySmallCIDR, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
+			check.NeedOtherServiceCIDR(smallCIDR, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
 		}
 		check.Must(err)
 	}
 	for _, bits := range sizes {
 		cidr := spareCIDR(cp.PrimaryFamily() == corev1.IPv6Protocol, bits, taken)
 		if !cidr.IsValid() {
-			check.LeaveUnjudged(bySmallCIDR, "the cluster uses the networks %v, from which the check adds ServiceCIDRs", sparePools)
+			check.NeedOtherServiceCIDR(smallCIDR, "the cluster uses the networks %v, from which the check adds ServiceCIDRs", sparePools)
 		}
 		object := &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: cp.Name(cp.Namespace()), Labels: check.RunLabels()}}
 		object.Spec.CIDRs, names = []string{cidr.String()}, append(names, object.Name)

@@ -83,7 +83,7 @@ func beRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, sprea
 	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // of so many none is in one of the four quarters
 	n := max(int(math.Ceil(missed)), check.OrderedBy())
 	if b.DynamicCount().Cmp(big.NewInt(int64(3*n))) < 0 {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at least a /24", "Service CIDR %s is too small to sample", cp.CIDR())
+		check.NeedOtherServiceCIDR("of at least a /24", "Service CIDR %s is too small to sample", cp.CIDR())
 	}
 	addrs := sample(ctx, cp, n)
 	check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cp.CIDR()), spec.AllocUpperBandFirst)

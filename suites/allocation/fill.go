@@ -51,7 +51,7 @@ func fillRange(ctx context.Context, cp *check.ControlPlane) *fill {
 	f := &fill{cidr: cp.CIDR(), bands: check.BandsOf(cp.CIDR()), before: cp.AddressesInUse(ctx, cp.CIDR())}
 	switch {
 	case f.bands.Usable.Cmp(big.NewInt(largestFill)) > 0:
-		check.LeaveUnjudged(check.ByAnotherRange+" of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
+		check.NeedOtherServiceCIDR("of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
 	case f.bands.Usable.Cmp(big.NewInt(quickFill)) > 0 && !check.SlowAsked():
 		check.LeaveUnjudged(check.BySlow+", or "+check.ByAnotherRange+" of at most a /20", "filling Service CIDR %s takes minutes on a real server", f.cidr)
 	}

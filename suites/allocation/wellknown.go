@@ -44,7 +44,7 @@ func tenthOwner(ctx context.Context, cp *check.ControlPlane) string {
 	ginkgo.GinkgoHelper()
 	tenth := netip.MustParseAddr(tenthAddress(cp))
 	if !cp.CIDR().Contains(tenth) {
-		check.LeaveUnjudged(check.ByAnotherRange+" of at least a /28", "Service CIDR %s has no tenth address", cp.CIDR())
+		check.NeedOtherServiceCIDR("of at least a /28", "Service CIDR %s has no tenth address", cp.CIDR())
 	}
 	return cp.AddressOwners(ctx, cp.CIDR())[tenth]
 }

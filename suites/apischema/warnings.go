@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			cidr := cp.CIDROf(corev1.IPv6Protocol)
 			address := check.AddressPlus(cidr.Addr(), big.NewInt(0xabc))
 			if !cidr.Contains(address) {
-				check.LeaveUnjudged(check.ByAnotherRange, "Service CIDR %s has no address with hexadecimal letters to test case handling", cidr)
+				check.NeedOtherServiceCIDR("", "Service CIDR %s has no address with hexadecimal letters to test case handling", cidr)
 			}
 			families := []corev1.IPFamily{corev1.IPv6Protocol}
 			in := func(form string) check.ServiceOption {

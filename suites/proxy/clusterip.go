@@ -169,7 +169,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
-	check.It(spec.ProxyRedirectTransparent, "sends replies from the cluster IP or node port that the client connected to",
+	check.It(spec.ProxyRedirectTransparent, "sends replies from the cluster IP or node port that the client connected to", check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared),
 		func(ctx context.Context, net *check.Network) {
 			// A socket that is connected to an address takes datagrams from nowhere else. Where the backend is near the client, a reply
 			// finds its way back without passing where the address was translated.

@@ -18,19 +18,22 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// generatedTimeout leaves time for several failing batches, and for shrinking them.
-const generatedTimeout = 15 * time.Minute
+// diagnosing marks a check that works out which requirement a failure breaks. It gets time for several failing batches, and for shrinking them.
+var diagnosing check.Option = func(d *check.Declaration) {
+	check.Timeout(15 * time.Minute)(d)
+	check.MayFail(oracle.Diagnosable...)(d)
+}
 
 var _ = ginkgo.Describe("generated scenarios", func() {
 	for _, group := range coverage.Plan() {
 		name := "generated: routes traffic correctly after each update of " + group.Subject
-		id, options := spec.ProxyEveryWay, []any{check.Timeout(generatedTimeout)}
+		id, options := spec.ProxyEveryWay, []any{diagnosing}
 		switch group.Kind {
 		case coverage.Update:
 			id, options = group.Dimension().Requirement, append(options, check.Versions(group.Dimension().Versions))
 		case coverage.Provisioned:
 			name = "generated: routes load balancer traffic correctly after each update of " + group.Subject
-			id, options = spec.ProxyLoadBalancerCreated, []any{check.Timeout(balancersTimeout)}
+			id, options = spec.ProxyLoadBalancerCreated, []any{diagnosing, check.Timeout(balancersTimeout)}
 		case coverage.Pairs:
 			name = "generated: routes traffic correctly for pairs of field values, group " + group.Subject
 		case coverage.Triples:
@@ -46,7 +49,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		}})...)
 	}
 
-	check.It(spec.ProxyGapFollowed, "generated: serves pairs of field values that were written while the proxy is stopped", check.Timeout(generatedTimeout), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
+	check.It(spec.ProxyGapFollowed, "generated: serves pairs of field values that were written while the proxy is stopped", diagnosing, check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			node := stoppable(ctx, net)
@@ -61,7 +64,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			st.run(ctx, &coverage.Plan()[slices.IndexFunc(coverage.Plan(), func(g coverage.Group) bool { return g.Kind == coverage.Pairs })])
 		})
 
-	check.It(spec.ProxyTopologyHintsUsed, "generated: honors endpoint conditions with each kind of hint", check.Timeout(generatedTimeout), check.Versions(">=1.31"),
+	check.It(spec.ProxyTopologyHintsUsed, "generated: honors endpoint conditions with each kind of hint", diagnosing, check.Versions(">=1.31"),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			scenarios, total := coverage.ConditionsWithHints(st.supportsAll)
@@ -82,7 +85,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		{spec.ProxyExternalIPReachable, "serves each of one, two and many external IPs", coverage.ExternalIPLists, nil},
 		{spec.ProxyEveryWay, "routes traffic correctly with equal port numbers, other spellings and fields of other types", coverage.Oddities, []coverage.Step{coverage.Delete}},
 	} {
-		check.It(c.requirement, "generated: "+c.title, check.Timeout(generatedTimeout), func(ctx context.Context, net *check.Network) {
+		check.It(c.requirement, "generated: "+c.title, diagnosing, func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			life := st.lifecycle()
 			st.runClasses(ctx, c.classes, func(s scenario.Scenario, i int) scenario.Scenario { return life.Extend(s, i, c.epilogue...) })
@@ -90,7 +93,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 	}
 
 	for _, c := range coverage.Examples {
-		check.It(c.Requirement, c.Title, check.Timeout(generatedTimeout), check.Needs(c.Needs...), func(ctx context.Context, net *check.Network) {
+		check.It(c.Requirement, c.Title, diagnosing, check.Needs(c.Needs...), func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			scenarios, err := coverage.Written(st.supportsAll, c.Rows...)
 			check.Must(err)
@@ -98,7 +101,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 	}
 
-	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", check.Timeout(generatedTimeout), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", diagnosing, func(ctx context.Context, net *check.Network) {
 		st := newStage(net)
 		scenarios := st.lifecycle().Surveyed(st.supportsAll, "")
 		st.runScenarios(ctx, scenarios, len(scenarios), 0, "")
@@ -112,7 +115,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 	}
 
 	check.It(spec.ProxyServiceRecreated, "generated: serves a Service each time that it is deleted and created again at once, until it stays deleted",
-		check.Also(spec.ProxyServiceRemoved), check.Timeout(generatedTimeout),
+		check.Also(spec.ProxyServiceRemoved), diagnosing,
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			life := st.lifecycle()
@@ -125,13 +128,13 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			})
 		})
 
-	check.It(spec.ProxyEndpointRemoved, "generated: keeps a reused source port with its Service while backends move to another", check.Timeout(generatedTimeout),
+	check.It(spec.ProxyEndpointRemoved, "generated: keeps a reused source port with its Service while backends move to another", diagnosing,
 		func(ctx context.Context, net *check.Network) {
 			scenarios := coverage.BackendsChangingHands()
 			newStage(net).runScenarios(ctx, scenarios, len(scenarios), 0, spec.ProxyEndpointRemoved)
 		})
 
-	check.It(spec.ProxyOtherTrafficUnaffected, "generated: leaves pods and other ports of the nodes reachable while Services come and go", check.Timeout(generatedTimeout),
+	check.It(spec.ProxyOtherTrafficUnaffected, "generated: leaves pods and other ports of the nodes reachable while Services come and go", diagnosing,
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			st.aboutBystanders = true

@@ -17,7 +17,7 @@ import (
 )
 
 var _ = ginkgo.Describe("generated scenarios", func() {
-	check.It(spec.ProxyAffinityTimeout, "generated: expires session affinity for pairs of field values", check.Long(), check.Timeout(generatedTimeout),
+	check.It(spec.ProxyAffinityTimeout, "generated: expires session affinity for pairs of field values", check.Long(), diagnosing,
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			st := newStage(net)

@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredBy(pod), check.FromPod(pod))...)
 		})
 
-	check.It(spec.ProxyHairpinDeclared, "lets a pod reach itself through every address of its Service",
+	check.It(spec.ProxyHairpinDeclared, "lets a pod reach itself through every address of its Service", check.MayFail(spec.ProxyHairpin),
 		func(ctx context.Context, net *check.Network) {
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc, addresses := exposeOutside(ctx, net, "app")

@@ -109,7 +109,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 				check.Essential(append(arrivals(net, 0, svc, addresses, each), arrivals(net, 2, svc, addresses, each)...)...))...)
 		})
 
-	check.It(spec.ProxyInternalLocalFromCluster, "does not apply internalTrafficPolicy Local to a pod's traffic to node ports, external IPs and load balancer IPs",
+	check.It(spec.ProxyInternalLocalFromCluster, "does not apply internalTrafficPolicy Local to a pod's traffic to node ports, external IPs and load balancer IPs", check.MayFail(spec.ProxyInternalLocalNodeEndpoints),
 		func(ctx context.Context, net *check.Network) {
 			first, _, all := lopsided(ctx, net, "app")
 			clients := clientPods(ctx, net)

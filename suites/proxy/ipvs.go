@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 	check.It(spec.ProxyIPVSDesiredState, "removes a manually added IPVS virtual server after a sync",
 		func(ctx context.Context, net *check.Network) {
 			if net.PrimaryFamily() != corev1.IPv4Protocol {
-				check.LeaveUnjudged(check.ByAnotherRange+" (IPv4)", "the check adds IPVS virtual servers for IPv4 only")
+				check.NeedOtherServiceCIDR("(IPv4)", "the check adds IPVS virtual servers for IPv4 only")
 			}
 			if net.Declared(spec.HostAccess) != "served" {
 				check.LeaveUnjudged(check.ByImplementation, "a manually added virtual server is reachable only from host processes, and host-access is not declared")

@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a node port", func() {
 		func(ctx context.Context, net *check.Network) {
 			declared := net.Declared(spec.NodePortLoopback)
 			if net.PrimaryFamily() != corev1.IPv4Protocol {
-				check.LeaveUnjudged(check.ByAnotherRange+" (IPv4)", "the check uses the IPv4 loopback address")
+				check.NeedOtherServiceCIDR("(IPv4)", "the check uses the IPv4 loopback address")
 			}
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, exposed("app", onNodePorts()))

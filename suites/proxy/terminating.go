@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 })
 
 var _ = ginkgo.Describe("a pod that terminates", func() {
-	check.It(spec.ProxyTerminatingDrains, "sends traffic to a node's last, terminating pod until it exits with externalTrafficPolicy Local", check.KeepsTimeline(),
+	check.It(spec.ProxyTerminatingDrains, "sends traffic to a node's last, terminating pod until it exits with externalTrafficPolicy Local", check.MayFail(spec.ProxyExternalLocalDrops), check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)

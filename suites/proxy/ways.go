@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("every client", func() {
 		net.Expect(ctx, "a Service with a host-network endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
 	})
 
-	check.It(spec.ProxyEveryWayLocal, "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", check.Long(),
+	check.It(spec.ProxyEveryWayLocal, "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", check.MayFail(spec.ProxyExternalLocalFromCluster), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)

@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"net/netip"
 	"time"
@@ -27,15 +26,14 @@ type arguments struct {
 
 // results are those of any method of a data plane.
 type results struct {
-	Pod         candidate.Pod               `json:"pod,omitzero"`
-	Outcomes    [][]candidate.Outcome       `json:"outcomes,omitempty"`
-	Resolutions []candidate.Resolution      `json:"resolutions,omitempty"`
-	Text        string                      `json:"text,omitempty"`
-	Environment []string                    `json:"environment,omitempty"`
-	Node        candidate.Node              `json:"node,omitzero"`
-	State       candidate.ProxyState        `json:"state,omitzero"`
-	Unavailable *candidate.UnavailableError `json:"unavailable,omitempty"`
-	Error       string                      `json:"error,omitempty"`
+	Pod         candidate.Pod          `json:"pod,omitzero"`
+	Outcomes    [][]candidate.Outcome  `json:"outcomes,omitempty"`
+	Resolutions []candidate.Resolution `json:"resolutions,omitempty"`
+	Text        string                 `json:"text,omitempty"`
+	Environment []string               `json:"environment,omitempty"`
+	Node        candidate.Node         `json:"node,omitzero"`
+	State       candidate.ProxyState   `json:"state,omitzero"`
+	failure
 }
 
 // methods are those of a data plane, by name: the last part of the path that they are called at.
@@ -139,11 +137,8 @@ func (s *Server) serveDataPlane(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var out results
-	switch err := method(r.Context(), plane, &in, &out); {
-	case candidate.IsUnavailable(err):
-		out = results{Unavailable: candidate.AsUnavailable(err)}
-	case err != nil:
-		out = results{Error: err.Error()}
+	if err := method(r.Context(), plane, &in, &out); err != nil {
+		out = results{failure: failureOf(err)}
 	}
 	answer(w, out)
 }
@@ -170,13 +165,7 @@ func (d *dataPlane) do(ctx context.Context, method string, in arguments) (result
 	if err := d.client.call(ctx, http.MethodPost, "/leases/"+d.ID+"/"+method, in, &out); err != nil {
 		return results{}, err
 	}
-	switch {
-	case out.Unavailable != nil:
-		return results{}, out.Unavailable
-	case out.Error != "":
-		return results{}, errors.New(out.Error)
-	}
-	return out, nil
+	return out, out.err()
 }
 
 func (d *dataPlane) StartPod(ctx context.Context, pod candidate.Pod) (candidate.Pod, error) {

@@ -10,7 +10,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -46,11 +45,10 @@ type leaseAnswer struct {
 	First        int              `json:"first"`
 	Last         int              `json:"last"`
 	// Nodes and ExternalAddresses are those of a data plane.
-	Nodes             []candidate.Node            `json:"nodes,omitempty"`
-	ExternalAddresses []netip.Addr                `json:"externalAddresses,omitempty"`
-	Namespace         string                      `json:"namespace,omitempty"` // that was lent with it
-	Unavailable       *candidate.UnavailableError `json:"unavailable,omitempty"`
-	Error             string                      `json:"error,omitempty"`
+	Nodes             []candidate.Node `json:"nodes,omitempty"`
+	ExternalAddresses []netip.Addr     `json:"externalAddresses,omitempty"`
+	Namespace         string           `json:"namespace,omitempty"` // that was lent with it
+	failure
 }
 
 // Serve starts a server on loopback. settings is any JSON value; the workers read it with Client.Settings. events
@@ -137,17 +135,15 @@ func lease[Request any, Plane candidate.ControlPlane](s *Server, acquire func(co
 		}
 		cp, err := acquire(r.Context(), request)
 		switch {
-		case candidate.IsUnavailable(err):
-			answer(w, leaseAnswer{Unavailable: candidate.AsUnavailable(err)})
 		case err != nil:
-			answer(w, leaseAnswer{Error: err.Error()})
+			answer(w, leaseAnswer{failure: failureOf(err)})
 		case r.Context().Err() != nil: // the worker was interrupted while it waited
 			cp.Release()
 		default:
 			a, handed := s.hand(cp)
 			if !handed {
 				cp.Release()
-				a = leaseAnswer{Error: "the program that holds the candidate has ended"}
+				a = leaseAnswer{failure: failure{Message: "the program that holds the candidate has ended"}}
 			}
 			answer(w, a)
 		}
@@ -213,15 +209,12 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, request any, do 
 	}
 	cp := s.take(r.PathValue("id"), false)
 	if cp == nil {
-		answer(w, leaseAnswer{Error: "no such lease"})
+		answer(w, leaseAnswer{failure: failure{Message: "no such lease"}})
 		return
 	}
 	out, err := do(cp)
-	switch {
-	case candidate.IsUnavailable(err):
-		out = leaseAnswer{Unavailable: candidate.AsUnavailable(err)}
-	case err != nil:
-		out = leaseAnswer{Error: err.Error()}
+	if err != nil {
+		out = leaseAnswer{failure: failureOf(err)}
 	}
 	answer(w, out)
 }
@@ -230,7 +223,7 @@ func (s *Server) alive(w http.ResponseWriter, r *http.Request) {
 	var out leaseAnswer
 	if l, ok := s.take(r.PathValue("id"), false).(candidate.Living); ok {
 		if err := l.Alive(r.Context()); err != nil {
-			out.Error = err.Error()
+			out.failure = failureOf(err)
 		}
 	}
 	answer(w, out)
@@ -342,7 +335,7 @@ func (l *leased) take(ctx context.Context, path string, request any) error {
 	if err := l.client.call(ctx, http.MethodPost, path, request, &l.leaseAnswer); err != nil {
 		return err
 	}
-	return l.failure()
+	return l.err()
 }
 
 // LentNamespace implements candidate.NamespaceLender.
@@ -361,7 +354,7 @@ func (l *leased) Alive(ctx context.Context) error {
 	if err := l.client.call(ctx, http.MethodPost, "/leases/"+l.ID+"/alive", nil, &out); err != nil {
 		return err
 	}
-	return out.failure()
+	return out.err()
 }
 
 // Disturbance implements candidate.Disturbable.
@@ -376,18 +369,7 @@ func (l *leased) AnotherServer(ctx context.Context, gates map[string]bool) (cand
 	if err := l.client.call(ctx, http.MethodPost, "/leases/"+l.ID+"/another-server", gates, &out); err != nil {
 		return candidate.Access{}, err
 	}
-	return out.Access, out.failure()
-}
-
-// failure is the error that an answer tells of.
-func (a *leaseAnswer) failure() error {
-	switch {
-	case a.Unavailable != nil:
-		return a.Unavailable
-	case a.Error != "":
-		return errors.New(a.Error)
-	}
-	return nil
+	return out.Access, out.err()
 }
 
 func (l *leased) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
@@ -395,7 +377,7 @@ func (l *leased) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) erro
 	if err := l.client.call(ctx, http.MethodPost, "/leases/"+l.ID+"/restart", append([]netip.Prefix{}, serviceCIDRs...), &out); err != nil {
 		return err
 	}
-	if err := out.failure(); err != nil {
+	if err := out.err(); err != nil {
 		return err
 	}
 	l.leaseAnswer.Access, l.leaseAnswer.ServiceCIDRs = out.Access, out.ServiceCIDRs

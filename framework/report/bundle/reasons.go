@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // skip is a result that is not applicable, with the values in its reason.
@@ -22,9 +23,8 @@ type skip struct {
 	values []string
 }
 
-// reasons lists every reason for "not applicable" that a release has written, with the condition under which it is true.
-// Stored reports keep their wording, so a reworded reason is added here and the old one stays. A test compares the
-// formats with the source of the checks.
+// reasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
+// is frozen: later reports have a reason code.
 var reasons = []reason{
 	newReason(skip.otherVersion, "applies to Kubernetes %s, not to %s"),
 	newReason(skip.featureUnclaimed, "feature %s is not claimed"),
@@ -85,6 +85,9 @@ const maxReason = 16 << 10
 
 // justified reports whether the reason of a result that is not applicable is true of this check and this claim.
 func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
+	if code := c.Recorded()[0].Reason; code != "" && a.Revision >= 4 {
+		return skip{a, c, d, nil}.holds(code)
+	}
 	if len(c.Reason) > maxReason {
 		return false
 	}
@@ -97,6 +100,47 @@ func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
 	}
 	// Schema 1 also says "not applicable" of whatever a run could not test, so it is at best conformant in part.
 	return a.observe(a.SchemaVersion == 1)
+}
+
+// holds reports whether a reason code is true of the check and the claim, for any values that it could be about.
+func (s skip) holds(code verdict.Reason) bool {
+	try := func(condition func(skip) bool, values ...string) bool {
+		s.values = values
+		return condition(s)
+	}
+	switch code {
+	case verdict.OtherVersion:
+		return slices.ContainsFunc(s.check.Versions, func(v string) bool { return try(skip.otherVersion, v, s.Candidate.Version) })
+	case verdict.Unclaimed:
+		return slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool {
+			q := s.index.Requirements.Get(id)
+			return try(skip.featureUnclaimed, q.Feature) || try(skip.profileUnclaimed, string(q.Profile)) || try(skip.featureRejected, q.Feature)
+		})
+	case verdict.UsesUnclaimed:
+		return try(skip.usesUnclaimed, string(spec.HostAccess)) || try(skip.usesUnclaimed, string(spec.Hairpin)) ||
+			slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool {
+				return try(skip.usesRejected, q.Feature) || try(skip.usesUnclaimed, q.Feature)
+			})
+	case verdict.NoCapability:
+		return slices.ContainsFunc(s.check.Needs, func(n spec.Capability) bool { return try(skip.lacksCapability, s.Candidate.Implementation, string(n)) })
+	case verdict.Unsupported:
+		for d := range declarationScope {
+			if slices.ContainsFunc(spec.Declarables[d], func(needed string) bool {
+				return try(skip.declaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
+			}) {
+				return true
+			}
+		}
+		cidrs := strings.Split(s.result.ServiceCIDR, ",")
+		if shared := s.Candidate.Shared; shared != nil && s.result.ServiceCIDR == "" {
+			cidrs = strings.Split(shared.ServiceCIDRs, ",")
+		}
+		return slices.ContainsFunc(cidrs, func(cidr string) bool { return try(skip.unusableCIDR, cidr) || try(skip.noBands, cidr) }) ||
+			s.invalidCIDRs() || s.noLoadBalancers() || try(skip.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.gatesUnsupported() ||
+			try(observedBy("alloc-node-port-")) || try(observedBy("alloc-upper-band-first")) || try(observedBy("proxy-loadbalancer-node-"))
+	default:
+		return false
+	}
 }
 
 // observe counts a plausible reason that the report alone cannot prove.

@@ -24,6 +24,9 @@ const lastRevision1 = 22
 // lastRevision2 is the same for a revision below 3.
 const lastRevision2 = 25
 
+// lastRevision3 is the same for a revision below 4.
+const lastRevision3 = 26
+
 // audit compares the check results of a report with the index of its catalogue.
 type audit struct {
 	*report.Report
@@ -61,7 +64,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
 		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
 	}
-	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 {
+	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 || r.Revision < 4 && version > lastRevision3 {
 		a.find("catalogue %d was not published with report revision %d", version, r.Revision)
 	}
 	for i := range r.Checks {

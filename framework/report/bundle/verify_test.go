@@ -3,15 +3,10 @@ package bundle
 import (
 	"bytes"
 	"flag"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -195,58 +190,6 @@ func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 			t.Errorf("%s: findings %q", path, findings)
 		}
 	}
-}
-
-// A reason that is missing from the table would make honest bundles fail verification.
-func TestEveryReasonInTheSourceIsKnown(t *testing.T) {
-	found := 0
-	visit := func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		for _, format := range reasonFormats(file) {
-			found++
-			if format != "%s" && !slices.ContainsFunc(reasons, func(r reason) bool { return slices.Contains(r.formats, format) }) {
-				t.Errorf("%s: add %q to reasons.go", path, format)
-			}
-		}
-		return nil
-	}
-	for _, dir := range []string{"suites", "framework", "internal"} {
-		if err := filepath.WalkDir("../../../"+dir, visit); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if found < len(reasons) {
-		t.Errorf("found only %d reasons in the source", found)
-	}
-}
-
-// reasonFormats returns the format strings with which a file ends checks as not applicable.
-func reasonFormats(file *ast.File) (formats []string) {
-	for _, declaration := range file.Decls {
-		f, ok := declaration.(*ast.FuncDecl)
-		buildsReason := ok && (f.Name.Name == "inapplicable" || f.Name.Name == "notClaimed")
-		for node := range ast.Preorder(declaration) {
-			call, ok := node.(*ast.CallExpr)
-			if !ok || len(call.Args) == 0 {
-				continue
-			}
-			name, _ := call.Fun.(*ast.Ident)
-			if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
-				name = selector.Sel
-			}
-			if literal, ok := call.Args[0].(*ast.BasicLit); ok && (buildsReason || name.String() == "DoesNotBind" || name.String() == "NotBound") {
-				format, _ := strconv.Unquote(literal.Value)
-				formats = append(formats, format)
-			}
-		}
-	}
-	return formats
 }
 
 func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {

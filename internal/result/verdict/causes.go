@@ -6,22 +6,19 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// listUnderCauses marks as Blocked what failed or stayed unknown while a requirement that it builds on failed, so that one bug does
-// not look like dozens. This only orders the report: a Blocked failure still fails its profile. A cause always stays Failed.
-func listUnderCauses(records []Record, decisions [][]Decision, catalogue *spec.Catalogue) {
-	f := failures{catalogue, map[place]bool{}, map[spec.ID]bool{}}
+// listUnderCauses marks as Blocked what failed or stayed unknown because of another failure, so that one bug does not look like
+// dozens. This only orders the report: a Blocked failure keeps its Effect, and fails its profile. A cause always stays Failed.
+func listUnderCauses(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
+	f := failures{catalogue, policy, map[place]bool{}, map[spec.ID]*extent{}}
 	for i, r := range records {
-		for k, o := range r.Outcomes {
-			at, v := place{o.Requirement, r.ServiceCIDR}, decisions[i][k].Verdict
-			if failed := v == Failed && !o.Incidental; failed || v == Passed {
-				f.on[at], f.anywhere[at.id] = f.on[at] || failed, f.anywhere[at.id] || failed
-			}
+		for k := range r.Outcomes {
+			f.add(&r.Outcomes[k], r.ServiceCIDR, decisions[i][k].Verdict)
 		}
 	}
 	causes, roots := map[*Decision][]spec.ID{}, map[spec.ID]bool{}
 	for i, r := range records {
 		for k, o := range r.Outcomes {
-			if d := &decisions[i][k]; d.Verdict == Failed || d.Verdict == Unknown && o.Evidence != Interrupted {
+			if d := &decisions[i][k]; d.Verdict == Failed || d.Verdict == Unknown && o.Reason != Interrupted {
 				causes[d] = f.causes(&r, decisions[i], &o)
 				roots[o.Requirement] = roots[o.Requirement] || d.Verdict == Failed && len(causes[d]) == 0
 			}
@@ -29,7 +26,7 @@ func listUnderCauses(records []Record, decisions [][]Decision, catalogue *spec.C
 	}
 	for d, ids := range causes {
 		if ids = slices.DeleteFunc(ids, func(id spec.ID) bool { return !roots[id] }); len(ids) > 0 {
-			*d = Decision{Verdict: Blocked, Causes: slices.Compact(slices.Sorted(slices.Values(ids)))}
+			d.Verdict, d.Causes = Blocked, slices.Compact(slices.Sorted(slices.Values(ids)))
 		}
 	}
 }
@@ -40,14 +37,59 @@ type place struct {
 	cidr string
 }
 
+// extent is how widely a requirement failed.
+type extent struct {
+	failed, passed int
+	// settings are those that all its failed checks had in common.
+	settings []string
+}
+
 type failures struct {
 	catalogue *spec.Catalogue
+	policy    Policy
 	on        map[place]bool // false where it passed
-	anywhere  map[spec.ID]bool
+	extents   map[spec.ID]*extent
+}
+
+func (f *failures) add(o *Outcome, cidr string, v Verdict) {
+	failed := v == Failed && !o.Incidental
+	if !failed && v != Passed {
+		return
+	}
+	at, e := place{o.Requirement, cidr}, f.extents[o.Requirement]
+	if f.on[at] = f.on[at] || failed; e == nil {
+		e = &extent{}
+		f.extents[at.id] = e
+	}
+	if !failed {
+		e.passed++
+		return
+	}
+	if e.failed++; e.failed == 1 {
+		e.settings = slices.Clone(o.Settings)
+	}
+	e.settings = slices.DeleteFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) })
+}
+
+// explains reports whether a failed check used what is broken about another requirement. It must have had every setting that the
+// failed checks of that one share. If they share none, that requirement must have failed at least as often as it passed.
+func (f *failures) explains(base spec.ID, o *Outcome) bool {
+	e := f.extents[base]
+	switch {
+	case e == nil || e.failed == 0:
+		return false
+	case f.policy.Revision3 || o.State != Violated:
+		return true
+	case o.Reason == Crashed:
+		return false
+	case len(e.settings) == 0:
+		return e.failed >= e.passed
+	}
+	return !slices.ContainsFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) })
 }
 
 func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID {
-	causes := f.below(o.Requirement, r.ServiceCIDR)
+	causes := f.below(o.Requirement, r.ServiceCIDR, o)
 	for k, other := range r.Outcomes {
 		switch {
 		case o.State == NotReached && decisions[k].Verdict == Failed: // that failure ended the check
@@ -56,7 +98,7 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 				causes = append(causes, other.Requirement)
 			}
 		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // the set-up relies on all that the check does
-			causes = append(causes, f.below(other.Requirement, r.ServiceCIDR)...)
+			causes = append(causes, f.below(other.Requirement, r.ServiceCIDR, o)...)
 		}
 	}
 	return slices.DeleteFunc(causes, func(id spec.ID) bool {
@@ -64,11 +106,11 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 	})
 }
 
-// below returns the deepest failed requirements that one builds on.
-func (f *failures) below(id spec.ID, cidr string) []spec.ID {
+// below returns the deepest requirements that one builds on, and whose failure explains an outcome.
+func (f *failures) below(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.on[place{base, cidr}]
-		return !f.anywhere[base] || tested && !here || f.level(base) < f.level(id)
+		return !f.explains(base, o) || tested && !here || f.level(base) < f.level(id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {
 		return slices.ContainsFunc(f.catalogue.Foundations(base), func(deeper spec.ID) bool { return slices.Contains(failed, deeper) })

@@ -9,17 +9,21 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Decide returns every verdict of a run. The order of the records does not matter.
-func Decide(records []Record, claim Claim, catalogue *spec.Catalogue) *Verdicts {
+// Decide returns every verdict of a run, and its exit code. The order of the records does not matter.
+func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalogue) *Verdicts {
 	v := &Verdicts{}
 	for i := range records {
 		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, catalogue))
 	}
-	listUnderCauses(records, v.Outcomes, catalogue)
+	listUnderCauses(records, v.Outcomes, policy, catalogue)
 	v.decideRequirements(records, &claim, catalogue)
 	defined := v.decideBehaviors(&claim)
 	v.decideProfiles(&claim, catalogue, defined)
 	v.decideRun(&claim)
+	if v.Run.ExitCode() == 0 && !policy.Revision3 {
+		v.object(records, policy)
+	}
+	v.ExitCode = v.Run.ExitCode()
 	return v
 }
 
@@ -51,6 +55,10 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 		if o.State == NotReached && decisions[i].Verdict == Unknown && seen[Excused] && !seen[Failed] {
 			decisions[i].Verdict = NotTested // the check stopped where it is known to stop
 		}
+		q := catalogue.Get(o.Requirement)
+		if d := &decisions[i]; (d.Verdict == Failed || d.Verdict == Unknown) && (q != nil && q.Level == spec.Must || o.Reason == Crashed) {
+			d.Effect = d.Verdict
+		}
 	}
 	return decisions
 }
@@ -62,6 +70,12 @@ func (d Deviation) covers(o *Outcome) bool {
 	}
 	if o.State != Violated || o.Requirement != d.Requirement && !o.SetUp {
 		return false
+	}
+	if len(d.Signatures) > 0 {
+		seen := o.Signatures()
+		if len(seen) == 0 || slices.ContainsFunc(seen, func(s Signature) bool { return !slices.Contains(d.Signatures, s) }) {
+			return false
+		}
 	}
 	return d.Symptom == nil || len(o.Cases) > 0 && !slices.ContainsFunc(o.Cases, func(c string) bool { return !d.Symptom.MatchString(c) })
 }
@@ -88,7 +102,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			case d.Verdict == Excused:
 				r.exact, r.own = true, r.own || record.Deviations[d.Deviation].Own
 			case o.State == Violated:
-				r.Broken = true
+				r.Broken, r.crashed = true, r.crashed || o.Reason == Crashed
 			case o.State == Held:
 				r.exact = true
 			case o.State == Bounded, o.State == NoCase:
@@ -119,7 +133,7 @@ func (v *Verdicts) group(name string, complete bool, member func(*Requirement) b
 			continue
 		}
 		g.Members = append(g.Members, r)
-		must, counts := r.Level == spec.Must, NotTested
+		must, counts := r.Level == spec.Must || r.crashed, NotTested
 		switch {
 		case must && r.Broken:
 			counts = Failed
@@ -199,5 +213,28 @@ func (v *Verdicts) decideRun(claim *Claim) {
 	}
 	if claim.UnexpectedPass {
 		v.Run = worse(v.Run, UnexpectedPass)
+	}
+}
+
+// object withdraws the pass of a run that lost checks to its own set-up, or that tested less than the policy requires.
+func (v *Verdicts) object(records []Record, policy Policy) {
+	var lost, untested []spec.ID
+	for i, r := range records {
+		for k, o := range r.Outcomes {
+			if o.Reason == SetupFailed && v.Outcomes[i][k].Verdict != NotApplicable {
+				lost = append(lost, o.Requirement)
+			}
+		}
+	}
+	for _, r := range v.Requirements {
+		if policy.RequireComplete && r.Level == spec.Must && r.Verdict == NotTested && r.Checks > 0 {
+			untested = append(untested, r.ID)
+		}
+	}
+	slices.Sort(lost)
+	for _, o := range []Objection{{SetupFailed, slices.Compact(lost)}, {Incomplete, untested}} {
+		if len(o.Requirements) > 0 {
+			v.Run, v.Objections = Unknown, append(v.Objections, o)
+		}
 	}
 }

@@ -17,7 +17,7 @@ type run struct {
 	claim   Claim
 }
 
-func (r *run) decide() *Verdicts { return Decide(r.records, r.claim, spec.Default()) }
+func (r *run) decide() *Verdicts { return Decide(r.records, r.claim, Policy{}, spec.Default()) }
 
 // some returns an outcome, half of the time one of a requirement that defines a behavior.
 func (r *run) some() (*Record, *Outcome) {
@@ -74,7 +74,7 @@ func TestARunInWhichEverythingHoldsPasses(t *testing.T) {
 	for _, q := range spec.Default().Requirements {
 		record.Outcomes = append(record.Outcomes, Outcome{Requirement: q.ID, State: Held})
 	}
-	v := Decide([]Record{record}, Claim{CoversDistribution: true}, spec.Default())
+	v := Decide([]Record{record}, Claim{CoversDistribution: true}, Policy{}, spec.Default())
 	for _, g := range slices.Concat(v.Behaviors, v.Profiles, []Group{{Name: "run", Verdict: v.Run}}) {
 		if g.Verdict != Passed {
 			t.Errorf("%s is %s", g.Name, g.Verdict)

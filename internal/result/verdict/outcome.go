@@ -24,14 +24,12 @@ const (
 	Inapplicable State = "not applicable"
 )
 
-// Interrupted is the evidence of a check that the end of the run cut short.
-const Interrupted = "interrupted"
-
 // Outcome is what one run of one check has shown about one requirement.
 type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
-	// Evidence is the failure message, or the reason for any other state but Held.
+	Reason      Reason  `json:"reason,omitempty"`
+	// Evidence is the message for people, for any state but Held. Only the symptom of a user's entry is matched against it.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
@@ -44,6 +42,10 @@ type Outcome struct {
 	Incidental bool `json:"incidental,omitempty"`
 	// SetUp marks a failure before the change that the check is about.
 	SetUp bool `json:"setUp,omitempty"`
+	// Settings are the fields that the check had set when it failed, such as "internalTrafficPolicy=Local". They are sorted.
+	Settings []string `json:"settings,omitempty"`
+	// Varies marks a failure whose numbers differ between runs, because the check samples, races or draws at random.
+	Varies bool `json:"varies,omitempty"`
 }
 
 // Record is one run of one check. It has at most one outcome for each requirement.
@@ -61,6 +63,8 @@ type Deviation struct {
 	Requirement spec.ID
 	// Symptom must match every failed case. Nil matches any.
 	Symptom *regexp.Regexp
+	// Signatures, if there are any, must include that of every failed case.
+	Signatures []Signature
 	// Own marks an entry of the user's list. A run that needs one is not conformant.
 	Own bool
 	// Inconclusive makes such an entry cover an inconclusive outcome with that symptom, in place of a failure.
@@ -82,6 +86,14 @@ type Claim struct {
 	Partial, Unfinished bool
 	// UnexpectedPass says that a failure on the user's list did not occur.
 	UnexpectedPass bool
+}
+
+// Policy is what the user asks of a run, beyond the claim.
+type Policy struct {
+	// RequireComplete keeps a run from passing if a selected MUST was not tested.
+	RequireComplete bool
+	// Revision3 selects the rules of reports up to that revision. They have no objections, and any failed dependency is a cause.
+	Revision3 bool
 }
 
 // Includes reports whether a requirement is inside the claim.

@@ -50,6 +50,8 @@ type Verdicts struct {
 	Requirements        []*Requirement
 	Behaviors, Profiles []Group
 	Run                 Verdict
+	Objections          []Objection
+	ExitCode            int
 }
 
 // Decision is the verdict on one outcome.
@@ -59,6 +61,8 @@ type Decision struct {
 	Deviation int
 	// Causes are the failed requirements under which a Blocked outcome is listed.
 	Causes []spec.ID
+	// Effect is Failed or Unknown if the outcome keeps the run from passing, and otherwise empty.
+	Effect Verdict
 }
 
 // Requirement is the verdict on one requirement.
@@ -72,7 +76,7 @@ type Requirement struct {
 	// Checks counts its records, and LeftOut those that did not test it.
 	Checks, LeftOut int
 
-	exact, weak, own bool
+	exact, weak, own, crashed bool
 }
 
 func (r *Requirement) decided() bool { return r.Verdict == Passed || r.Verdict == Excused || r.Broken }

@@ -68,6 +68,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
+	if p.Earlier != nil {
+		o.Attempts = p.Earlier.UnknownAttempts()
+	}
 	if t.Scheduled {
 		e.outlook = newOutlook(p.Selection, &run)
 		o.First = e.outlook.first()
@@ -85,7 +88,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		t.Annotate(&run)
 	}
 	// A run that already had all its results when it was stopped is complete.
-	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r check.Result) bool { return r.Reason == check.Interrupted })
+	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r check.Result) bool { return r.Interrupted() })
 	run.Interrupted = incomplete && (running.Err() != nil || len(e.ended) > 0)
 	switch {
 	case ctx.Err() != nil:
@@ -151,7 +154,7 @@ func (e *execution) record(event check.Event) {
 		if e.folder != nil {
 			e.lost = errors.Join(e.lost, e.folder.Add(r))
 		}
-		if r.Reason != check.Interrupted {
+		if !r.Interrupted() {
 			e.publish(&text, e.live.Judge(*r))
 			if e.outlook != nil {
 				e.outlook.add(&text, slices.Concat(e.kept, e.results))
@@ -187,7 +190,7 @@ func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
 	if e.OnVerdict != nil {
 		e.OnVerdict(verdict)
 	}
-	if e.FailFast && verdict.BreaksMust() {
+	if e.FailFast && verdict.Effect == check.NonConformant {
 		e.stop(ErrFailFast)
 	}
 }

@@ -8,10 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -68,27 +65,4 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		err = errors.Join(err, json.NewEncoder(o.Out).Encode(r))
 	}
 	return err
-}
-
-// ExitCode returns the exit code of a run. It is that of the report, unless the run passed but lost checks; the error
-// then says which.
-func (c *Config) ExitCode(r *report.Report) (int, error) {
-	if code := r.ExitCode(); code != report.ExitConformant {
-		return code, nil
-	}
-	for i := range r.Checks {
-		if v := &r.Checks[i]; v.Verdict == check.Unknown && strings.Contains(v.Reason, candidate.SetupFailed) {
-			return report.ExitUnknown, errors.New(v.Reason)
-		}
-	}
-	var untested []spec.ID
-	for _, v := range r.Requirements {
-		if v.Level == spec.Must && v.Verdict == check.NotJudged {
-			untested = append(untested, v.ID)
-		}
-	}
-	if c.RequireComplete && len(untested) > 0 {
-		return report.ExitUnknown, fmt.Errorf("--require-complete: selected MUST requirements were not tested (%d in all): %s", len(untested), joinIDs(untested[:min(len(untested), 5)]))
-	}
-	return report.ExitConformant, nil
 }

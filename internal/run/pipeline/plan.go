@@ -100,7 +100,7 @@ func (p *Plan) newRun() report.Run {
 	}
 	return report.Run{
 		SuiteVersion: check.BuildVersion(), Candidate: candidate.Description{Tier: p.Tier, Capabilities: []spec.Capability{}},
-		Started: time.Now(), Seed: p.Seed, Planned: p.Checks, Selection: s, Submitter: p.Submitter,
+		Started: time.Now(), Seed: p.Seed, Planned: p.Checks, Selection: s, Submitter: p.Submitter, RequireComplete: p.RequireComplete,
 	}
 }
 

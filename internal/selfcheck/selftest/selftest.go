@@ -189,7 +189,10 @@ func (s *session) faultJob(card *Card, x *fault.Fault, requirements []spec.ID) *
 	}
 	if s.Quick {
 		of := s.runsOf(func(d *check.Declaration) bool {
-			return slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(requirements, id) })
+			in := func(ids []spec.ID) func(spec.ID) bool {
+				return func(id spec.ID) bool { return slices.Contains(ids, id) }
+			}
+			return slices.ContainsFunc(d.Requirements, in(requirements)) && slices.ContainsFunc(d.CanFail(), in(x.Breaks)) // as --focus selects
 		})
 		if j.Only != nil {
 			of = slices.DeleteFunc(of, func(name string) bool { return !slices.Contains(j.Only, name) })

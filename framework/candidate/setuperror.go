@@ -1,0 +1,16 @@
+package candidate
+
+import "errors"
+
+// SetupError says that the run's own set-up failed, so that it cannot provide what a check needs.
+type SetupError struct{ Err error }
+
+func (e *SetupError) Error() string { return SetupFailed + e.Err.Error() }
+
+func (e *SetupError) Unwrap() error { return e.Err }
+
+// IsSetupError reports whether err is or wraps a *SetupError.
+func IsSetupError(err error) bool {
+	_, ok := errors.AsType[*SetupError](err)
+	return ok
+}

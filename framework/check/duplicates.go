@@ -1,0 +1,68 @@
+package check
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// duplicates looks at the Services that a check created last, before it ended without a verdict. Two of them with one cluster
+// IP or node port are a violation, even if the check never came to compare them, and even if a second attempt passes.
+func (cp *ControlPlane) duplicates() (findings []Finding) {
+	holders := map[string]string{}
+	for _, svc := range cp.journal.lastCreated() {
+		held := map[string]spec.ID{}
+		for _, ip := range svc.Spec.ClusterIPs {
+			if ip != corev1.ClusterIPNone {
+				held["cluster IP "+ip] = spec.AllocUnique
+			}
+		}
+		for _, p := range svc.Spec.Ports {
+			if p.NodePort != 0 {
+				held[fmt.Sprint("node port ", p.NodePort)] = spec.AllocNodePortConcurrentDynamic
+			}
+		}
+		for what, id := range held {
+			other, taken := holders[what]
+			if holders[what] = svc.Name; !taken || slices.ContainsFunc(findings, func(f Finding) bool { return f.Requirement == id }) {
+				continue
+			}
+			c := verdict.Case{
+				Step: "created Services, and deleted none", Subject: what, Expected: verdict.Observation{Text: "allocated to one Service"},
+				Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", other, svc.Name)},
+			}
+			findings = append(findings, Finding{Requirement: id, Message: described(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
+		}
+	}
+	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.use(false).Namespaces}) != "" {
+		return nil // someone else deleted the first holder
+	}
+	return findings
+}
+
+// lastCreated returns the Services that were created since the check last changed or deleted anything.
+func (j *journal) lastCreated() (services []*corev1.Service) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	next := j.serial
+	for _, e := range slices.Backward(j.entries) {
+		if j.trimmed && e.serial != next || e.writes() && e.method != http.MethodPost {
+			break
+		}
+		next = e.serial - 1
+		path, _, _ := strings.Cut(e.target, "?")
+		if svc := (&corev1.Service{}); e.writes() && e.code == http.StatusCreated && strings.HasSuffix(path, "/services") && json.Unmarshal(protobufToJSON(e.response), svc) == nil {
+			services = append(services, svc)
+		}
+	}
+	slices.Reverse(services)
+	return services
+}

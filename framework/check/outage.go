@@ -1,0 +1,72 @@
+package check
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// writeLog keeps the writes of a check that came last before its first unanswered request, or its end. If the API server turns out to
+// have gone down, one of them may be the cause.
+type writeLog struct {
+	mu    sync.Mutex
+	count int
+	last  []numbered
+	// lost is set once a request has gone unanswered.
+	lost bool
+}
+
+type numbered struct {
+	number int
+	at     time.Time
+	*entry
+}
+
+func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lost || q.Context().Err() != nil || answersOfBackend(q.URL.Path) {
+		return
+	}
+	l.lost = err != nil || NoResponse(response.StatusCode, "")
+	if q.Method == http.MethodGet || q.Context().Value(cleaningUp{}) != nil || strings.HasSuffix(q.URL.Path, "/namespaces") || errors.Is(err, syscall.ECONNREFUSED) {
+		return
+	}
+	e := &entry{method: q.Method, target: q.URL.RequestURI(), contentType: q.Header.Get("Content-Type"), accept: q.Header.Get("Accept"), getBody: q.GetBody}
+	if !l.lost {
+		e.code = response.StatusCode
+	}
+	l.last = slices.DeleteFunc(l.last, func(w numbered) bool { return !l.lost || time.Since(w.at) > candidate.OutageDelay })
+	l.count++
+	l.last = append(l.last, numbered{l.count, time.Now(), e})
+}
+
+// noteOutage records what the check had last written, if the API server went down right after that. It runs after the cleanup, which
+// may be the first to notice.
+func (cp *ControlPlane) noteOutage() {
+	l := &cp.exposure.writes
+	l.mu.Lock()
+	last, lost := l.last, l.lost
+	l.lost = true
+	l.mu.Unlock()
+	if len(last) == 0 || cp.disturbance(candidate.Use{Outage: lost, LastWrite: last[len(last)-1].at}) == "" {
+		return
+	}
+	outage := &verdict.Outage{}
+	for _, w := range last {
+		w.decode()
+		command := w.command()
+		digest := sha256.Sum256([]byte(verdict.Mask(command)))
+		outage.Requests = append(outage.Requests, verdict.Request{Number: w.number, Digest: fmt.Sprintf("%.8x", digest), Command: command, Status: w.code})
+	}
+	current.result.Outage = outage
+}

@@ -1,0 +1,193 @@
+package report
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// lawRun is a few results of related requirements, with every state and reason.
+type lawRun struct {
+	*rand.Rand
+	Run
+	results []check.Result
+}
+
+var lawStates = []check.Outcome{
+	{State: verdict.Violated}, {State: verdict.Violated, Reason: verdict.Crashed}, {State: verdict.Violated, Incidental: true},
+	{State: verdict.Inconclusive}, {State: verdict.Inconclusive, Reason: verdict.SetupFailed}, {State: verdict.Inconclusive, Reason: verdict.Interrupted},
+	{State: verdict.LeftOut}, {State: verdict.LeftOut, Reason: verdict.OtherServiceCIDR}, {State: verdict.NoCase}, {State: verdict.Bounded}, {State: verdict.Inapplicable},
+}
+
+func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
+	all := slices.DeleteFunc(slices.Clone(spec.Default().Requirements), func(q spec.Requirement) bool { return q.Level == spec.Info })
+	for seed := range uint64(300) {
+		r := &lawRun{Rand: rand.New(rand.NewPCG(seed, 0))}
+		r.Candidate = candidate.Description{Implementation: "some", Version: "v1.37.1"}
+		r.RequireComplete, r.Interrupted = r.IntN(3) == 0, r.IntN(20) == 0
+		top := all[r.IntN(len(all))].ID
+		ids := append([]spec.ID{top, all[r.IntN(len(all))].ID}, spec.Default().Foundations(top)...)
+		for i := range 1 + r.IntN(6) {
+			var outcomes []check.Outcome
+			for _, k := range r.Perm(len(ids))[:1+r.IntN(2)] {
+				o := check.Outcome{State: verdict.Held}
+				if r.IntN(3) == 0 {
+					o = lawStates[r.IntN(len(lawStates))]
+					o.Evidence = "some message"
+				}
+				if o.State == verdict.Violated {
+					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}}}
+				}
+				if o.Requirement = ids[k]; !slices.ContainsFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == ids[k] }) {
+					outcomes = append(outcomes, o)
+				}
+			}
+			result := check.Result{Suite: "allocation", Check: fmt.Sprintf("%s: number %d", outcomes[0].Requirement, i), Failure: &check.Failure{Message: "some message"}}
+			r.results = append(r.results, result.WithOutcomes(outcomes))
+		}
+		if law(t, r); t.Failed() {
+			t.Fatalf("seed %d", seed)
+		}
+	}
+}
+
+// violation returns the name of a check that has failed a MUST, or "".
+func (r *lawRun) violation() (name string) {
+	for _, result := range r.results {
+		for _, o := range result.Outcomes {
+			if o.State == verdict.Violated && spec.Default().Get(o.Requirement).Level == spec.Must {
+				name = result.Check
+			}
+		}
+	}
+	return name
+}
+
+func decisionsOf(r *Report) string {
+	all := []any{r.ExitCode(), r.Verdict, r.Requirements, r.Profiles, r.Objections, r.Summary, r.CutOff(), blocks(r)}
+	return string(asJSON(all))
+}
+
+func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
+	// The program once gave each of these texts a meaning.
+	texts := []string{"other words", check.Interrupted, candidate.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
+	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+		want := decisionsOf(Build(r.Run, r.results))
+		for i, result := range r.results {
+			for k := range result.Outcomes {
+				if o := &result.Outcomes[k]; o.State != verdict.Held {
+					o.Evidence = texts[r.IntN(len(texts))]
+					o.TestedBy = o.Evidence
+				}
+			}
+			if r.results[i] = result.WithOutcomes(result.Outcomes); result.Failure != nil {
+				r.results[i].Failure.Message = texts[r.IntN(len(texts))]
+			}
+		}
+		if got := decisionsOf(Build(r.Run, r.results)); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	})
+}
+
+func TestJUnitAndTheSummaryAgreeWithTheExitCode(t *testing.T) {
+	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+		stored, _ := json.Marshal(Build(r.Run, r.results))
+		report, err := Decode(stored)
+		if err != nil {
+			t.Fatal(err)
+		}
+		junit, _ := report.JUnit()
+		failure, code := bytes.Contains(junit, []byte("<failure ")), report.ExitCode()
+		if red := failure || bytes.Contains(junit, []byte("<error ")); red != (code != 0) || failure != (code == ExitNonConformant) {
+			t.Errorf("exit code %d:\n%s", code, junit)
+		}
+		var summary strings.Builder
+		report.WriteSummary(&summary, Palette{})
+		for c, word := range []string{"PASSED", "FAILED", "INCONCLUSIVE"} {
+			if strings.Contains(summary.String(), word) != (c == code) {
+				t.Errorf("exit code %d:\n%s", code, &summary)
+			}
+		}
+	})
+}
+
+func TestAFailedMustIsAJUnitFailureBesideAnyOther(t *testing.T) {
+	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+		for _, c := range Build(r.Run, r.results).Checks {
+			if c.Check == r.violation() && c.junit(c.Effect).Failure == nil {
+				t.Errorf("%s is %s, and no failure in JUnit", c.Check, c.Verdict)
+			}
+		}
+	})
+}
+
+func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
+	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+		if r.Interrupted = false; r.violation() == "" {
+			return
+		}
+		r.Parts, r.Selection = []Invocation{{Program: "p", Cluster: "c"}}, &Selection{}
+		first, next := Build(r.Run, r.results), r.Run
+		kept, err := first.Resume(&next)
+		if err != nil || Build(next, kept).ExitCode() != ExitNonConformant {
+			t.Errorf("a resumed run has lost the failure: %v", err)
+		}
+
+		passes := slices.Clone(r.results)
+		for i, result := range passes {
+			passes[i] = check.Result{Suite: result.Suite, Check: result.Check, Requirements: result.Requirements, Verdict: check.Conformant}
+		}
+		parts := []Part{{Report: first}, {Report: Build(r.Run, passes)}}
+		r.Shuffle(2, func(i, k int) { parts[i], parts[k] = parts[k], parts[i] })
+		if Merge(r.Run, parts).ExitCode() != ExitNonConformant {
+			t.Error("a merge has lost the failure")
+		}
+
+		for i, result := range r.results { // a baseline matches the example of no diagnosed failure
+			for k := range result.Outcomes {
+				result.Outcomes[k].Incidental = false
+			}
+			r.results[i] = result.WithOutcomes(result.Outcomes)
+		}
+		file, err := Build(r.Run, r.results).Baseline()
+		if err == nil {
+			r.Expectations, err = parseExpectations("baseline", file)
+		}
+		if code := Build(r.Run, r.results).ExitCode(); err != nil || code == ExitNonConformant {
+			t.Errorf("exit code %d under its own baseline: %v\n%s", code, err, file)
+		}
+		for _, result := range r.results {
+			for _, o := range result.Outcomes {
+				if o.State == verdict.Violated && result.Check == r.violation() {
+					o.Observations[0].Observed.Text = "65535"
+				}
+			}
+		}
+		if Build(r.Run, r.results).ExitCode() != ExitNonConformant {
+			t.Errorf("the baseline covers another symptom:\n%s", file)
+		}
+	})
+}
+
+func TestALostSetUpAndAGapUnderRequireCompleteAreNoPass(t *testing.T) {
+	must, should := requirement(t, spec.Must), requirement(t, spec.Should)
+	lost := result(should, "b", check.Unknown).WithOutcomes([]check.Outcome{{Requirement: should, State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: "no nodes"}})
+	for reason, r := range map[verdict.Reason]*Report{
+		verdict.SetupFailed: Build(Run{}, []check.Result{result(must, "a", check.Conformant), lost}),
+		verdict.Incomplete:  Build(Run{}, []check.Result{result(should, "a", check.Conformant), result(must, "b", check.NotJudged)}).RequiringComplete(),
+	} {
+		if r.ExitCode() != ExitUnknown || len(r.Objections) != 1 || r.Objections[0].Reason != reason || len(r.Problems()) > 0 {
+			t.Errorf("%s: exit code %d, objections %v, problems %v", reason, r.ExitCode(), r.Objections, r.Problems())
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/apiserver"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// misbehaving is the reference API server with one misbehavior of a kind that no fault has.
+type misbehaving struct {
+	*apiserver.Server
+	dir  string
+	down atomic.Bool
+	// create handles the creation of a Service by a check.
+	create func(w http.ResponseWriter, r *http.Request, body []byte)
+}
+
+func startMisbehaving(t *testing.T) *misbehaving {
+	t.Helper()
+	server, err := apiserver.New(apiserver.Options{ServiceCIDRs: spec.DefaultServiceCIDRs[:1]})
+	if err == nil {
+		err = server.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &misbehaving{Server: server, dir: t.TempDir()}
+	front := httptest.NewServer(m)
+	t.Cleanup(func() { front.CloseClientConnections(); front.Close(); server.Close() })
+	putFile(t, filepath.Join(m.dir, "kc"), fmt.Sprintf("current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", front.URL))
+	return m
+}
+
+func (m *misbehaving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if m.down.Load() {
+		panic(http.ErrAbortHandler)
+	}
+	if r.Method != http.MethodPost || !fromCheck(r) || !strings.HasSuffix(r.URL.Path, "/services") || r.URL.Query().Has("dryRun") {
+		m.Server.ServeHTTP(w, r)
+		return
+	}
+	body, _ := io.ReadAll(r.Body)
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	m.create(w, r, body)
+}
+
+func (m *misbehaving) goDown() {
+	m.down.Store(true)
+	time.AfterFunc(1500*time.Millisecond, func() { m.down.Store(false) })
+}
+
+func (m *misbehaving) run(t *testing.T, want int, args string) (*report.Report, string) {
+	t.Helper()
+	stdout, stderr, code := conformance(t, m.dir, strings.Fields("run --tier cluster --kubeconfig kc --report-dir out "+args)...)
+	r, err := report.Open(filepath.Join(m.dir, "out"))
+	if err != nil || code != want {
+		t.Fatalf("%s: exit code %d, want %d; %v\n%s%s", args, code, want, err, stdout, stderr)
+	}
+	return r, stdout
+}
+
+func TestARequestThatTakesTheServerDownTwiceFailsTheRun(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		focus, request string
+		stored         bool
+		times          int64 // that the request is fatal
+		code           int
+	}{
+		"after it was stored":      {"alloc-any-port", `"port":65535`, true, 9, report.ExitNonConformant},
+		"in the check of a SHOULD": {"api-externalname-trailing-dot", `\."`, false, 9, report.ExitNonConformant},
+		"only once":                {"alloc-any-port", `"port":65535`, true, 1, report.ExitConformant},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, fatal, sent := startMisbehaving(t), regexp.MustCompile(c.request), atomic.Int64{}
+			m.create = func(w http.ResponseWriter, r *http.Request, body []byte) {
+				if fatal.Match(body) && sent.Add(1) <= c.times {
+					if m.goDown(); !c.stored {
+						panic(http.ErrAbortHandler)
+					}
+				}
+				m.Server.ServeHTTP(w, r)
+			}
+			r, stdout := m.run(t, c.code, "--focus api-name-leading-digit,"+c.focus)
+			if d := r.Disturbances(); sent.Load() != 2 || d.Outages != int(min(c.times, 2)) || d.Repeated == 0 {
+				t.Errorf("the request was sent %d times; %+v\n%s", sent.Load(), d, stdout)
+			}
+			for _, v := range r.Checks {
+				if v.Failure != nil && (!strings.HasPrefix(v.Check, c.focus) || !fatal.MatchString(v.Failure.Message)) {
+					t.Errorf("%s failed: %s", v.Check, v.Failure.Message)
+				}
+			}
+		})
+	}
+}
+
+func TestDuplicatesStandBesideAnUnansweredRequest(t *testing.T) {
+	t.Parallel()
+	for duplicates, code := range map[int]int{10: report.ExitNonConformant, 0: report.ExitConformant} {
+		m, n, mu := startMisbehaving(t), 0, sync.Mutex{}
+		m.create = func(w http.ResponseWriter, r *http.Request, _ []byte) {
+			mu.Lock()
+			defer mu.Unlock()
+			if n++; n == 11 {
+				http.Error(w, "busy", http.StatusServiceUnavailable)
+				return
+			}
+			response := httptest.NewRecorder()
+			m.Server.ServeHTTP(response, r)
+			body := response.Body.Bytes()
+			if n <= duplicates {
+				body = regexp.MustCompile(`10\.96\.\d+\.\d+`).ReplaceAll(body, []byte("10.96.0.200"))
+			}
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(response.Code)
+			w.Write(body)
+		}
+		if r, stdout := m.run(t, code, "--parallel 1 --focus alloc-concurrent-dynamic"); duplicates > 0 && r.ByID()[spec.AllocUnique].Verdict != check.NonConformant {
+			t.Errorf("no duplicate is reported:\n%s", stdout)
+		}
+	}
+}
+
+func TestABaselineDoesNotCoverAnotherInput(t *testing.T) {
+	t.Parallel()
+	m, rejected := startMisbehaving(t), atomic.Value{}
+	m.create = func(w http.ResponseWriter, r *http.Request, body []byte) {
+		if bytes.Contains(body, rejected.Load().([]byte)) {
+			w.WriteHeader(http.StatusUnprocessableEntity)
+			fmt.Fprint(w, `{"kind":"Status","status":"Failure","reason":"Invalid","code":422,"message":"no"}`)
+			return
+		}
+		m.Server.ServeHTTP(w, r)
+	}
+	rejected.Store([]byte(`"port":65535,`))
+	m.run(t, report.ExitNonConformant, "--focus api-port-values")
+	baseline, _, _ := conformance(t, m.dir, "report", "baseline", "out")
+	putFile(t, filepath.Join(m.dir, "known.yaml"), baseline)
+	m.run(t, report.ExitConformant, "--focus api-port-values --expectations known.yaml")
+	rejected.Store([]byte(`"port":1,`))
+	m.run(t, report.ExitNonConformant, "--focus api-port-values --expectations known.yaml")
+}
+
+func TestAResumedRunKeepsItsEarlierAttempts(t *testing.T) {
+	t.Parallel()
+	m, busy := startMisbehaving(t), atomic.Bool{}
+	m.create = func(w http.ResponseWriter, r *http.Request, _ []byte) {
+		if busy.Load() {
+			http.Error(w, "busy", http.StatusServiceUnavailable)
+			return
+		}
+		m.Server.ServeHTTP(w, r)
+	}
+	busy.Store(true)
+	m.run(t, report.ExitUnknown, "--focus alloc-any-port")
+	busy.Store(false)
+	if r, stdout := m.run(t, report.ExitConformant, "--focus alloc-any-port --resume"); len(r.Checks[0].Attempts) != 2 || r.Disturbances().Repeated != 1 {
+		t.Errorf("attempts: %+v\n%s", r.Checks[0].Attempts, stdout)
+	}
+}
+
+func TestAMergeSaysThatItsShardsHadDifferentClusters(t *testing.T) {
+	t.Parallel()
+	var reports []string
+	for shard := range 2 {
+		m := startMisbehaving(t)
+		m.create = func(w http.ResponseWriter, r *http.Request, _ []byte) { m.Server.ServeHTTP(w, r) }
+		m.run(t, report.ExitConformant, fmt.Sprintf("--seed 1 --focus alloc-any-port,api-port-values --shard %d/2", shard+1))
+		reports = append(reports, filepath.Join(m.dir, "out"))
+	}
+	if stdout, stderr, code := conformance(t, t.TempDir(), "report", "merge", reports[0], reports[1], "--out", "all"); code != 0 || !strings.Contains(stdout, "different clusters") {
+		t.Errorf("exit code %d:\n%s%s", code, stdout, stderr)
+	}
+}

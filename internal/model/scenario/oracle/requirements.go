@@ -1,0 +1,24 @@
+package oracle
+
+import "github.com/service-conformance/conformance/framework/spec"
+
+// Diagnosable are the requirements that a failed probe of traffic can be reported as, whichever check sent it.
+var Diagnosable = []spec.ID{
+	spec.ProxyAddressWithdrawn, spec.ProxyAffinityBackendAdded, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout, spec.ProxyAppProtocolForwarded,
+	spec.ProxyCapturesPort, spec.ProxyClientAddressKept, spec.ProxyClusterIPReachable, spec.ProxyConditionUnset, spec.ProxyDualStackAddresses,
+	spec.ProxyEndpointAdded, spec.ProxyEndpointPortNameMatched, spec.ProxyEndpointRemoved, spec.ProxyEndpointSlicesJoined, spec.ProxyEndpointWithoutNodeRemote,
+	spec.ProxyEqualPortsSeparate, spec.ProxyEveryEndpointSelected, spec.ProxyEveryWay, spec.ProxyExternalIPFromNode, spec.ProxyExternalIPReachable,
+	spec.ProxyExternalIPShared, spec.ProxyExternalLocalClientAddress, spec.ProxyExternalLocalClusterIPType, spec.ProxyExternalLocalDrops,
+	spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalNameStopsProxying, spec.ProxyExternalPolicyScope, spec.ProxyHairpin,
+	spec.ProxyHairpinDeclared, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalFromCluster,
+	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalPolicyScope, spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerClassIgnored,
+	spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerIPModeProxy,
+	spec.ProxyLoadBalancerLocal, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesExternalIPs,
+	spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesZero, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyNodePortReachable,
+	spec.ProxyOtherTrafficUnaffected, spec.ProxyPortsIndependent, spec.ProxyPublishNotReadyTraffic, spec.ProxyReadyUnsetUsed, spec.ProxySelectorAllLabels,
+	spec.ProxySelectorlessEndpointsMirrored, spec.ProxyServiceProxyName, spec.ProxyServiceRecreated, spec.ProxyServiceRemoved, spec.ProxySlicePortNames,
+	spec.ProxySliceRelabeled, spec.ProxyTargetPortName, spec.ProxyTargetPortNumber, spec.ProxyTerminatingAvoided, spec.ProxyTerminatingClusterUsed,
+	spec.ProxyTerminatingHealthCheckFails, spec.ProxyTerminatingLocalUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTopologyHintsUsed,
+	spec.ProxyTrafficDistributionLocalFirst, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyTrafficDistributionSameNode,
+	spec.ProxyTrafficDistributionSameZone, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPForwarded, spec.ProxyUnreadyEndpointAvoided, spec.ProxyVIPForEveryType,
+}

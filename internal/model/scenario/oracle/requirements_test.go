@@ -1,0 +1,31 @@
+package oracle
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"testing"
+)
+
+// --focus on a requirement that the list lacks would leave out the checks that diagnose it.
+func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
+	list, err := os.ReadFile("requirements.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const suite = "../../../../suites/proxy/"
+	for _, path := range []string{
+		"judge.go", "narrow.go", "oracle.go", "route.go", suite + "allfeatures.go",
+		suite + "generatedbatch.go", suite + "generatedbystanders.go", suite + "generateddiagnosis.go", suite + "generatedexpiry.go",
+	} {
+		source, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range regexp.MustCompile(`spec\.Proxy\w+`).FindAll(source, -1) {
+			if !bytes.Contains(list, append(name[:len(name):len(name)], ',')) {
+				t.Errorf("%s names %s: add it to Diagnosable", path, name)
+			}
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package verdict
+
+import "slices"
+
+// Attempt is an earlier run of a check, which a later one replaced.
+type Attempt struct {
+	// State is Inconclusive, or Held if the check passed and was repeated only because an outage followed it.
+	State    State   `json:"state"`
+	Reason   Reason  `json:"reason,omitempty"`
+	Evidence string  `json:"evidence,omitempty"`
+	Outage   *Outage `json:"outage,omitempty"`
+}
+
+// Outage says what a check had last sent when the API server went down.
+type Outage struct {
+	// Requests are the last write that the server answered, and the next one if it may have reached the server.
+	Requests []Request `json:"requests"`
+}
+
+// Request is a write of a check.
+type Request struct {
+	// Number is its position among the writes of the check.
+	Number int `json:"number"`
+	// Digest identifies its content, without what differs between attempts.
+	Digest string `json:"digest"`
+	// Command sends it with kubectl.
+	Command string `json:"command"`
+	// Status is that of the response, or 0 if there was none.
+	Status int `json:"status,omitempty"`
+}
+
+// Repeats returns the requests that also came right before an earlier outage, at the same point of the check.
+func (o *Outage) Repeats(earlier *Outage) []Request {
+	if o == nil || earlier == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(o.Requests), func(q Request) bool {
+		return !slices.ContainsFunc(earlier.Requests, func(e Request) bool { return e.Number == q.Number && e.Digest == q.Digest })
+	})
+}

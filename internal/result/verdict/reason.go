@@ -1,0 +1,43 @@
+package verdict
+
+import "github.com/service-conformance/conformance/framework/spec"
+
+// Reason says why an outcome has its state, where a decision depends on that. The message for people is Outcome.Evidence.
+type Reason string
+
+// Reasons for Violated.
+const (
+	// Crashed means that the check took a component down, twice. That fails the run at any level.
+	Crashed Reason = "crashed"
+)
+
+// Reasons for Inconclusive.
+const (
+	Interrupted Reason = "interrupted"  // the run ended before the check did
+	SetupFailed Reason = "setup-failed" // the run could not provide what the check needs
+	Disturbed   Reason = "disturbed"    // an outage, a drain or another client interfered
+)
+
+// Reasons for LeftOut.
+const (
+	OtherServiceCIDR Reason = "other-service-cidr" // only a Service CIDR of another size or family would test it
+)
+
+// Reasons for Inapplicable.
+const (
+	OtherVersion  Reason = "other-version"
+	Unclaimed     Reason = "unclaimed"      // its feature or profile is not claimed, or admission control rejects it
+	UsesUnclaimed Reason = "uses-unclaimed" // the same, for a feature that the check only uses
+	NoCapability  Reason = "no-capability"  // it is about another kind of implementation
+	Unsupported   Reason = "unsupported"    // the check found that the configuration or a declaration rules it out
+)
+
+// Incomplete is the objection of Policy.RequireComplete.
+const Incomplete Reason = "incomplete"
+
+// Objection is why a run does not pass although no MUST failed or stayed unknown.
+type Objection struct {
+	// Reason is SetupFailed or Incomplete.
+	Reason       Reason    `json:"reason"`
+	Requirements []spec.ID `json:"requirements"`
+}
