@@ -100,9 +100,6 @@ func read(snapshot string) (api []*types.Package, err error) {
 	}
 	defer archive.Close()
 	positions, imports := token.NewFileSet(), map[string]*types.Package{}
-	for old, now := range moved {
-		imports[internal+old] = types.NewPackage(internal+now, old)
-	}
 	for _, file := range archive.File {
 		entry, err := file.Open()
 		if err != nil {
@@ -113,6 +110,11 @@ func read(snapshot string) (api []*types.Package, err error) {
 			return nil, err
 		}
 		api = append(api, p)
+	}
+	for old, now := range moved {
+		if p := imports[internal+old]; p != nil {
+			*p = *types.NewPackage(internal+now, old)
+		}
 	}
 	return api, nil
 }
