@@ -23,6 +23,7 @@ import (
 func (n *Network) Converge(ctx context.Context, what string, bound time.Duration, demand func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	if n.virtual {
+		bound = Bounded(bound)
 		n.Pass(ctx, bound)
 		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
 			noteCases(cases...)

@@ -156,8 +156,12 @@ func (cp *ControlPlane) Has(c spec.Capability) bool {
 func (cp *ControlPlane) Simulated() bool { return onVirtualClock() }
 
 // OfVersion reports whether the candidate is of a version that the constraint admits (spec.ParseVersions), for what is different there.
+// If the version cannot be read, the rest of the check is not tested.
 func (cp *ControlPlane) OfVersion(constraint string) bool {
 	what := setup.Candidate.Describe()
+	if spec.UnreadableVersion(what.Version) {
+		LeaveUnjudged(byKnownVersion, versionUnknown)
+	}
 	admits, err := spec.ParseVersions(constraint)
 	return err == nil && admits(what.Version)
 }

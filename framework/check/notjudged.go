@@ -115,13 +115,23 @@ func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.
 // CanRun is Declaration.Runnable for a run with this setup.
 func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 	reason, _ := s.inapplicable(what, d)
-	return reason == "" && (!d.Slow || s.Slow) && (d.disruptive == "" || !inUse(what)) &&
+	return reason == "" && !d.needsUnknownVersion(what) && (!d.Slow || s.Slow) && (d.disruptive == "" || !inUse(what)) &&
 		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
+}
+
+const versionUnknown, byKnownVersion = "it depends on the Kubernetes version, which is unknown", "an API server that reports its version"
+
+// needsUnknownVersion reports whether the check applies to some Kubernetes versions only, and nobody knows that of the candidate.
+func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
+	return slices.ContainsFunc(d.versions, func(v string) bool { return v != "" }) && spec.UnreadableVersion(what.Version)
 }
 
 // lacking returns the outcome of a check that needs a capability which the candidate lacks, and that capability. Otherwise the state is Held.
 func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
 	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
+	if len(missing) == 0 && d.needsUnknownVersion(what) {
+		return Outcome{State: verdict.LeftOut, Evidence: versionUnknown, TestedBy: byKnownVersion}, ""
+	}
 	if len(missing) == 0 {
 		return Outcome{State: verdict.Held}, ""
 	}

@@ -480,10 +480,11 @@ func patiently(bound time.Duration) time.Duration {
 	return bound * time.Duration(max(1, setup.Candidate.Describe().Patience))
 }
 
-// Bounded returns within, or the run's limit on waiting (Setup.MaxWait) if that is shorter.
+// Bounded applies Setup.MaxWait, if it is set, to a wait. It replaces a wait of ConvergenceBound or more. A shorter
+// wait is a limit of the requirement or a first try, so it is never lengthened.
 func Bounded(within time.Duration) time.Duration {
-	if setup.MaxWait > 0 {
-		return min(within, setup.MaxWait)
+	if setup.MaxWait > 0 && (within > setup.MaxWait || within >= patiently(ConvergenceBound)) {
+		return setup.MaxWait
 	}
 	return within
 }

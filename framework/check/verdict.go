@@ -236,7 +236,7 @@ type Setup struct {
 	KnownSymptoms map[string][]string
 	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
 	Context context.Context
-	// MaxWait bounds the time that the candidate has to follow a change, where a demand gives it more; 0 does not.
+	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
 	MaxWait time.Duration
 	// Features are the features that the candidate claims; nil claims all.
 	Features []string

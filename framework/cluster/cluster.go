@@ -170,8 +170,11 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	c.hostPort.Store(int64(mathrand.IntN(math.MaxUint16))) // another run may be at work on the same nodes
 	c.external.Among(o.Shard)
 	c.description = candidate.Description{
-		Implementation: "kubernetes", Version: server.GitVersion, Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
+		Implementation: "kubernetes", Version: spec.ServerVersion(server.GitVersion, server.Major, server.Minor), Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
 		Admission: &candidate.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
+	}
+	if c.description.Version != server.GitVersion {
+		c.description.Components["gitVersion"] = server.GitVersion
 	}
 	c.config = rest.CopyConfig(config)
 	c.config.Timeout, c.config.QPS, c.config.UserAgent = 0, -1, "conformance"

@@ -38,8 +38,13 @@ func countResults(parts []Invocation, results int) []Invocation {
 // Resume makes a run the next part of this one, and returns the results that stand: every pass and every failure. The error says
 // why it is another run.
 func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
-	if len(r.Parts) == 0 || len(run.Parts) == 0 || r.Selection == nil {
-		return nil, errors.New("it did not start on an existing cluster with this binary")
+	switch {
+	case r.Candidate.Tier != run.Candidate.Tier:
+		return nil, fmt.Errorf("it was a run of --tier %s", r.Candidate.Tier)
+	case r.Candidate.Implementation == "" && len(r.Parts) == 0: // it never reached a cluster, so there is no result to keep
+		return nil, nil
+	case len(r.Parts) == 0 || len(run.Parts) == 0 || r.Selection == nil:
+		return nil, errors.New("its report does not identify one existing cluster: it is merged, of --cluster-command or of an older release")
 	}
 	then, now := *r.Selection, *run.Selection
 	then.Arguments, now.Arguments = nil, nil

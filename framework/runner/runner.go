@@ -38,7 +38,7 @@ type Selection struct {
 	Skip []string `json:"skip,omitempty"`
 	// Done are results that another part of the run has, by check.DisplayName. They are left out.
 	Done map[string]bool `json:"done,omitempty"`
-	// MaxWait bounds the time that the candidate has to follow a change, where a demand gives it more; 0 does not.
+	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
 	MaxWait time.Duration `json:"maxWait,omitempty"`
 	// Features are the features that the candidate claims; empty claims all.
 	Features []string `json:"features,omitempty"`

@@ -212,8 +212,8 @@ func deviationVersions(r *Requirement) (vs []string) {
 
 // ParseVersions turns a constraint on Kubernetes minor versions into a predicate on a server's git version ("v1.37.1").
 // A constraint is made of >=X.Y and <X.Y (a patch number may follow), which all must hold. Alternatives are separated
-// by "||": ">=1.31 <1.36 || >=1.37". The empty constraint admits everything; a version that cannot be parsed is
-// admitted, for a candidate may be unversioned.
+// by "||": ">=1.31 <1.36 || >=1.37". The empty constraint admits everything. Only the leading numbers of a version
+// count. A version without any is admitted, for a candidate may be unversioned.
 func ParseVersions(constraint string) (func(version string) bool, error) {
 	if constraint == "" {
 		return func(string) bool { return true }, nil
@@ -235,12 +235,8 @@ func ParseVersions(constraint string) (func(version string) bool, error) {
 		return nil, fmt.Errorf("write a constraint like >=1.33 or >=1.31 <1.36: %w", err)
 	}
 	return func(version string) bool {
-		v, err := semver.ParseTolerant(version)
-		if err != nil {
-			return true
-		}
-		v.Pre, v.Build = nil, nil // a pre-release of 1.34 is judged as 1.34
-		return admits(v)
+		v, err := leadingVersion(version)
+		return err != nil || admits(v)
 	}, nil
 }
 

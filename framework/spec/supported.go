@@ -6,10 +6,13 @@ import "fmt"
 // the built-in known deviations cover. All of their patch releases are supported.
 func SupportedRange() (oldest, newest Version) { return Version{Minor: 28}, Version{Minor: 37} }
 
-// VersionWarning returns a warning if a Kubernetes version, such as "v1.27.3-gke.100", is outside SupportedRange.
-// It returns "" for a supported version, and for text that is not a Kubernetes version.
+// VersionWarning returns a warning if a Kubernetes version, such as "v1.27.3-gke.100", is outside SupportedRange or
+// cannot be read. Otherwise it returns "".
 func VersionWarning(version string) string {
-	v, err := ParseVersion(version)
+	if UnreadableVersion(version) {
+		return "the Kubernetes version cannot be determined, so checks that depend on it are not tested; the API server's /version must give a release such as v1.37.1"
+	}
+	v, err := ParseVersion(leadingNumbers.FindString(version))
 	oldest, newest := SupportedRange()
 	if err != nil || v.Minor >= oldest.Minor && v.Minor <= newest.Minor {
 		return ""

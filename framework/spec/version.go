@@ -2,6 +2,8 @@ package spec
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/blang/semver/v4"
 )
@@ -22,3 +24,28 @@ func ParseVersion(text string) (Version, error) {
 }
 
 func (v Version) String() string { return fmt.Sprintf("v1.%d.%d", v.Minor, v.Patch) }
+
+var leadingNumbers = regexp.MustCompile(`^v?[0-9]+(\.[0-9]+){1,2}`)
+
+// leadingVersion reads the numbers that a version starts with. Vendors append all kinds of text, and a pre-release of 1.34 counts as 1.34.
+func leadingVersion(text string) (semver.Version, error) {
+	return semver.ParseTolerant(leadingNumbers.FindString(strings.TrimSpace(text)))
+}
+
+// ServerVersion returns the Kubernetes version of a server from the fields of its /version. That is gitVersion if it
+// starts with a Kubernetes release, or else major and minor, or else "unknown".
+func ServerVersion(gitVersion, major, minor string) string {
+	if v, err := leadingVersion(gitVersion); err == nil && v.Major == 1 {
+		return gitVersion
+	}
+	if v, err := leadingVersion(major + "." + minor); err == nil && v.Major > 0 {
+		return "v" + v.String()
+	}
+	return "unknown"
+}
+
+// UnreadableVersion reports whether a candidate states a version that no constraint can be evaluated against.
+func UnreadableVersion(text string) bool {
+	_, err := leadingVersion(text)
+	return text != "" && err != nil
+}

@@ -16,3 +16,17 @@ func TestParseVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestServerVersion(t *testing.T) {
+	for _, c := range [][4]string{
+		{"v1.37.1_acme.0", "", "", "v1.37.1_acme.0"},
+		{"v0.0.0-master+abc123", "1", "37+", "v1.37.0"},
+		{"v4.18.2", "1", "31", "v1.31.0"},
+		{"v0.0.0-master+abc123", "", "", "unknown"},
+		{"", "0", "0", "unknown"},
+	} {
+		if got := ServerVersion(c[0], c[1], c[2]); got != c[3] || UnreadableVersion(got) != (got == "unknown") {
+			t.Errorf("%q gives %q", c, got)
+		}
+	}
+}

@@ -21,7 +21,7 @@ func TestParseVersions(t *testing.T) {
 		{">=1.36.2", []string{"v1.36.2", "v1.37.0"}, []string{"v1.36.1"}},
 		// A pre-release and a vendor's build belong to the version that they are of.
 		{">=1.34", []string{"v1.34.0-alpha.1", "v1.34.0-rc.0.12+0123456789abcd", "v1.34.4-gke.100", "v1.34.4+k3s1"}, []string{"v1.33.9+k3s1"}},
-		{"<1.34", nil, []string{"v1.34.0-alpha.1"}},
+		{"<1.34", []string{"v1.33.9_acme.0"}, []string{"v1.34.0-alpha.1", "v1.37.1_acme.0", "v1.37.1.5", "v1.37+", "v1.37.1-eks.01"}},
 		// What cannot be read is judged rather than skipped.
 		{">=1.34", []string{"", "latest", "v1.x"}, nil},
 	} {

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
@@ -39,7 +41,10 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 	}
 	text, err := os.ReadFile(o.Configuration)
 	if err == nil {
-		_, err = yamlfile.Parse(o.Configuration, text)
+		var root *yaml.Node
+		if root, err = yamlfile.Parse(o.Configuration, text); err == nil && root == nil {
+			err = fmt.Errorf("%s is empty; add the fields to change, or omit the flag", o.Configuration)
+		}
 	}
 	if err == nil {
 		if _, err = candidate.KubeProxyChanges(string(text)); err != nil {

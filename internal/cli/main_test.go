@@ -207,13 +207,13 @@ func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 	}
 }
 
-func TestMaxWaitShortensTheWaitForADemand(t *testing.T) {
+func TestMaxWaitReplacesTheWaitForAChange(t *testing.T) {
 	t.Parallel()
 	args := []string{"run", "--focus", "proxy-service-added", "--fault", "cluster-ip-not-served"}
 	for _, c := range []struct {
 		flags []string
 		want  string
-	}{{nil, "not met within 30s"}, {[]string{"--max-wait", "3s"}, "not met within 3s"}} {
+	}{{nil, "not met within 30s"}, {[]string{"--max-wait", "3s"}, "not met within 3s"}, {[]string{"--max-wait", "5m"}, "not met within 5m0s"}} {
 		stdout, stderr, code := conformance(t, t.TempDir(), append(args, c.flags...)...)
 		if code != report.ExitNonConformant || !strings.Contains(stdout, c.want) {
 			t.Errorf("%v: exit code %d, want 1 and %q\n%s%s", c.flags, code, c.want, stdout, stderr)

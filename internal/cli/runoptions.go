@@ -85,7 +85,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
 			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
 			{Name: "show-known-deviations", Value: &f.ShowKnown, Help: "print each known deviation, not only their number"},
-			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "longest wait for a change to take effect, such as 3s during development (default: set by each check, usually 30s)"},
+			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "how long a change may take to take effect, such as 3s during development or 5m on a slow cluster (default: usually 30s); a check that allows less than 30s never waits longer"},
 			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
 			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: random, or 1 with --shard)"},
 			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
@@ -130,6 +130,9 @@ func (f *runFlags) optionTable() options.Table {
 // readConfig applies --config. The recorded command line has the options of the file in place of its name.
 func (f *runFlags) readConfig() error {
 	var fromFile []string
+	if f.config == "" && f.given.Changed("config") { // such as an unset variable in a script, which would test the reference
+		return usage("--config is empty; specify a file or omit the flag")
+	}
 	if f.config != "" {
 		data, err := os.ReadFile(f.config)
 		if err == nil && kindconfig.Is(data) {

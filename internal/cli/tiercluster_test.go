@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -125,5 +126,53 @@ func TestChecksWithheldFromAClusterInUse(t *testing.T) {
 	}
 	if want, _ := os.ReadFile(golden); got != string(want) || !strings.Contains(got, "proxy-endpoint-unusable-ignored") {
 		t.Errorf("the withheld checks differ from %s:\n%s", golden, got)
+	}
+}
+
+func TestAnOddServerVersionFailsNoCorrectServer(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		version string
+		code    int
+		warns   bool
+	}{
+		{`{"gitVersion":"v1.37.1_acme.0"}`, report.ExitConformant, false},
+		{`{"gitVersion":"v0.0.0-master+abc123","major":"1","minor":"37+"}`, report.ExitConformant, false},
+		{`{"gitVersion":"v0.0.0-master+abc123"}`, report.ExitUnknown, true},
+		{`{"gitVersion":"v1.35.1_acme.0"}`, report.ExitNonConformant, false}, // 1.35 must reject the name
+	} {
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path == "/version" {
+				io.WriteString(w, c.version)
+			}
+			return r.URL.Path == "/version"
+		}})
+		out, errs, code := conformance(t, t.TempDir(), s.arguments("run --focus api-name-leading-digit --parallel 1")...)
+		if code != c.code || strings.Contains(out, "version cannot be determined") != c.warns {
+			t.Errorf("%s: exit code %d, want %d\n%s%s", c.version, code, c.code, out, errs)
+		}
+	}
+}
+
+func TestResumeAfterARunThatNeverReachedTheCluster(t *testing.T) {
+	t.Parallel()
+	var valid atomic.Bool
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, _ *http.Request) bool {
+		if !valid.Load() {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		return !valid.Load()
+	}}), t.TempDir()
+	run := s.arguments("run --focus api-annotation-syntax --parallel 1")
+	if out, errs, code := conformance(t, dir, run...); code != report.ExitUnknown {
+		t.Fatalf("exit code %d\n%s%s", code, out, errs)
+	}
+	valid.Store(true)
+	if out, errs, code := conformance(t, dir, append(run, "--resume")...); code != report.ExitConformant {
+		t.Errorf("exit code %d\n%s%s", code, out, errs)
+	}
+	conformance(t, dir, "run", "--focus", "api-annotation-syntax")
+	if _, errs, code := conformance(t, dir, append(run, "--resume")...); code != report.ExitUsage || !strings.Contains(errs, "it was a run of --tier reference") {
+		t.Errorf("exit code %d\n%s", code, errs)
 	}
 }

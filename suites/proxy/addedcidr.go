@@ -28,7 +28,7 @@ var _ = ginkgo.Describe("an added ServiceCIDR", func() {
 			// The API server needs a moment to start allocating from it. If it never does, Expose ends the check as unknown.
 			const pause = 100 * time.Millisecond
 			first := added.Addr().Next()
-			for left := net.Patiently(check.ConvergenceBound); left > 0; left -= pause {
+			for left := check.Bounded(net.Patiently(check.ConvergenceBound)); left > 0; left -= pause {
 				if net.Create(ctx, check.Service("first", withoutSelector(), check.WithClusterIP(first.String()))).Accepted() {
 					break
 				}

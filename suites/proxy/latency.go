@@ -34,7 +34,7 @@ func lag(ctx context.Context, net *check.Network, probe candidate.Probe, change 
 			if wrong(o) {
 				last, quiet = o.Start, 0
 			}
-			if o.Start.Sub(first) > net.Patiently(check.ConvergenceBound) {
+			if o.Start.Sub(first) > check.Bounded(net.Patiently(check.ConvergenceBound)) {
 				return last.Sub(first), false
 			}
 		}

@@ -130,7 +130,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
 			s.change(ctx)
 			failed := before
-			for end := failed.answered.Add(net.Patiently(check.ConvergenceBound)); failed.answered.Before(end); failed = metricsOf(ctx, net, node.Name) {
+			for end := failed.answered.Add(check.Bounded(net.Patiently(check.ConvergenceBound))); failed.answered.Before(end); failed = metricsOf(ctx, net, node.Name) {
 				if failures(failed, restoreFailures) > 0 && failures(failed, partialRestoreFailures) > 0 {
 					break
 				}

@@ -135,7 +135,7 @@ func ofSelection(r *report.Report) (findings []string) {
 		find("only part of the claim was tested")
 	}
 	if s.MaxWaitSeconds != 0 {
-		find("timeouts were shortened (--max-wait)")
+		find("timeouts were changed (--max-wait)")
 	}
 	if s.Expectations != "published" {
 		find("the list of known deviations is not the published one: %s", s.Expectations)

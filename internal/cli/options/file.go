@@ -17,8 +17,11 @@ import (
 // It returns what it has set as command-line arguments.
 func ApplyFile(flags *pflag.FlagSet, file string, data []byte) (words []string, err error) {
 	root, err := yamlfile.Parse(file, data)
-	if err != nil || root == nil {
+	if err != nil {
 		return nil, err
+	}
+	if root == nil || root.Kind == yaml.MappingNode && len(root.Content) == 0 {
+		return nil, fmt.Errorf("%s is empty; add flag names and their values, such as `tier: kind`", file)
 	}
 	var values map[string]yaml.Node
 	if err := root.Decode(&values); err != nil {

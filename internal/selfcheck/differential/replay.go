@@ -14,8 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
-	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
 // Server is an API server that cases are replayed against.
@@ -153,7 +155,7 @@ func eventsOf(text []byte) (any, error) {
 
 // jsonOf is an object of protobuf as JSON.
 func jsonOf(text []byte) ([]byte, error) {
-	object, kind, err := scheme.Codecs.UniversalDeserializer().Decode(text, nil, nil)
+	object, kind, err := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme()).Decode(text, nil, nil)
 	if err != nil {
 		return nil, fmt.Errorf("the response is not a protobuf object: %w", err)
 	}
