@@ -10,12 +10,12 @@ trap 'rm -rf "$texts"' EXIT
 # help writes the help of a command, and of those below it, as paragraphs. Flags are one paragraph each.
 help() {
   local out
-  out=$(bin/conformance "$@" --help)
-  printf '%s\n' "$out" | sed '/^Examples:/,/^$/d; /^Usage:/,/^$/d; /^Use "/d; s/^[A-Z][A-Za-z ]*:$//' |
+  out=$(bin/conformance "$@" --help all)
+  printf '%s\n' "$out" | sed '/^Examples:/,/^$/d; /^Usage:/,/^$/d; /^Use "/d; s/^[A-Z][A-Za-z ,-]*:$//' |
     sed -E 's/^ +(-[a-z], )?--[a-z-]+( [a-zA-Z]+(\[[^]]*\])?)? +(.*)/\n- \4/; s/^  [a-z0-9-]+ +(.*)/\n- \1/' >"$texts/$(IFS=-; echo "help${*:+-}$*").md"
   local command
   while read -r command; do help "$@" "$command"; done < <(printf '%s\n' "$out" |
-    sed -n '/^Available Commands:/,/^$/s/^  \([a-z-]*\) .*/\1/p' | grep -vE '^(help|completion)$')
+    sed -n '/^[A-Za-z ]*Commands[a-z ]*:$/,/^$/s/^  \([a-z-]*\) .*/\1/p' | grep -vE '^(help|completion)$')
 }
 help
 "${vale[@]}" --config .vale.ini $(git ls-files '*.md' | grep -vE '^(docs/scorecard|docs/coverage|reports/.*|hack/candidates/[^/]*/defects/.*)\.md$') "$texts"

@@ -269,6 +269,9 @@ const worthDeleting = 300
 
 // clean removes what the check created. An interruption does not stop it.
 func (cp *ControlPlane) clean(interruptible ginkgo.SpecContext) {
+	if cp.keep() {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), cleanTimeout)
 	defer cancel()
 	var err error

@@ -68,6 +68,9 @@ func (d *Declaration) Alike() string {
 // sharesNamespace reports whether the check may run in a namespace in which earlier checks have run. Resolvers remember names that were there before, and kubelets give
 // pods the Services of their namespace. Allocation checks look for IPAddress objects, which can outlive their Service.
 func (d *Declaration) sharesNamespace() bool {
+	if setup.KeepFailed {
+		return false
+	}
 	if !d.Traffic {
 		return d.Suite == string(spec.APISchema)
 	}

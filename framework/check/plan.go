@@ -18,7 +18,10 @@ var declared struct{ all, building []Declaration }
 func All() []Declaration {
 	if declared.all == nil {
 		if declared.building == nil {
+			runs := inTurn
+			inTurn = []Setup{{Select: func(Declaration) bool { return false }}} // Ginkgo's specs are slow to build, and not needed
 			preview()
+			inTurn, setup = runs, runs[0]
 		}
 		declared.all = declared.building
 	}

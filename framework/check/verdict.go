@@ -238,6 +238,8 @@ type Setup struct {
 	Context context.Context
 	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
 	MaxWait time.Duration
+	// KeepFailed gives each check a namespace of its own, which stays if the check fails.
+	KeepFailed bool
 	// Features are the features that the candidate claims; nil claims all.
 	Features []string
 	// Profiles are the profiles that the candidate claims, of which optional features are a part; nil claims all.

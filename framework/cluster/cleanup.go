@@ -164,3 +164,12 @@ func releaseService(ctx context.Context, client apiclient.Interface, s *corev1.S
 	}
 	return nil
 }
+
+// keeps reports whether the pods of a check stay, because it has kept their namespace.
+func (c *Cluster) keeps(ctx context.Context, namespace string) bool {
+	if !c.options.KeepPods {
+		return false
+	}
+	ns, err := c.client.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})
+	return err == nil && ns.DeletionTimestamp == nil && ns.Annotations[candidate.CheckAnnotation] != ""
+}

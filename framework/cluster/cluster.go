@@ -65,6 +65,8 @@ type Options struct {
 	// run has left, if the cluster is Disposable or has the Identity in Resumes.
 	Alone   bool
 	Resumes string
+	// KeepPods leaves the pods of a lease in a namespace that its check has not deleted (check.Setup.KeepFailed).
+	KeepPods bool
 	// Log, if set, gets a line for each disturbance.
 	Log io.Writer
 	// NoLoadBalancers says that nothing makes load balancers in the cluster: it was made for the run, of parts that do not.

@@ -244,7 +244,11 @@ func (d *dataPlane) Release() {
 			gone.Go(func() { _ = p.agent.End(ctx, d.id) }) // connections that stay open harm nobody
 			continue
 		}
-		gone.Go(func() { _ = p.remove(ctx) }) // the namespace goes with the check, or is cleaned, and with it what remained
+		gone.Go(func() {
+			if !d.cluster.keeps(ctx, p.Namespace) {
+				_ = p.remove(ctx) // the namespace goes with the check, or is cleaned, and with it what remained
+			}
+		})
 	}
 	for _, p := range lent {
 		gone.Go(func() {

@@ -47,7 +47,7 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 		return nil, errors.New("its report does not identify one existing cluster: it is merged, of --cluster-command or of an older release")
 	}
 	then, now := *r.Selection, *run.Selection
-	then.Arguments, now.Arguments = nil, nil
+	then.Arguments, now.Arguments, then.JUnitProperties, now.JUnitProperties = nil, nil, nil, nil
 	was, is := &r.Candidate, &run.Candidate
 	for _, same := range []struct {
 		what      string

@@ -30,6 +30,8 @@ type Selection struct {
 	Expectations string `json:"expectations"`
 	// Arguments are the words of the command line.
 	Arguments []string `json:"arguments,omitempty"`
+	// JUnitProperties are the user's own properties for the JUnit file, as KEY=VALUE.
+	JUnitProperties []string `json:"junitProperties,omitempty"`
 	// LeftOut are requirements of which checks were left out, because they are about other ranges than the run named.
 	LeftOut []spec.ID `json:"leftOut,omitempty"`
 	// Unasked are requirements that the claims of the candidate cover, and of which the run was asked to judge no check.

@@ -40,6 +40,8 @@ type Selection struct {
 	Done map[string]bool `json:"done,omitempty"`
 	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.
 	MaxWait time.Duration `json:"maxWait,omitempty"`
+	// KeepFailed is that of check.Setup.
+	KeepFailed bool `json:"keepFailed,omitempty"`
 	// Features are the features that the candidate claims; empty claims all.
 	Features []string `json:"features,omitempty"`
 	// Profiles are the profiles that the candidate claims; empty claims all.
@@ -220,7 +222,7 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version string) check.Setup {
 	setup := check.Setup{
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
-		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms,
+		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KeepFailed: s.KeepFailed,
 	}
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -154,7 +155,7 @@ func passwordOfKey() (string, error) {
 }
 
 // digestOfProgram is the SHA-256 digest of this program's file.
-func digestOfProgram() (string, error) {
+var digestOfProgram = sync.OnceValues(func() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err
@@ -169,4 +170,4 @@ func digestOfProgram() (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("sha256:%x", h.Sum(nil)), nil
-}
+})

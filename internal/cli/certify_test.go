@@ -39,16 +39,20 @@ var certifiedOnce = sync.OnceValue(func() string {
 	return dir
 })
 
-// certifying keeps parallel tests from making the same bundle twice.
-var certifying sync.Mutex
+// certifying has a mutex for each claim, which keeps parallel tests from making the same bundle twice.
+var certifying sync.Map
+
+// smallClaim gives a bundle that is quick to make and to verify, for tests that need any bundle.
+const smallClaim = "suites: [apischema]"
 
 // certified returns the path of a bundle of the reference, in a folder of its own. Tests that claim the same get copies of one bundle.
 func certified(t *testing.T, name string, more ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	certifying.Lock()
-	defer certifying.Unlock()
 	kept := filepath.Join(certifiedOnce(), fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(more, "\n")))))
+	lock, _ := certifying.LoadOrStore(kept, &sync.Mutex{})
+	lock.(*sync.Mutex).Lock()
+	defer lock.(*sync.Mutex).Unlock()
 	if _, err := os.Stat(kept); err == nil {
 		return copied(t, kept, filepath.Join(dir, name))
 	}
@@ -82,7 +86,7 @@ func copied(t *testing.T, from, to string) string {
 
 func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 	t.Parallel()
-	one, other := certified(t, "one"), certified(t, "other")
+	one, other := certified(t, "one", smallClaim), certified(t, "other", smallClaim)
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "report", "verify", one, one+".tar.gz", "--against", other)
 	if code != report.ExitConformant || strings.Count(stdout, ": valid, but not a certificate (the run tested the built-in reference); reference ") != 2 {
@@ -107,7 +111,7 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 // TestAClaimOfOneSuiteIsJudgedByItAlone demands that what is not about an implementation is neither judged nor missing.
 func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 	t.Parallel()
-	one := certified(t, "one", "suites: [apischema]")
+	one := certified(t, "one", smallClaim)
 	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
 	if code != report.ExitConformant || !strings.Contains(stdout, ": valid, ") || strings.Contains(stdout, "in part") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
@@ -169,7 +173,7 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 // TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan demands a note on what is left to the program that made it.
 func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testing.T) {
 	t.Parallel()
-	files, err := bundle.Open(certified(t, "one"))
+	files, err := bundle.Open(certified(t, "one", smallClaim))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,7 +259,11 @@ func writeBundle(t *testing.T, dir string, files bundle.Files) {
 
 func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	t.Parallel()
-	sound, err := bundle.Open(certified(t, "sound"))
+	sound, err := bundle.Open(certified(t, "sound", smallClaim))
+	if err != nil {
+		t.Fatal(err)
+	}
+	whole, err := bundle.Open(certified(t, "whole")) // only it has addresses and latencies
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -263,17 +271,17 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	original := func() *report.Report {
-		r, err := report.Decode(sound[report.JSONFile])
+	original := func(files bundle.Files) *report.Report {
+		r, err := report.Decode(files[report.JSONFile])
 		if err != nil {
 			t.Fatal(err)
 		}
 		return r
 	}
-	red := original()
+	red := original(sound)
 	failing(red, 10)
 	redBundle := rebuilt(t, sound, red)
-	for name, files := range map[string]bundle.Files{"sound": sound, "sound, not conformant": redBundle} {
+	for name, files := range map[string]bundle.Files{"sound": sound, "whole": whole, "sound, not conformant": redBundle} {
 		if _, findings, _ := bundle.Verify(files, suite); len(findings) > 0 {
 			t.Fatalf("%s: %q", name, findings)
 		}
@@ -337,11 +345,14 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	replaced("report with an unknown field", report.JSONFile, `"schemaVersion": 2`, `"schemaVersion": 2, "surprise": true`)
 	replaced("report with another verdict", report.JSONFile, `"verdict": "conformant"`, `"verdict": "non-conformant"`)
 	// Somebody changes the report, and renders everything anew with this program.
-	edited := func(name string, edit func(*report.Report)) {
-		r := original()
-		edit(r)
-		add(name, rebuilt(t, sound, r))
+	editing := func(files bundle.Files) func(string, func(*report.Report)) {
+		return func(name string, edit func(*report.Report)) {
+			r := original(files)
+			edit(r)
+			add(name, rebuilt(t, files, r))
+		}
 	}
+	edited, editedWhole := editing(sound), editing(whole)
 	edited("a check fewer", func(r *report.Report) { r.Checks = r.Checks[1:] })
 	edited("a check fewer, counted", func(r *report.Report) {
 		var results []check.Result
@@ -360,7 +371,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	edited("conformant with a reason", func(r *report.Report) { r.Checks[0].Reason = "it was not judged" })
 	edited("better counts", func(r *report.Report) { r.Summary.Requirements.Conformant++ })
 	edited("better profiles", func(r *report.Report) { r.Profiles[0].Requirements.Conformant++ })
-	edited("better times", func(r *report.Report) { r.TimeToConsistency.Max = 0.1 })
+	editedWhole("better times", func(r *report.Report) { r.TimeToConsistency.Max = 0.1 })
 	edited("another level", func(r *report.Report) { r.Requirements[0].Level = spec.Should })
 	edited("focused", func(r *report.Report) { r.Selection.Focus = []string{"alloc-*"} })
 	edited("skipped", func(r *report.Report) { r.Selection.Skip = []string{"proxy-*"} })
@@ -381,7 +392,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	edited("another catalogue", func(r *report.Report) { r.Catalogue = "sha256:00" })
 	edited("another submitter", func(r *report.Report) { r.Submitter.Organization = "Other" })
 	edited("no submitter", func(r *report.Report) { r.Submitter = nil })
-	edited("addresses of the lower band first", func(r *report.Report) {
+	editedWhole("addresses of the lower band first", func(r *report.Report) {
 		for i := range r.Checks {
 			for _, e := range r.Checks[i].Evidence {
 				if e.Addresses != nil && slices.Contains(r.Checks[i].Requirements, spec.AllocUpperBandFirst) {
@@ -390,7 +401,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 			}
 		}
 	})
-	edited("an address twice", func(r *report.Report) {
+	editedWhole("an address twice", func(r *report.Report) {
 		for i := range r.Checks {
 			for _, e := range r.Checks[i].Evidence {
 				if e.Addresses != nil && len(e.Addresses.Offsets) > 1 {

@@ -14,8 +14,8 @@ type clusterCommands struct{ create, teardown string }
 // validate finds what contradicts.
 func (c *clusterCommands) validate(f *runFlags) error {
 	switch {
-	case c.create == "" && f.keep:
-		return usage("--keep requires --tier kind or --cluster-command")
+	case c.create == "" && f.keep && (f.Certificate || f.forecast):
+		return usage("--keep stops a run on an existing cluster at its first failure; use it with conformance run")
 	case c.create == "" && c.teardown == "":
 		return nil
 	case c.create == "":

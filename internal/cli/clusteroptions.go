@@ -13,14 +13,14 @@ func (f *runFlags) clusterOptions() options.Table {
 			{Name: "agent-image", Value: &f.agentImage, Help: "image for test pods that contains the agent (see conformance image); by default the kind tier builds one, and the cluster tier uses --base-image"},
 			{Name: "allow-disruptive", Value: &f.cluster.disruptive, Help: "allow checks that provision load balancers, take any node port of the range, or could crash a faulty proxy, DNS server or controller"},
 			{Name: "disposable", Value: &f.cluster.disposable, Help: "the existing cluster is only for tests: checks may fill its Service CIDR, add others, remove its DNS Service temporarily, and crash a faulty proxy"},
-			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are"},
+			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are; on an existing cluster, stop at the first failure and keep its namespace"},
 		}.For(options.NoForward, onKind, onCluster),
 		options.Table{
 			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},
-			{Name: "context", Value: &f.cluster.context, Help: "kubeconfig context (default: the current context)"},
+			{Name: "context", Value: &f.cluster.context, Traits: options.Common, Help: "kubeconfig context of --tier cluster (default: the current context)"},
 			{Name: "outside", Value: &f.cluster.outside, Help: "file that conformance outside wrote on the external client; with --cluster-command, it takes the same placeholders"},
-			{Name: "cluster-command", Value: &f.cluster.commands.create, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
-			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},
+			{Name: "cluster-command", Value: &f.cluster.commands.create, Traits: options.Shell, Help: "shell command that creates a cluster and prints its kubeconfig, run for each --service-cidr; placeholders: {name}, {service-cidr}"},
+			{Name: "cluster-teardown-command", Value: &f.cluster.commands.teardown, Traits: options.Shell, Help: "shell command that deletes a cluster of --cluster-command, even an incomplete one; same placeholders"},
 		}.For(options.NoForward, onCluster),
 		f.cluster.policy.options().For(0, onCluster),
 	)

@@ -5,8 +5,6 @@ import (
 	"os"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
@@ -23,13 +21,13 @@ func proxyOptions(o *dataplane.ProxyOptions) options.Table {
 	const placeholders = "; same placeholders as --proxy-command"
 	return options.Table{
 		{Name: "proxy-configuration", Value: &o.Configuration, Help: "file with KubeProxyConfiguration fields to override, such as nodePortAddresses: [primary]"},
-		{Name: "proxy-command", Value: &o.Command, Help: "shell command to run on each node in place of kube-proxy; placeholders: {kubeconfig}, {node}, {pod-cidr}, {cgroup}"},
-		{Name: "proxy-ready", Value: &o.Ready, Help: "shell command that succeeds on a node once its proxy is ready" + placeholders},
+		{Name: "proxy-command", Value: &o.Command, Traits: options.Shell, Help: "shell command to run on each node in place of kube-proxy; placeholders: {kubeconfig}, {node}, {pod-cidr}, {cgroup}"},
+		{Name: "proxy-ready", Value: &o.Ready, Traits: options.Shell, Help: "shell command that succeeds on a node once its proxy is ready" + placeholders},
 		{Name: "proxy-ipvs", Value: &o.UsesIPVS, Help: "the proxy needs IPVS; if the kernel lacks it, the lab runs in user-mode-linux, which is much slower"},
-		{Name: "node-setup", Value: &o.Setup, Help: "shell command to run on each node before its proxy starts" + placeholders},
-		{Name: "node-teardown", Value: &o.Teardown, Help: "shell command that undoes a successful --node-setup after the proxy stops" + placeholders},
-		{Name: "pod-setup", Value: &o.PodSetup, Help: "shell command to run on the node of each new pod, like a CNI plugin; placeholders: {pod-interface}, {pod-namespace}, {pod-name}"},
-		{Name: "pod-teardown", Value: &o.PodTeardown, Help: "shell command to run on the node of each pod before it is deleted; same placeholders as --pod-setup"},
+		{Name: "node-setup", Value: &o.Setup, Traits: options.Shell, Help: "shell command to run on each node before its proxy starts" + placeholders},
+		{Name: "node-teardown", Value: &o.Teardown, Traits: options.Shell, Help: "shell command that undoes a successful --node-setup after the proxy stops" + placeholders},
+		{Name: "pod-setup", Value: &o.PodSetup, Traits: options.Shell, Help: "shell command to run on the node of each new pod, like a CNI plugin; placeholders: {pod-interface}, {pod-namespace}, {pod-name}"},
+		{Name: "pod-teardown", Value: &o.PodTeardown, Traits: options.Shell, Help: "shell command to run on the node of each pod before it is deleted; same placeholders as --pod-setup"},
 		{Name: "pod-interface-prefix", Value: &o.PodInterfaces, Help: "name prefix of the pod interfaces on a node, for a proxy that matches on it (default pod)"},
 	}
 }
@@ -41,10 +39,7 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 	}
 	text, err := os.ReadFile(o.Configuration)
 	if err == nil {
-		var root *yaml.Node
-		if root, err = yamlfile.Parse(o.Configuration, text); err == nil && root == nil {
-			err = fmt.Errorf("%s is empty; add the fields to change, or omit the flag", o.Configuration)
-		}
+		_, err = yamlfile.Parse(o.Configuration, text)
 	}
 	if err == nil {
 		if _, err = candidate.KubeProxyChanges(string(text)); err != nil {
@@ -61,8 +56,8 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 // serverOptions replace the storage and the API server of the lab.
 func serverOptions(o *programs.ServerOptions) options.Table {
 	return options.Table{
-		{Name: "etcd-command", Value: &o.EtcdCommand, Help: "shell command to run in place of etcd; placeholders: {endpoint} (the URL to listen on), {data} (a directory)"},
-		{Name: "kube-apiserver-command", Value: &o.APIServerCommand, Help: "shell command to run in place of kube-apiserver; it receives the same flags and must support --version"},
+		{Name: "etcd-command", Value: &o.EtcdCommand, Traits: options.Shell, Help: "shell command to run in place of etcd; placeholders: {endpoint} (the URL to listen on), {data} (a directory)"},
+		{Name: "kube-apiserver-command", Value: &o.APIServerCommand, Traits: options.Shell, Help: "shell command to run in place of kube-apiserver; it receives the same flags and must support --version"},
 		{Name: "kube-apiserver-flag", Value: &o.APIServerFlags, Traits: options.Repeated, Help: "extra API server flag, as in --kube-apiserver-flag=--enable-admission-plugins=DenyServiceExternalIPs; repeat it for more"},
 	}
 }

@@ -1,8 +1,10 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
+	"io"
+	"os"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -13,11 +15,21 @@ import (
 
 func newList() *cobra.Command {
 	format := "table"
+	f := newRunFlags(&cobra.Command{})
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "list the requirements and count their checks; the formats json and markdown name them",
-		Args:  noArguments,
+		Short: "list the requirements, or the checks that a selection runs",
+		Long: `List the requirements and count their checks; the formats json and markdown name them.
+
+With a flag that selects checks, list the checks that run selects with the same flags. A run skips some of them if the
+implementation lacks what they need, and the slow ones on a real server unless it has --slow.`,
+		Example: `  conformance list --focus 'proxy-affinity-*'
+  conformance list --suite apischema --feature=-SCTP`,
+		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if slices.ContainsFunc(selectionFlags, f.given.Changed) {
+				return f.listSelected(cmd.OutOrStdout(), format)
+			}
 			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), checksByRequirement()
 			switch format {
 			case "table":
@@ -45,9 +57,7 @@ func newList() *cobra.Command {
 				for _, r := range catalogue.Requirements {
 					rows = append(rows, row{r, checks[r.ID]})
 				}
-				encoder := json.NewEncoder(out)
-				encoder.SetIndent("", "  ")
-				return encoder.Encode(rows)
+				return printJSON(out, rows)
 			case "markdown":
 				fmt.Fprint(out, specification())
 			default:
@@ -57,7 +67,43 @@ func newList() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVarP(&format, "output", "o", format, "table, json or markdown")
+	for _, name := range selectionFlags {
+		cmd.Flags().AddFlag(f.given.Lookup(name))
+	}
 	return cmd
+}
+
+// selectionFlags are those of run that list takes.
+var selectionFlags = []string{"suite", "focus", "skip", "quick", "shard", "service-cidr", "implementation", "feature", "profile"}
+
+// listSelected prints the checks that a run with these flags selects, without those outside its claim.
+func (f *runFlags) listSelected(out io.Writer, format string) error {
+	if format != "table" && format != "json" {
+		return usage("a selection has no format %q; use table or json", format)
+	}
+	f.ReportDir = os.TempDir() // nothing is written, so the working directory may be read-only
+	p, err := f.plan(out)
+	if err != nil {
+		return err
+	}
+	claimed := p.Claimed(p.Declarations)
+	checks := slices.DeleteFunc(p.Declarations.Selected(), func(d check.Declaration) bool {
+		usable := len(p.Features) == 0 || slices.Contains(p.Features, spec.Default().Get(d.Requirements[0]).Feature)
+		return !usable || !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return claimed[id] })
+	})
+	if format == "json" {
+		return printJSON(out, checks)
+	}
+	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(w, "CHECK\tRUNS\tTITLE")
+	for _, d := range checks {
+		if d.Slow {
+			d.Title += " (slow)"
+		}
+		fmt.Fprintf(w, "%s\t%d\t%s\n", spec.DefaultCheckNames().Stable(d.Name), d.Runs, d.Title)
+	}
+	fmt.Fprintf(w, "%d of %d checks\n", len(checks), len(p.Declarations))
+	return w.Flush()
 }
 
 // checksByRequirement groups all checks by the requirements that they test.

@@ -76,6 +76,7 @@ func newRoot() *cobra.Command {
 		Use:           "conformance",
 		Short:         "verify that Kubernetes Services are implemented as documented",
 		Long:          "conformance tests an implementation of Kubernetes Services against requirements drawn from the Kubernetes documentation.",
+		Example:       "  conformance run --tier kind\n  conformance run --tier cluster --context staging\n  conformance explain proxy-affinity-timeout",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          noArguments,
@@ -89,11 +90,24 @@ func newRoot() *cobra.Command {
 		printVersion(cmd.OutOrStdout())
 		return nil
 	}
-	root.AddCommand(newRun(), newDoctor(), newInit(), newOutside(), newCertify(), newReport(), newList(), newExplain(), newServe(), newLab(), newSelftest(), newDifferential(), newVerify(), newVersion(), newAgent(), newImage(), newCleanup())
+	addGroup(root, "Commands to test an implementation:", newRun(), newDoctor(), newInit(), newCertify(), newCleanup())
+	addGroup(root, "Commands to read requirements and results:", newList(), newExplain(), newReport())
+	addGroup(root, "Commands to prepare an environment:", newOutside(), newImage(), newLab())
+	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe(), newVerify())
+	root.AddCommand(newVersion(), newAgent())
 	root.PersistentPreRunE = trimListFlags
 	root.SetFlagErrorFunc(plainFlagError)
 	root.SuggestionsMinimumDistance = 2
 	return root
+}
+
+// addGroup adds commands under a heading of the help.
+func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	parent.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		parent.AddCommand(cmd)
+	}
 }
 
 // exitError ends the program with a code. An empty error prints nothing.

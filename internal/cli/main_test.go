@@ -21,6 +21,10 @@ import (
 
 // TestMain lets the test binary stand in for the program: with the variable set it is `conformance`.
 func TestMain(m *testing.M) {
+	// Hashing this binary takes longer than most commands, so its child processes get the result.
+	if digest := os.Getenv(programDigest); digest != "" {
+		digestOfProgram = func() (string, error) { return digest, nil }
+	}
 	if os.Getenv(asProgram) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
 		os.Exit(Main())
 	}
@@ -31,18 +35,26 @@ func TestMain(m *testing.M) {
 	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // or the developer's cluster
 	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
 	check.All()                                                                       // the first call is not safe for parallel tests
+	if digest, err := digestOfProgram(); err == nil {
+		os.Setenv(programDigest, digest)
+	}
 	code := m.Run()
 	os.RemoveAll(certifiedOnce())
 	os.Exit(code)
 }
 
-const asProgram = "CONFORMANCE_TEST_AS_PROGRAM"
+const asProgram, programDigest = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
 
 // conformance runs the program in a folder and returns what it printed and its exit code.
 func conformance(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	env := []string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + temporaryFolder(t)}
-	return conformanceWith(t, dir, env, args...)
+	return conformanceWith(t, dir, environmentIn(t, dir), args...)
+}
+
+// environmentIn keeps a program away from the developer's home and temporary files.
+func environmentIn(t *testing.T, dir string) []string {
+	t.Helper()
+	return []string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + temporaryFolder(t)}
 }
 
 // conformanceWith is conformance with an environment beside that of the test.
@@ -57,6 +69,7 @@ func conformanceWith(t *testing.T, dir string, env []string, args ...string) (st
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}
+	t.Logf("%.2f s of CPU time: %.200s", (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), strings.Join(args, " "))
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 

@@ -144,7 +144,7 @@ func linksOfSiteLead(t *testing.T, dir string) {
 
 func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 	t.Parallel()
-	archive := certified(t, "one") + ".tar.gz"
+	archive := certified(t, "one", smallClaim) + ".tar.gz"
 	elsewhere, hollow, broken, occupied := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
 	published(t, elsewhere, "kube-proxy/v1/iptables", archive)
 	published(t, broken, "reference/v0.1.0/a", archive)

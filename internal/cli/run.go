@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -32,11 +33,12 @@ Exit codes:
   2   inconclusive: a MUST requirement is unknown, the run was interrupted, nothing was tested, or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,
-		Example: `  conformance run --tier kind --service-cidr 10.96.0.0/24 --service-cidr 10.96.0.0/20,fd00:10:96::/112
-  conformance run --tier kind --quick
-  conformance run --tier cluster --context staging --suite allocation,apischema
-  conformance run --tier lab --kubernetes-version v1.36.3 --report-dir out
-  conformance run --focus 'alloc-*' --fault lower-band-first`,
+		Example: `  conformance run --tier kind                                            # create kind clusters and test them
+  conformance run --tier kind --quick                                    # the same in short, for a pull request
+  conformance run --tier kind --service-cidr 10.96.0.0/24                # one Service CIDR
+  conformance run --tier cluster --context staging                       # a cluster that you have
+  conformance run --tier cluster --focus proxy-affinity-timeout --keep   # one requirement, keeping what fails
+  conformance run --fault lower-band-first --focus 'alloc-*'             # see a failure, without a cluster`,
 	}
 	f := newRunFlags(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error { return f.rejected(noArguments(cmd, args)) }
@@ -103,11 +105,28 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 		return f.chosen().provision(ctx, f, p)
 	})
 	if f.reported = result != nil; !f.reported {
-		err = f.rejected(err)
+		f.reportFailedSetUp(p, f.rejected(err))
 	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
 		fmt.Fprintln(out, "to continue, repeat the command with --resume")
 	}
 	return exitOf(ctx, result, err)
+}
+
+// reportFailedSetUp writes only a JUnit file, in which each check is an error, so that a dashboard shows why nothing was tested.
+// It leaves alone the results that the run builds on, the directory of a bundle, and what another process reports.
+func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
+	if cause == nil || p.KeepsEarlier || p.Certificate || p.Part || f.sonobuoy.on {
+		return
+	}
+	folder, err := report.OpenFolder(p.ReportDir) // it fails if another run is writing there
+	if err != nil {
+		return
+	}
+	defer folder.Close()
+	r := report.Undecided(p.Declarations, cause.Error())
+	r.Started, r.Candidate.Tier, r.Selection = time.Now(), f.Tier, &report.Selection{JUnitProperties: p.JUnitProperties}
+	r.Ended = []report.EndedProgram{{Program: "the set-up", How: cause.Error()}}
+	_, _ = r.WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit}) // the cause is the error to report
 }
 
 // exitOf turns the outcome of the pipeline into an exit code.
@@ -182,6 +201,11 @@ func (f *runFlags) validate() (err error) {
 	case f.strict:
 		f.Expectations = "none"
 	}
+	for _, property := range f.JUnitProperties {
+		if err := report.CheckJUnitProperty(property); err != nil {
+			return usage("--junit-property %q: %w", property, err)
+		}
+	}
 	if f.shard != "" {
 		if f.Shard, err = parseShard(f.shard, os.Getenv(completionIndex)); err != nil {
 			return usage("--shard %s: %w", f.shard, err)
@@ -198,7 +222,7 @@ func (f *runFlags) validate() (err error) {
 	if err != nil {
 		return usage("%w", err)
 	}
-	for _, warning := range warnings {
+	for _, warning := range append(warnings, f.table.SecretWarnings(f.given)...) {
 		fmt.Fprintln(f.Out, "warning:", warning)
 	}
 	return f.chosen().validate(f)

@@ -53,45 +53,49 @@ func newRunFlags(cmd *cobra.Command) *runFlags {
 	f.Tier, f.ReportDir = onReference, "conformance-report"
 	f.table = f.optionTable()
 	f.table.Register(f.given)
-	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
-		cmd.Printf("Usage:\n  %s\n\nExamples:\n%s\n%s", cmd.UseLine(), cmd.Example, f.table.Usage(f.given))
-		return nil
-	})
+	cmd.SetHelpFunc(f.help)
 	return f
 }
 
 func (f *runFlags) optionTable() options.Table {
 	const (
-		local, once, uncertified, repeated = options.NoForward, options.NoRerun, options.NoCertify, options.Repeated
+		local, once, uncertified, repeated, common = options.NoForward, options.NoRerun, options.NoCertify, options.Repeated, options.Common
 	)
 	return slices.Concat(
 		options.Table{
-			{Name: "tier", Value: &f.Tier, Traits: local, Help: "what to test: kind (new kind clusters), cluster (an existing cluster), lab (real components in network namespaces) or reference (built in)"},
-			{Name: "service-cidr", Value: &f.ServiceCIDRs, Traits: local | repeated, Help: "Service CIDR to test in place of the default matrix; repeat it for more, or join two with a comma for dual-stack"},
-			{Name: "config", Value: &f.config, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
-			{Name: "suite", Value: &f.Suites, Traits: once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
-			{Name: "focus", Value: &f.Focus, Traits: once | uncertified | repeated, Help: "run only these requirement IDs, or checks as 'ID: title'; globs such as 'alloc-*' are allowed"},
-			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement IDs, or checks as 'ID: title'; globs are allowed"},
+			{Name: "tier", Value: &f.Tier, Traits: common | local, Help: "what to test: kind (new kind clusters), cluster (an existing cluster), lab (real components in network namespaces) or reference (built in)"},
+			{Name: "service-cidr", Value: &f.ServiceCIDRs, Traits: common | local | repeated, Help: "Service `CIDR` to test in place of the default matrix; repeat it for more, or join two with a comma for dual-stack"},
+			{Name: "suite", Value: &f.Suites, Traits: common | once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
+			{Name: "focus", Value: &f.Focus, Traits: common | once | uncertified | repeated, Help: "run only these requirement `IDs`, or checks as 'ID: title'; globs such as 'alloc-*' are allowed"},
+			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement `IDs`, or checks as 'ID: title'; globs are allowed"},
 			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, stayed undecided or did not run in this `report`"},
-			{Name: "quick", Value: &f.quick, Traits: uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
+			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
-			{Name: "report-dir", Value: &f.ReportDir, Traits: local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
-			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
-			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
-			{Name: "implementation", Value: &f.declared, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
-			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all)"},
+			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
+		}.About(aboutSelection),
+		options.Table{
+			{Name: "implementation", Value: &f.declared, Traits: common, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
+			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all); -NAME excludes one, and those that need it"},
 			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
 			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
 			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
-			{Name: "show-known-deviations", Value: &f.ShowKnown, Help: "print each known deviation, not only their number"},
+		}.About(aboutClaim),
+		options.Table{
+			{Name: "config", Value: &f.config, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
+			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
 			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "how long a change may take to take effect, such as 3s during development or 5m on a slow cluster (default: usually 30s); a check that allows less than 30s never waits longer"},
 			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
 			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: random, or 1 with --shard)"},
-			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
+		}.About(aboutExecution),
+		options.Table{
+			{Name: "report-dir", Value: &f.ReportDir, Traits: common | local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
+			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
+			{Name: "show-known-deviations", Value: &f.ShowKnown, Help: "print each known deviation, not only their number"},
+			{Name: "junit-property", Value: &f.JUnitProperties, Traits: local | once | repeated, Help: "add a property to each JUnit test suite, as `KEY=VALUE`; repeat it for more"},
 			{Name: "metrics", Value: &f.Metrics, Traits: local | once, Help: "also write verdicts and durations to this file in OpenMetrics format"},
 			{Name: "print-report", Value: &f.PrintReport, Traits: local | once | uncertified, Help: "also print report.json on one line, for example to read it from the log of a pod"},
-		},
+		}.About(aboutReports),
 		f.kindOptions(),
 		proxyModeOption(&f.proxyMode).For(local, onKind, onLab),
 		f.clusterOptions(),
@@ -112,7 +116,7 @@ func (f *runFlags) optionTable() options.Table {
 		options.Table{
 			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
 			{Name: "lacking", Value: &f.reference.lacks, Help: lackingHelp},
-			{Name: "without", Value: &f.reference.without, Hint: "use --feature to list what another implementation supports", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
+			{Name: "without", Value: &f.reference.without, Hint: "use --feature=-NAME for what another implementation lacks", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
 		}.For(local|uncertified, onReference),
 		options.Table{
 			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},

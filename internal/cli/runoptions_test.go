@@ -38,7 +38,7 @@ func nonDefault(o options.Option) string {
 
 func TestEveryOptionOnEveryTierAppliesWarnsOrIsRejected(t *testing.T) {
 	// The options for all tiers that the process which creates the clusters handles itself.
-	ofParent := []string{"tier", "service-cidr", "config", "report-dir", "require-complete", "fail-on-unexpected-pass", "metrics", "print-report", "rerun"}
+	ofParent := []string{"tier", "service-cidr", "config", "report-dir", "require-complete", "fail-on-unexpected-pass", "metrics", "print-report", "rerun", "junit-property"}
 	for _, o := range parsedFlags(t).table {
 		f := parsedFlags(t, nonDefault(o))
 		for _, tier := range []string{onReference, onLab, onKind, onCluster} {

@@ -3,9 +3,11 @@ package cli
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -33,6 +35,8 @@ func splitFocus(given []string) (patterns []string) {
 
 // selectChecks completes the selection from the options and the implementation file.
 func (f *runFlags) selectChecks(c *pipeline.Config) error {
+	isExclusion := func(name string) bool { return strings.HasPrefix(name, "-") }
+	c.Features = slices.DeleteFunc(slices.Clone(f.Features), isExclusion)
 	if f.declared != "" {
 		file, err := readImplementation(f.declared)
 		if err != nil {
@@ -56,6 +60,14 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	if len(c.Features) == 0 {
 		c.Features = f.reference.features()
 	}
+	for _, name := range f.Features {
+		if isExclusion(name) {
+			var err error
+			if c.Features, err = withoutFeature(c.Features, name[1:]); err != nil {
+				return fmt.Errorf("--feature=%s: %w", name, err)
+			}
+		}
+	}
 	if f.cluster.others != "" {
 		text, err := os.ReadFile(f.cluster.others)
 		if err = cmp.Or(err, json.Unmarshal(text, &c.Done)); err != nil {
@@ -74,4 +86,19 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	}
 	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
 	return nil
+}
+
+// withoutFeature removes a feature, and those that need it, from a claim. An empty claim has all features.
+func withoutFeature(claimed []string, name string) ([]string, error) {
+	all, rest := spec.Default().FeaturesWithout(), spec.Default().FeaturesWithout(name)
+	if !slices.Contains(all, name) {
+		return nil, fmt.Errorf("unknown feature %q; valid features: %s", name, strings.Join(all, ", "))
+	}
+	if len(claimed) > 0 { // an unknown name stays, to be reported
+		rest = slices.DeleteFunc(slices.Clone(claimed), func(f string) bool { return slices.Contains(all, f) && !slices.Contains(rest, f) })
+	}
+	if len(rest) == 0 {
+		return nil, errors.New("no feature is left to test")
+	}
+	return rest, nil
 }

@@ -180,7 +180,7 @@ func decided(t *testing.T, folder string) []byte {
 func TestARunInShardsIsTheRun(t *testing.T) {
 	t.Parallel()
 	for name, args := range map[string][]string{
-		"conformant": {"run", "--seed", "7"},
+		"conformant": {"run", "--seed", "7", "--slow=false"},
 		"faulty":     {"run", "--seed", "7", "--fault", "cluster-ip-not-served", "--suite", "proxy", "--max-wait", "1s"},
 	} {
 		t.Run(name, func(t *testing.T) {

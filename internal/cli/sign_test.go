@@ -79,7 +79,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 	if said, code := verify(dir, "--key", other); code != report.ExitNonConformant || !strings.Contains(said, "the signature does not match this key") {
 		t.Errorf("with another key: exit code %d: %s", code, said)
 	}
-	if said, code := verify(certified(t, "unsigned"), "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "it is not signed") {
+	if said, code := verify(certified(t, "unsigned", smallClaim), "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "it is not signed") {
 		t.Errorf("unsigned: exit code %d: %s", code, said)
 	}
 	if said, code := verify(dir, "--key", secret); code != report.ExitUsage || !strings.Contains(said, "read the public key") {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -40,6 +41,8 @@ type clusterTier struct {
 	others       string
 
 	disposable bool
+
+	unreadable error // of the kubeconfig; it is reported as a failed set-up, once the checks are selected
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
@@ -52,6 +55,7 @@ func (t *clusterTier) validate(f *runFlags) error {
 	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
 		return err
 	}
+	f.KeepFailed, f.FailFast = f.keep, f.FailFast || f.keep // what is kept could affect later checks
 	implicit := t.kubeconfig == ""
 	if implicit {
 		t.kubeconfig = kubeconfig.Default()
@@ -64,11 +68,13 @@ func (t *clusterTier) validate(f *runFlags) error {
 	case implicit && t.disposable && t.context == "":
 		return usage("--disposable can break a cluster, so it never uses the default context; select the cluster with --context or --kubeconfig")
 	case t.kubeconfig == "":
-		return usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
+		t.unreadable = usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
+		return nil
 	}
 	config, pinned, err := kubeconfig.Source{Files: t.kubeconfig, Context: t.context}.Load()
 	if err != nil {
-		return usage("%w", err)
+		t.unreadable = usage("%w", err)
+		return nil
 	}
 	f.pin("context", pinned.Context)
 	if implicit {
@@ -82,6 +88,9 @@ func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 // open connects to the cluster, and narrows the plan to its Service CIDR.
 func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (c *cluster.Cluster, err error) {
+	if t.unreadable != nil {
+		return nil, t.unreadable
+	}
 	// The leftovers of a resumed run are removed only once it is known to be on this cluster.
 	var resumes string
 	if p.Earlier != nil && len(p.Earlier.Parts) > 0 {
@@ -92,7 +101,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
-	o.Alone, o.Resumes, o.Log = !p.Part, resumes, os.Stderr
+	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, os.Stderr, p.KeepFailed
 	t.policy.apply(&o, p)
 	if t.outside != "" {
 		o.Outside, err = cluster.ReadOutside(t.outside)
@@ -181,6 +190,9 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if stays {
 		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }
 	}
+	if p.KeepFailed {
+		keepFailed(ctx, p, target)
+	}
 	if !p.Part {
 		program, _ := digestOfProgram() // the suite's version stands in for a binary that cannot be read
 		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
@@ -191,6 +203,31 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	}
 	t.watch(ctx, c, p, target)
 	return target, nil
+}
+
+// keepFailed says which namespaces failed checks have kept, and spares them when the run stops for such a failure.
+func keepFailed(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) {
+	var kept []string
+	onVerdict, removeRun := p.OnVerdict, target.RemoveRun
+	p.OnVerdict = func(c *report.CheckVerdict) {
+		for _, e := range c.Evidence {
+			if e.Name == check.KeptNamespace {
+				kept = append(kept, e.Value)
+			}
+		}
+		onVerdict(c)
+	}
+	target.RemoveRun = func(id string) {
+		if len(kept) == 0 || ctx.Err() != nil {
+			removeRun(id)
+		}
+	}
+	target.Reported = func() error {
+		if len(kept) > 0 && ctx.Err() == nil {
+			fmt.Fprintf(p.Out, "kept: namespace %s; remove it with `conformance cleanup` and the --kubeconfig or --context of this cluster\n", strings.Join(kept, ", "))
+		}
+		return nil
+	}
 }
 
 // watch has the run recover from a crash in a disposable cluster, and stop at the first sign of harm in any other.

@@ -24,7 +24,6 @@ func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
 	}
 	for _, c := range []struct{ args, want string }{
 		{"run --workers 3", "is for --tier kind"},
-		{"run --tier cluster --kubeconfig x --keep", "requires --tier kind"},
 		{"run --tier kind --kind-parallel 0", "at least one cluster"},
 		{"run --tier kind --workers -1", "must be between 0 and"},
 		{"run --tier kind --reuse x --node-image y", "--reuse takes a cluster as it is"},

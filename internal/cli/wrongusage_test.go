@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,31 +24,19 @@ import (
 const wrongUsage = "testdata/wrongusage.golden"
 
 func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("SONOBUOY_RESULTS_DIR", "/nonexistent")
-	for name, text := range map[string]string{
+	t.Parallel()
+	files := map[string]string{
 		"taken/selftest.json": "mine", "taken/b.tar.gz": "mine",
 		"kind.yaml":  "{kind: Cluster, apiVersion: kind.x-k8s.io/v1alpha4, networking: {apiServerPort: 6443}}",
 		"kubeconfig": `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "http://127.0.0.1:1"}}]}`,
 		"README.md":  "", "empty": "", "file": "", "junk.yaml": "{", "expired.yaml": "deviations: [{requirement: alloc-unique}]", "wrong.yaml": "name: x\nfeatures: [Teleport]\n",
 		"vendor.yaml": claimOfTests, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "lab/report.json": `{"schemaVersion":1,"candidate":{"tier":"lab"}}`, "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
-	} {
-		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	before, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
 	golden, err := os.ReadFile(wrongUsage)
 	if err != nil {
 		t.Fatal(err)
@@ -60,12 +50,28 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 		wait.Go(func() {
 			places <- true
 			defer func() { <-places }()
+			dir := t.TempDir()
+			for name, text := range files {
+				path := filepath.Join(dir, name)
+				if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+					t.Error(err)
+				}
+			}
+			before, _ := os.ReadDir(dir)
 			where := strings.NewReplacer("DIR", dir, "TAKEN", listener.Addr().String(), "''", "")
 			words := strings.Split(args, " ")
 			for i := range words {
 				words[i] = where.Replace(words[i])
 			}
-			stdout, stderr, code := conformance(t, dir, words...)
+			stdout, stderr, code := conformanceWith(t, dir, append(environmentIn(t, dir), "SONOBUOY_RESULTS_DIR=/nonexistent"), words...)
+			after, _ := os.ReadDir(dir)
+			_, noJUnit := os.Stat(filepath.Join(dir, "conformance-report", report.JUnitFile))
+			after = slices.DeleteFunc(after, func(e os.DirEntry) bool { // the lab's cache, and the JUnit file of a failed set-up
+				return e.Name() == "cache" || e.Name() == "conformance-report" && noJUnit == nil
+			})
+			if len(after) != len(before) {
+				t.Errorf("%s: files were left behind: %v", args, after)
+			}
 			said := strings.NewReplacer(dir, "DIR", listener.Addr().String(), "TAKEN").Replace(stderr)
 			if code != report.ExitUsage {
 				t.Errorf("%s: exit code %d, want 64\n%s%s", args, code, stdout, stderr)
@@ -90,13 +96,6 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 			}
 		}
 		t.Errorf("%s is not what the program prints: UPDATE_GOLDEN=1 go test -run WrongUsage ./internal/cli", wrongUsage)
-	}
-	after, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(after) > len(before)+1 { // the cache folder of the lab may appear
-		t.Errorf("files were left behind: %v", after)
 	}
 }
 

@@ -82,7 +82,7 @@ func (w *watched) probe() candidate.Probe {
 // changeFor exchanges the endpoint, to be seen by the node within the time.
 func (s *switching) changeFor(ctx context.Context, node string, within time.Duration) *watched {
 	ginkgo.GinkgoHelper()
-	begun, w := time.Now(), &watched{switching: s, node: node, within: s.net.Patiently(within)}
+	begun, w := time.Now(), &watched{switching: s, node: node, within: check.Bounded(s.net.Patiently(within))}
 	w.last = s.net.Send(ctx, w.probe())[0][0]
 	s.change(ctx)
 	took := time.Since(begun)

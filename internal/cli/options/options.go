@@ -28,6 +28,10 @@ const (
 	Internal
 	// Repeated options are lists whose values may contain commas.
 	Repeated
+	// Common options are in the short help.
+	Common
+	// Shell options are commands, which may hold secrets.
+	Shell
 )
 
 // Option is one flag.
@@ -39,6 +43,8 @@ type Option struct {
 	// Bare is the value of the flag when it is given without one.
 	Bare   string
 	Traits Trait
+	// Topic is the page of the help that has the option. Those of some Tiers are on the page of each.
+	Topic string
 	// Tiers are those on which the option has an effect. Empty means all.
 	Tiers []string
 	// IgnoredOn is a tier that accepts the option with a warning, because a release has accepted it there.
@@ -54,6 +60,14 @@ type Table []Option
 func (t Table) For(traits Trait, tiers ...string) Table {
 	for i := range t {
 		t[i].Tiers, t[i].Traits = tiers, t[i].Traits|traits
+	}
+	return t
+}
+
+// About sets the topic of the options.
+func (t Table) About(topic string) Table {
+	for i := range t {
+		t[i].Topic = topic
 	}
 	return t
 }
@@ -140,26 +154,18 @@ func arguments(flag *pflag.Flag) (words []string) {
 	return words
 }
 
-// Usage returns the help for a flag set, grouped by tier. Flags that are not in the table count as common ones.
-func (t Table) Usage(flags *pflag.FlagSet) string {
-	groups := map[string]*pflag.FlagSet{}
-	var titles []string
+// Usage returns the help for the flags of a topic. The empty topic has the Common ones, and those that are not in the table.
+func (t Table) Usage(flags *pflag.FlagSet, topic string) string {
+	var shown pflag.FlagSet
 	flags.SortFlags = false
 	flags.VisitAll(func(flag *pflag.Flag) {
-		title := "Flags"
-		if i := slices.IndexFunc(t, func(o Option) bool { return o.Name == flag.Name }); i >= 0 && len(t[i].Tiers) > 0 {
-			title += " for --tier " + strings.Join(t[i].Tiers, " or ")
+		o := Option{Traits: Common}
+		if i := slices.IndexFunc(t, func(o Option) bool { return o.Name == flag.Name }); i >= 0 {
+			o = t[i]
 		}
-		if groups[title] == nil {
-			groups[title], titles = &pflag.FlagSet{}, append(titles, title)
+		if topic == "" && o.Traits&Common != 0 && flag.Name != "help" || topic != "" && (o.Topic == topic || slices.Contains(o.Tiers, topic)) {
+			shown.AddFlag(flag)
 		}
-		groups[title].AddFlag(flag)
 	})
-	var text strings.Builder
-	for _, title := range titles {
-		if groups[title].HasAvailableFlags() {
-			fmt.Fprintf(&text, "\n%s:\n%s", title, groups[title].FlagUsagesWrapped(120))
-		}
-	}
-	return text.String()
+	return shown.FlagUsagesWrapped(120)
 }

@@ -43,6 +43,8 @@ type Config struct {
 	Reopen func() error
 	// Arguments is the command line, for the report.
 	Arguments []string
+	// JUnitProperties are added to the JUnit file, as KEY=VALUE.
+	JUnitProperties []string
 
 	Output
 }

@@ -93,7 +93,7 @@ func (p *Plan) newRun() report.Run {
 	s := &report.Selection{
 		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
-		Arguments: p.Arguments, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
+		Arguments: p.Arguments, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
 	if p.Shard.Of > 0 {
 		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all), Plan: p.ShardPlan}

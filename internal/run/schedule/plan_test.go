@@ -112,7 +112,7 @@ func TestTheDigestTellsPlansApart(t *testing.T) {
 	}
 }
 
-// With -v, this prints the simulated times of docs/performance.md.
+// With -v, this prints the simulated times.
 func TestSimulatedRunsScaleOut(t *testing.T) {
 	whole, took := defaultUnits(t), map[int]time.Duration{}
 	for _, cores := range []int{2, 4, 8, 16} {

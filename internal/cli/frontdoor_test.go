@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/cli/options"
+)
+
+// printed runs a command that only prints, in this process.
+func printed(t *testing.T, args ...string) string {
+	t.Helper()
+	var out bytes.Buffer
+	root := newRoot()
+	root.SetArgs(args)
+	root.SetOut(&out)
+	if err := root.ExecuteContext(t.Context()); err != nil {
+		t.Fatalf("%v: %v", args, err)
+	}
+	return out.String()
+}
+
+func TestTheHelpIsShortAndEveryFlagIsInATopic(t *testing.T) {
+	for _, command := range []string{"run", "doctor", "init", "certify"} {
+		if lines := strings.Count(printed(t, command, "--help"), "\n"); lines > 50 {
+			t.Errorf("%s --help has %d lines", command, lines)
+		}
+	}
+	short, all, topics := printed(t, "run", "--help"), printed(t, "run", "--help", aboutAll), ""
+	for _, topic := range helpTopics {
+		if !strings.Contains(short, "\n  "+topic.name+" ") {
+			t.Errorf("run --help does not name the topic %s", topic.name)
+		}
+		topics += printed(t, "run", "--help", topic.name)
+	}
+	for _, o := range parsedFlags(t).table {
+		row := "\n      --" + o.Name + " "
+		if shown := o.Traits&options.Internal == 0; strings.Contains(topics, row) != shown || strings.Contains(all, row) != shown {
+			t.Errorf("--%s is in the help: %v, want %v", o.Name, !shown, shown)
+		}
+	}
+	forUsers, forMaintainers, _ := strings.Cut(printed(t, "--help"), "maintainers")
+	if !strings.Contains(forUsers, "\n  run ") || !strings.Contains(forMaintainers, "\n  selftest ") {
+		t.Errorf("the commands are not set apart:\n%s", forUsers)
+	}
+}
+
+func TestListShowsWhatARunTests(t *testing.T) {
+	t.Parallel()
+	selection := []string{"--focus", "api-port-*,api-dry-run-*", "--skip", "api-port-names-unique", "--feature=-DryRun"}
+	var listed []check.Declaration
+	if err := json.Unmarshal([]byte(printed(t, append([]string{"list", "-o", "json"}, selection...)...)), &listed); err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	out, errs, code := conformance(t, dir, append([]string{"run", "--report-dir", ".", "--junit-property", "job=a=<b>,c"}, selection...)...)
+	r, err := report.Open(dir)
+	if err != nil || code != report.ExitConformant {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
+	}
+	excluded := 0
+	for _, c := range r.Checks {
+		isListed := slices.ContainsFunc(listed, func(d check.Declaration) bool { return d.Name == c.Check })
+		if spec.Default().Get(c.Requirements[0]).Feature == "DryRun" {
+			if excluded++; isListed || c.Verdict != check.NotApplicable {
+				t.Errorf("%s is %s, listed: %v", c.Check, c.Verdict, isListed)
+			}
+		} else if !isListed {
+			t.Errorf("%s ran and was not listed", c.Check)
+		}
+	}
+	if excluded == 0 || len(listed) == 0 || len(listed) > len(r.Checks)-excluded {
+		t.Errorf("%d checks are listed, and %d of %d excluded", len(listed), excluded, len(r.Checks))
+	}
+	if junit, _ := os.ReadFile(filepath.Join(dir, report.JUnitFile)); !bytes.Contains(junit, []byte(`<property name="job" value="a=&lt;b&gt;,c">`)) {
+		t.Errorf("the property is missing:\n%s", junit)
+	}
+}
+
+func TestAFailedSetUpIsAJUnitError(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{"--kubeconfig missing": "no such file", "--kubeconfig down --context other": "has no context"} {
+		dir := t.TempDir()
+		writeKubeconfig(t, filepath.Join(dir, "down"), "http://127.0.0.1:1")
+		_, errs, code := conformance(t, dir, strings.Fields("run --tier cluster --focus api-annotation-syntax --report-dir out --junit-property job=7 "+args)...)
+		junit, _ := os.ReadFile(filepath.Join(dir, "out", report.JUnitFile))
+		for _, part := range []string{"<error", want, `name="job"`} {
+			if code != report.ExitUsage || !strings.Contains(string(junit), part) {
+				t.Errorf("%s: exit code %d, want %q\n%s%s", args, code, part, errs, junit)
+			}
+		}
+	}
+}
+
+func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
+	t.Parallel()
+	faults, err := fault.Parse("port-names-repeated")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: faults}), t.TempDir()
+	left := func() (names []string) {
+		list, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, ns := range list.Items {
+			names = append(names, ns.Name)
+		}
+		return names
+	}
+	if out, errs, code := conformance(t, dir, s.arguments("run --focus api-annotation-syntax --keep")...); code != report.ExitConformant || len(left()) > 0 {
+		t.Fatalf("exit code %d, left %v\n%s%s", code, left(), out, errs)
+	}
+	out, errs, code := conformance(t, dir, s.arguments("run --focus api-port-names-unique,api-session-affinity-* --keep --parallel 1 --seed 1")...)
+	kept := left()
+	if code != report.ExitNonConformant || len(kept) != 1 || !strings.Contains(out, "kept: namespace "+kept[0]) {
+		t.Fatalf("exit code %d, left %v\n%s%s", code, kept, out, errs)
+	}
+	if services, err := s.admin.CoreV1().Services(kept[0]).List(t.Context(), metav1.ListOptions{}); err != nil || len(services.Items) == 0 {
+		t.Errorf("no Service was kept: %v", err)
+	}
+	if _, errs, code := conformance(t, dir, "cleanup", "--kubeconfig", s.kubeconfig); code != 0 || len(left()) > 0 {
+		t.Errorf("cleanup: exit code %d, left %v\n%s", code, left(), errs)
+	}
+}
