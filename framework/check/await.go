@@ -213,6 +213,7 @@ func (n *Network) lookAgain(ctx context.Context, cases []Case, probes []candidat
 			if still.Text == "" {
 				still.Text = cases[i].Want.Text
 			}
+			still.AboutSource, still.AboutPort = cases[i].Want.AboutSource, cases[i].Want.AboutPort
 			cases[i].Want, probes[i].Count = still, min(probes[i].Count, shotsAgain)
 		}
 	}

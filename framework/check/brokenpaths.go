@@ -170,7 +170,11 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 			continue
 		}
 		n.learn(&cases[i], false)
-		failLater(Finding{Requirement: id, Message: tableOf(what, bound/4, held, unmet, seen), Uses: n.featuresOf(&cases[i]), cases: casesSeen(unmet, seen), Observations: n.recordedCases(what, unmet, seen)})
+		recorded := n.recordedCases(what, bound/4, held, unmet, seen)
+		failLater(Finding{
+			Requirement: id, Message: tableOf(what, bound/4, held, unmet, seen), Uses: n.featuresOf(&cases[i]), cases: casesSeen(unmet, seen),
+			Observations: recorded, Context: n.contextOf(recorded),
+		})
 	}
 	// A path that is broken through one node also explains the failed cases that use it through another.
 	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isBroken(&cases[i]) })

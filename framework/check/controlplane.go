@@ -199,6 +199,7 @@ func (cp *ControlPlane) Name(prefix string) string {
 func (cp *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) {
 	ginkgo.GinkgoHelper()
 	cp.journal.obstruct("the check restarts the API server")
+	cp.journal.add(entry{action: "restarted the API server"})
 	own, err := candidate.OwnServer(cp.lease)
 	if err == nil {
 		err = own.Restart(ctx, serviceCIDRs...)

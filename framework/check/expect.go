@@ -349,7 +349,7 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 	}
 	n.Diagnose(ctx, destinations...)
 	unexplained := n.blamePaths(ctx, cases, outcomes, failed)
-	table, seen, recorded := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(what, cases, outcomes)
+	table, seen, recorded := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(what, within, held, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
 		if current != nil {
 			current.unmetUses, current.seen = n.unmetUses(cases, outcomes), seen
@@ -358,7 +358,7 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 		ginkgo.Fail(table)
 	}
 	for _, i := range unexplained {
-		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOf(&cases[i]), cases: seen, Observations: recorded})
+		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOf(&cases[i]), cases: seen, Observations: recorded, Context: n.contextOf(recorded)})
 	}
 	return failed
 }

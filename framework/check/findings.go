@@ -104,8 +104,8 @@ type Observation struct {
 // Await is ExpectWithin, except that it returns the result of each case instead of failing the check.
 func (n *Network) Await(ctx context.Context, what string, within time.Duration, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	return n.observe(what, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
-		within = Bounded(n.Patiently(within))
+	within = Bounded(n.Patiently(within))
+	return n.observe(what, within, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
 		outcomes, failed, held := n.await(ctx, what, within, claimed)
 		if failed != nil {
 			n.PodsLive(ctx)
@@ -123,7 +123,7 @@ func (n *Network) Await(ctx context.Context, what string, within time.Duration, 
 // be the only reason for one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	return n.observe(what, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
+	return n.observe(what, 0, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
 		probes := make([]candidate.Probe, len(claimed))
 		for i := range claimed {
 			probes[i] = claimed[i].probe()
@@ -140,7 +140,7 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	})
 }
 
-func (n *Network) observe(what string, cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
+func (n *Network) observe(what string, within time.Duration, cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.choose(cases)
 	observations := make([]Observation, len(cases))
@@ -148,7 +148,7 @@ func (n *Network) observe(what string, cases []Case, send func(claimed []Case) (
 		Asserted()
 		outcomes, failure := send(s.cases)
 		for k, i := range s.places {
-			observations[i] = Observation{outcomes[k], failure(k), n.recordedCases(what, s.cases[k:k+1], outcomes[k:k+1])[0]}
+			observations[i] = Observation{outcomes[k], failure(k), n.recordedCases(what, within, 0, s.cases[k:k+1], outcomes[k:k+1])[0]}
 		}
 	}
 	return observations
@@ -164,6 +164,8 @@ type Finding struct {
 	Commands []string
 	// Observations are the cases that show it. Their Go type is not a stable API.
 	Observations []verdict.Case
+	// Context replaces the one that follows from the check's requests. Its Go type is not a stable API.
+	Context *verdict.Context
 
 	cases []CaseSeen
 	// confirmed says that nothing had disturbed the check when it made the finding.

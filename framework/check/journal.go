@@ -31,7 +31,7 @@ type journal struct {
 	trimmed  bool // entries in the middle are gone
 }
 
-// entry is an API request, unless one of its last four fields is set.
+// entry is an API request, unless one of its last five fields is set.
 type entry struct {
 	serial int
 	within time.Duration // how long the check was prepared to repeat it
@@ -48,6 +48,7 @@ type entry struct {
 	pod      *podAction
 	probes   *probesSent
 	pause    time.Duration
+	action   string // something else that the check did, in words
 }
 
 // mismatch is the last response that a matcher rejected.

@@ -203,7 +203,8 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 			var cases []verdict.Case
 			for i, l := range lookups {
 				cases = append(cases, As("the DNS response to %s %s", l.Type, l.Name).After("%s", what).complete(verdict.Case{
-					Met: l.Want.Met(l.Question, said[i]), Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
+					Met: l.Want.Met(l.Question, said[i]), Waited: within.Seconds(), Unstable: held > flaps,
+					Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
 				}))
 			}
 			noteCases(cases...)

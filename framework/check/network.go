@@ -98,7 +98,9 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	own, err := candidate.OwnControllers(n.plane)
 	mustOffer(err, "stop the endpoint controllers")
 	mustOffer(own.StopControllers(ctx), "stop the endpoint controllers")
+	n.journal.add(entry{action: "stopped the endpoint controllers"})
 	do()
+	n.journal.add(entry{action: "started the endpoint controllers"})
 	mustOffer(own.StartControllers(ctx), "start the endpoint controllers")
 }
 

@@ -69,6 +69,7 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	if len(outcomes) > 0 {
 		r.noteCircumstances(outcomes)
 		r.result.Failure = r.describe(outcomes, end, location(report.Failure.Location))
+		r.explain(outcomes)
 	}
 	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusive)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
 	for _, id := range slices.Concat(r.declared.Requirements, inconclusive) {

@@ -154,11 +154,7 @@ var (
 // offending returns the request that the failure is about. If that is a read, the write that it observes comes first.
 // For traffic it is the last change, since the message shows the probes.
 func (j *journal) offending(message string, traffic bool) []string {
-	requests := slices.DeleteFunc(slices.Clone(j.entries), func(e *entry) bool { return e.method == "" || e.createsNamespace() })
-	at := slices.Index(requests, j.mismatch.entry)
-	if at < 0 && !traffic {
-		at = blamed(requests, message)
-	}
+	requests, at := j.requests(message, traffic)
 	if at < 0 {
 		at = len(requests) - 1
 	}
@@ -172,6 +168,15 @@ func (j *journal) offending(message string, traffic bool) []string {
 		}
 	}
 	return commands
+}
+
+// requests returns those of the check, and the index of the one whose response was wrong, or -1 if that is unknown.
+func (j *journal) requests(message string, traffic bool) (requests []*entry, at int) {
+	requests = slices.DeleteFunc(slices.Clone(j.entries), func(e *entry) bool { return e.method == "" || e.createsNamespace() })
+	if at = slices.Index(requests, j.mismatch.entry); at < 0 && !traffic {
+		at = blamed(requests, message)
+	}
+	return requests, at
 }
 
 // blamed returns the index of the last request whose response a message quotes, or else of the last write that got a

@@ -2,9 +2,11 @@ package check
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
 // startupBound is how long a proxy may take to start. No document promises a startup time, and a proxy can report
@@ -26,6 +28,7 @@ type startupRecorder struct {
 
 func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
 	added, err := r.NodeOwner.AddNode(ctx, node, proxy)
+	r.net.journal.add(entry{action: "added node " + node.Name + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Absent {
 		r.net.noteStartup(added.Name)
 	}
@@ -34,10 +37,21 @@ func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy
 
 func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy candidate.ProxyConfiguration) error {
 	err := r.NodeOwner.StartProxy(ctx, node, proxy)
+	r.net.journal.add(entry{action: "started the proxy on " + node + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Rewrite {
 		r.net.noteStartup(node)
 	}
 	return err
+}
+
+func (r startupRecorder) StopProxy(ctx context.Context, node string) error {
+	r.net.journal.add(entry{action: "killed the proxy on " + node})
+	return r.NodeOwner.StopProxy(ctx, node)
+}
+
+func (r startupRecorder) Interfere(ctx context.Context, node string, what candidate.Interference) error {
+	r.net.journal.add(entry{action: fmt.Sprintf("interfered with node %s: %v", node, what)})
+	return r.NodeOwner.Interfere(ctx, node, what)
 }
 
 func (n *Network) noteStartup(node string) {

@@ -1,31 +1,127 @@
 package check
 
 import (
+	"fmt"
+	"net/netip"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// recordedCases returns the cases of a failed traffic assertion for the check's record.
-func (n *Network) recordedCases(step string, cases []Case, outcomes [][]candidate.Outcome) (all []verdict.Case) {
+// recordedCases returns the cases of a traffic assertion for the check's record. held is how often they all held for a moment.
+func (n *Network) recordedCases(step string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) (all []verdict.Case) {
 	for i := range cases {
-		c, p := &cases[i], n.pathOf(&cases[i])
-		recorded := verdict.Case{
-			Met: c.Want.Met(outcomes[i]), Step: step,
-			Client:      verdict.Place{Kind: p.client, Name: c.From.Pod.Name, Node: n.nodeOf(c.From)},
-			Destination: verdict.Place{Kind: p.feature, Address: c.To.String(), Protocol: string(p.protocol)},
-			Expected:    verdict.Observation{Text: c.Want.Text},
-		}
-		for _, o := range outcomes[i] {
-			results := &recorded.Observed.Results
-			k := slices.IndexFunc(*results, func(t verdict.Tally) bool { return t.Result == string(o.Result) && t.Backend == o.Pod.Name })
-			if k < 0 {
-				k, *results = len(*results), append(*results, verdict.Tally{Result: string(o.Result), Backend: o.Pod.Name})
-			}
-			(*results)[k].Count++
-		}
-		all = append(all, recorded)
+		c := &cases[i]
+		all = append(all, verdict.Case{
+			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: held > flaps, Client: n.clientOf(c), Destination: n.destinationOf(c),
+			Expected: verdict.Observation{Text: c.Want.Text}, Observed: verdict.Observation{Results: n.tally(&c.Want, outcomes[i])},
+		})
 	}
 	return all
+}
+
+func (n *Network) clientOf(c *Case) verdict.Place {
+	from := verdict.Place{Kind: verdict.FromExternal, Name: c.From.Pod.Name, Node: n.nodeOf(c.From)}
+	var details []string
+	if pod := n.podNamed(c.From.Pod); c.From.Node != "" {
+		from.Kind = verdict.FromNode
+	} else if from.Name != "" {
+		from.Kind = verdict.FromPod
+		if len(pod.Labels) > 0 && n.isBackend(pod.PodName) {
+			details = append(details, "backend "+from.Name)
+		}
+	}
+	for _, d := range []struct {
+		applies bool
+		text    string
+	}{
+		{c.From.Address > 0, fmt.Sprint("address ", c.From.Address+1)}, {c.SourcePort != 0, "fixed source port"}, {c.Unconnected, "unconnected socket"},
+		{c.Connection != "", "same connection throughout"},
+	} {
+		if d.applies {
+			details = append(details, d.text)
+		}
+	}
+	from.Detail = strings.Join(details, ", ")
+	return from
+}
+
+// destinationOf leaves the Service to contextOf, which knows all that had the address.
+func (n *Network) destinationOf(c *Case) verdict.Place {
+	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeAt(c.To.Addr()), Detail: c.Path}
+	switch feature := n.pathOf(c).feature; {
+	case n.isPod(c.To):
+		to.Kind = verdict.ToPod
+	case feature == spec.FeatureNodePort:
+		to.Kind = verdict.ToNodePort
+	case feature == spec.FeatureExternalIPs:
+		to.Kind = verdict.ToExternalIP
+	case feature == spec.FeatureLoadBalancer || c.From.Balanced:
+		to.Kind = verdict.ToLoadBalancer
+	case to.Node != "" || c.To.Addr().IsLoopback():
+		to.Kind = verdict.ToNode
+	}
+	return to
+}
+
+func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict.Tally) {
+	for _, o := range outcomes {
+		t := verdict.Tally{Result: string(o.Result), Backend: o.Pod.Name}
+		switch {
+		case o.Pod.Name != "":
+			t.Node = n.podNamed(o.Pod).Node
+			if want.AboutPort || o.PodPort != BackendPort {
+				t.Port = o.PodPort
+			}
+			if want.AboutSource {
+				t.Source = n.nameOf(o.Source.Addr().Unmap())
+			}
+		case o.HTTP != nil:
+			t.Result = describeHTTP(o.HTTP)
+		case byStranger(o):
+			t.Result = "accepted by something that is no backend"
+		}
+		k := slices.IndexFunc(all, func(other verdict.Tally) bool { other.Count = 0; return other == t })
+		if k < 0 {
+			k, all = len(all), append(all, t)
+		}
+		all[k].Count++
+	}
+	slices.SortStableFunc(all, func(a, b verdict.Tally) int { return strings.Compare(a.Backend, b.Backend) })
+	return all
+}
+
+// podNamed returns the zero value for a pod that the check does not have, or no longer.
+func (n *Network) podNamed(name candidate.PodName) candidate.Pod {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if i := slices.IndexFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == name }); i >= 0 {
+		return n.pods[i]
+	}
+	return candidate.Pod{}
+}
+
+// nodeAt returns the node with an address, or "".
+func (n *Network) nodeAt(a netip.Addr) string {
+	shared := n.plane.Nodes()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, node := range slices.Concat(shared, n.nodes) {
+		if slices.Contains(node.Addresses, a) || slices.Contains(node.SecondaryAddresses, a) {
+			return node.Name
+		}
+	}
+	return ""
+}
+
+// nameOf returns an address with the node that has it.
+func (n *Network) nameOf(a netip.Addr) string {
+	if node := n.nodeAt(a); node != "" {
+		return fmt.Sprintf("%s (%s)", a, node)
+	}
+	return a.String()
 }

@@ -25,6 +25,8 @@ type Want struct {
 	Silent bool
 	// ConnectionRefused demands are met by Unreachable too, unless that is what the network says of an address that nobody has.
 	ConnectionRefused bool
+	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
+	AboutSource, AboutPort bool
 }
 
 // shotsAgain bounds the shots of a second look that needs few.
@@ -144,7 +146,7 @@ func NotBy(pods ...candidate.Pod) Want {
 
 // SeenFrom demands that each shot is answered, by a backend that saw one of the source addresses.
 func SeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, seen from %s", joined(addresses)), Shots: 3, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered, seen from %s", joined(addresses)), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -153,7 +155,7 @@ func SeenFrom(addresses ...netip.Addr) Want {
 
 // NotSeenFrom demands that each shot is answered, by a backend that saw none of the source addresses.
 func NotSeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, not seen from %s", joined(addresses)), Shots: 3, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered, not seen from %s", joined(addresses)), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && !slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -162,7 +164,7 @@ func NotSeenFrom(addresses ...netip.Addr) Want {
 
 // OnPort demands that each shot is answered by a backend on this port of its own.
 func OnPort(port int) Want {
-	return Want{Text: fmt.Sprintf("answered on port %d", port), Shots: 3, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered on port %d", port), AboutPort: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.PodPort == port })
 	}}
 }
@@ -204,6 +206,7 @@ func AllOf(wants ...Want) Want {
 	for _, w := range wants {
 		texts = append(texts, w.Text)
 		all.Shots = max(all.Shots, w.Shots)
+		all.AboutSource, all.AboutPort = all.AboutSource || w.AboutSource, all.AboutPort || w.AboutPort
 		all.Silent = all.Silent || w.Silent
 		all.ConnectionRefused = all.ConnectionRefused || w.ConnectionRefused
 	}

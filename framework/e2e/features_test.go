@@ -95,7 +95,7 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	}
 	for _, want := range []string{
 		"Processing Feature: All ports of a Service have different names.",
-		"not met (MUST)", "requirement api-port-names-unique (MUST): ", "request: kubectl create",
+		"not met (MUST)", "FAILED  api-port-names-unique (MUST)", "create Service ",
 		"did not occur",
 		"not judged: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
 		"results for all features:",

@@ -82,8 +82,8 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		t.Errorf("failed %v, ended %v", r.failed, r.ended)
 	}
 	for _, want := range []string{
-		"non-conformant  alloc-upper-band-first: ", "expected an address in the upper (dynamic) band of 10.96.0.0/27", "observed 10.96.0.", "requirement alloc-upper-band-first (MUST): ",
-		"asserted at allocation/", "kubectl create -n conformance-", "verdict: non-conformant", "seed 7",
+		"FAILED  alloc-upper-band-first (MUST)", "an address in the upper (dynamic) band of 10.96.0.0/27", "cluster IP 10.96.0.",
+		"(allocation/", "create Service ", "verdict: non-conformant", "seed 7",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the log does not say %q:\n%s", want, text)

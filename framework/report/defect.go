@@ -44,7 +44,8 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	}
 	b.WriteString("\n## Observed behavior\n")
 	for _, c := range failing[:min(len(failing), shownDefects)] {
-		fmt.Fprintf(&b, "\nThe check \"%s\":\n\n```\n%s\n```\n", MarkdownText(c.Titled()), fenced(c.Failure.Message))
+		v := c.failureView(id)
+		fmt.Fprintf(&b, "\n```\n%s\n```\n", fenced(v.text(Palette{}, false)))
 	}
 	if n := len(failing) - shownDefects; n > 0 {
 		fmt.Fprintf(&b, "\n%s failed.\n", counted(n, "more check"))

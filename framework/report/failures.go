@@ -21,60 +21,38 @@ const (
 	failureWidth   = 160
 )
 
-// WriteFailures writes a short block for each failed requirement that is no known deviation, MUSTs first. The command
-// that runs their checks again follows. again makes it of requirement IDs; nil leaves that line out.
+// WriteFailures writes an entry for each failure that is no known deviation, MUSTs first. again makes the command that
+// runs its checks again of --focus patterns; nil leaves that line out.
 func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) string) {
 	r.WriteFailuresOf(w, p, "", again)
 }
 
-// WriteFailuresOf is WriteFailures for a report that is stored at path. Each block says how to get its reproducer.
+// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer.
 func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
-	groups := r.failureGroups()
-	for i, g := range groups[:min(len(groups), listedFailures)] {
-		c := g.checks[0]
+	views := r.failureViews()
+	for i, v := range views[:min(len(views), listedFailures)] {
 		if i <= failureBlocks {
 			fmt.Fprintln(w)
 		}
-		writeHeading(w, p, c)
 		if i >= failureBlocks {
-			fmt.Fprint(w, indented(c.Line()))
+			fmt.Fprintln(w, strings.Join(append([]string{v.heading(p)}, wrapped("  ", "  ", v.sentence())...), "\n"))
 			continue
 		}
-		text := failureBlock(g.checks...) + alsoFailed(g.checks)
-		if t := c.Failure.Transcript; t != nil && t.Obstacle == "" && path != "" {
-			text += fmt.Sprintf("reproducer: conformance report defect %s %s --script\n", shellescape.Quote(path), g.id)
+		if v.Rerun = ""; again != nil {
+			v.Rerun = again(r.focus(v.Requirement.ID))
 		}
-		fmt.Fprint(w, indented(text))
+		var script []detail
+		if t := v.Check.Failure.Transcript; t != nil && t.Obstacle == "" && path != "" {
+			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
+		}
+		fmt.Fprint(w, v.text(p, true, script...))
 	}
-	if n := len(groups) - listedFailures; n > 0 {
-		fmt.Fprintf(w, "and %s: see the reports\n", counted(n, "more failed requirement"))
+	if n := len(views) - listedFailures; n > 0 {
+		fmt.Fprintf(w, "and %s: see the reports\n", counted(n, "more failure"))
 	}
-	if len(groups) > 0 {
+	if len(views) > 0 {
 		fmt.Fprintln(w)
 	}
-	if again != nil {
-		r.WriteAgain(w, again)
-	}
-}
-
-// failureGroup is a failed requirement with its failed checks, the simplest first.
-type failureGroup struct {
-	id     spec.ID
-	checks []*CheckVerdict
-}
-
-// failureGroups leaves out a requirement if the check that stands for an earlier one breaks it too.
-func (r *Report) failureGroups() (groups []failureGroup) {
-	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
-	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int { return cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]) })
-	for _, v := range failed {
-		checks, _ := r.FailedChecks(v.ID) // an error leaves none
-		checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil })
-		if len(checks) > 0 && !slices.ContainsFunc(groups, func(g failureGroup) bool { return g.checks[0].Violates(v.ID) }) {
-			groups = append(groups, failureGroup{v.ID, checks})
-		}
-	}
-	return groups
 }
 
 // FailedChecks returns the checks that found a requirement not met, the easiest to reproduce first. The error is
@@ -102,27 +80,10 @@ func (c *CheckVerdict) effort() int {
 	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
 		return len(t.Steps)
 	}
+	if c.Failure.Diagnosed { // its example is as small as can be
+		return withoutScript
+	}
 	return withoutScript + len(c.Failure.Message)
-}
-
-func writeHeading(w io.Writer, p Palette, c *CheckVerdict) {
-	fmt.Fprintf(w, "%snon-conformant%s  %s\n", p.Red, p.Reset, visible(c.Titled()))
-}
-
-// alsoFailed names the checks after the first in one line.
-func alsoFailed(checks []*CheckVerdict) string {
-	var names []string
-	for i, c := range checks[1:] {
-		if c.Check == checks[i].Check && c.ServiceCIDR != "" {
-			names = append(names, "the same on "+c.ServiceCIDR)
-		} else {
-			names = append(names, check.DisplayName(spec.CheckTitle(c.Check), c.ServiceCIDR))
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s failed: %s\n", counted(len(names), "more check"), oneLine(strings.Join(names, "; ")))
 }
 
 // WriteAgain writes the command that judges again what is not met and no known deviation, if there is something.

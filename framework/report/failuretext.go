@@ -1,71 +1,174 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file describes one failed check at three lengths: a line, a block for the terminal, and in full.
+// This file renders a failureView as plain text.
 
-// Bounds of a block.
+// Bounds of the text.
 const (
-	blockMessageLines = 12
-	blockFailedRows   = 4
-	blockRequirements = 3
-	blockWidth        = 500
+	textWidth  = 120
+	labelWidth = 10
+	factLines  = 12 // of a brief text
+	blockWidth = 500
 )
 
-// failureText is everything that a person needs to understand and repeat a failure.
-func failureText(c *CheckVerdict) string {
-	var b strings.Builder
-	b.WriteString(strings.TrimSpace(c.Failure.Message) + "\n")
-	for _, line := range slices.Concat(c.offendingLines(), c.requirementLines(), unverifiedLines(c)) {
-		b.WriteString(line + "\n")
+// heading is the first line of a failure.
+func (v *failureView) heading(p Palette) string {
+	word := p.Red + "FAILED" + p.Reset
+	if v.Check.For(v.Requirement.ID).KnownDeviation != nil {
+		word = p.Yellow + "KNOWN DEVIATION" + p.Reset
 	}
-	if x := c.KnownDeviation; x != nil {
-		fmt.Fprintf(&b, "known deviation: %s\n", x.Reason)
-		if x.Source != "" {
-			fmt.Fprintf(&b, "source: %s\n", x.Source)
+	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.Titled())+inParens(string(v.Requirement.Level)))
+}
+
+// text is the whole failure, followed by further facts. If it is brief, long facts are left to the reports.
+func (v *failureView) text(p Palette, brief bool, further ...detail) string {
+	lines := append([]string{v.heading(p)}, wrapped("  ", "  ", v.Requirement.Statement)...)
+	add := func(facts ...detail) {
+		for _, f := range facts {
+			own := f.text()
+			if n := len(own) - factLines; brief && n > 1 {
+				own = append(own[:factLines], fmt.Sprintf("  %*sand %d more lines in the reports", labelWidth, "", n))
+			}
+			lines = append(lines, own...)
 		}
 	}
-	if why := c.alsoUnknown(c.Requirements...); why != "" {
-		fmt.Fprintf(&b, "also unknown: %s\n", why)
+	if s := v.Source; s.URL != "" {
+		add(detail{Label: "Source", Lines: []string{s.Document.Title + ": " + s.URL}})
 	}
-	fmt.Fprintf(&b, "asserted at %s\n", c.Failure.Location)
-	if len(c.Failure.Reproduce) > 0 {
-		b.WriteString("requests:\n  " + strings.Join(c.Failure.Reproduce, "\n  ") + "\n")
+	add(detail{Label: "Check", Lines: []string{check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR) + inParens(v.Check.Failure.Location)}})
+	lines = append(lines, "")
+	add(v.Facts...)
+	if v.Table != nil {
+		lines = slices.Concat(lines, []string{""}, v.Table.text(p), []string{""})
 	}
-	return b.String()
+	add(slices.Concat(v.Findings, v.related(), further)...)
+	if v.Rerun != "" {
+		add(detail{"Rerun", []string{v.Rerun}, true})
+	}
+	return strings.TrimRight(strings.Join(lines, "\n"), "\n") + "\n"
 }
 
-// failureBlock is what a person needs to understand a failure, in about a dozen lines. It shows the first of the checks
-// that failed alike.
-func failureBlock(checks ...*CheckVerdict) string {
-	c := checks[0]
-	requirements := c.requirementLines()
-	if n := len(requirements) - blockRequirements; n > 0 {
-		requirements = append(requirements[:blockRequirements], "and "+counted(n, "more requirement"))
+func (f *detail) text() (lines []string) {
+	label, indent := fmt.Sprintf("  %-*s", labelWidth, f.Label), strings.Repeat(" ", 2+labelWidth)
+	for _, line := range f.Lines {
+		if f.Verbatim {
+			lines = append(lines, visible(label+line))
+		} else {
+			lines = append(lines, wrapped(label, indent+"  ", line)...)
+		}
+		label = indent
 	}
-	var b strings.Builder
-	for _, line := range slices.Concat(requirements, shortMessage(c.Failure.Message), c.offendingLines(), unverifiedLines(checks...)) {
-		b.WriteString(cut(line, blockWidth) + "\n")
-	}
-	return b.String() + "asserted at " + c.Failure.Location + "\n"
+	return lines
 }
 
-func (c *CheckVerdict) requirementLines() (lines []string) {
-	for _, id := range c.Requirements {
-		if r := spec.Default().Get(id); r != nil && c.VerdictOn(id) == check.NonConformant {
-			lines = append(lines, fmt.Sprintf("requirement %s (%s): %s", id, r.Level, r.Statement))
+// wrapped breaks a text into lines of textWidth, after a prefix for the first and one for the others.
+func wrapped(first, rest, text string) (lines []string) {
+	for _, line := range wrap(text, textWidth-len(first), textWidth-len(rest)) {
+		lines, first = append(lines, visible(first+line)), rest
+	}
+	return lines
+}
+
+// wrap breaks a text at spaces into a first line and further lines of at most the given widths. A longer word is not broken.
+func wrap(text string, width, further int) (lines []string) {
+	for rest := []rune(strings.TrimRight(text, " ")); len(rest) > 0; width = further {
+		end := len(rest)
+		if end > width {
+			for end = width; end > 0 && rest[end] != ' '; {
+				end--
+			}
+			if end == 0 {
+				end = width + slices.Index(append(rest[width:len(rest):len(rest)], ' '), ' ')
+			}
+		}
+		lines, rest = append(lines, strings.TrimRight(string(rest[:end]), " ")), []rune(strings.TrimLeft(string(rest[end:]), " "))
+	}
+	return lines
+}
+
+// text aligns the table. The cells of the widest columns are wrapped until it fits.
+func (t *failureTable) text(p Palette) (lines []string) {
+	const mark, gap, narrowest = "wrong", 3, 12
+	rows := [][]tableCell{nil}
+	for _, text := range t.Header {
+		rows[0] = append(rows[0], tableCell{Text: text})
+	}
+	for _, row := range t.Rows {
+		if last := row[len(row)-1]; last.Wrong && !strings.HasPrefix(last.Text, mark) {
+			row = append(slices.Clip(row), tableCell{mark, true})
+		}
+		rows = append(rows, row)
+	}
+	widths, total := make([]int, len(t.Header)+1), 2-gap
+	for _, row := range rows {
+		for k, cell := range row {
+			for line := range strings.SplitSeq(cell.Text, "\n") {
+				widths[k] = max(widths[k], utf8.RuneCountInString(line)+gap)
+			}
+		}
+	}
+	for _, w := range widths {
+		total += w
+	}
+	for ; total > textWidth && slices.Max(widths) > narrowest; total-- {
+		widths[slices.Index(widths, slices.Max(widths))]--
+	}
+	for _, row := range rows {
+		cells, height := make([][]string, len(row)), 0
+		for k, cell := range row {
+			for line := range strings.SplitSeq(cell.Text, "\n") {
+				cells[k] = append(cells[k], wrap(line, widths[k]-gap, widths[k]-gap)...)
+			}
+			height = max(height, len(cells[k]))
+		}
+		for i := range height {
+			line := "  "
+			for k, cell := range cells {
+				text := ""
+				if i < len(cell) {
+					text = visible(cell[i])
+				}
+				padding := strings.Repeat(" ", max(1, widths[k]-utf8.RuneCountInString(text)))
+				if row[k].Wrong && text != "" {
+					text = p.Red + text + p.Reset
+				}
+				line += text + padding
+			}
+			lines = append(lines, strings.TrimRight(line, " "))
 		}
 	}
 	return lines
+}
+
+// failureText is everything that a person needs to understand and repeat the failures of a check.
+func failureText(c *CheckVerdict) string {
+	var texts []string
+	for _, v := range c.failureViews() {
+		var further []detail
+		if x := c.For(v.Requirement.ID).KnownDeviation; x != nil {
+			further = addFact(addFact(nil, "Reason", x.Reason), "Upstream", x.Source)
+		}
+		if why := c.alsoUnknown(c.Requirements...); why != "" {
+			further = addFact(further, "Also", "inconclusive: "+why)
+		}
+		texts = append(texts, v.text(Palette{}, false, further...))
+	}
+	if len(c.Failure.Reproduce) > 0 {
+		texts = append(texts, "requests:\n  "+strings.Join(c.Failure.Reproduce, "\n  ")+"\n")
+	}
+	return strings.Join(texts, "\n")
 }
 
 // alsoUnknown returns why a failed check left one of these requirements unknown, unless it merely stopped at its failure.
@@ -80,134 +183,23 @@ func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	return ""
 }
 
-// unverifiedLines explains why a run in which only a SHOULD failed can end as unknown.
-func unverifiedLines(checks ...*CheckVerdict) []string {
-	var musts []string
-	for _, c := range checks {
-		for _, id := range c.Requirements {
-			if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.Unknown && !c.BreaksMust() && !slices.Contains(musts, string(id)) {
-				musts = append(musts, string(id))
-			}
-		}
-	}
-	if len(musts) == 0 {
-		return nil
-	}
-	return []string{"this failure stopped a check, which leaves MUST requirements unknown: " + shortList(musts, blockRequirements)}
-}
-
 // serverFields matches the parts of an object in a command that the client only sent back.
 var serverFields = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
 
-func (c *CheckVerdict) offendingLines() (lines []string) {
-	label := "request: "
-	if c.Suite == "proxy" {
-		label = "last request: "
-	}
+// offendingCommands are the action of a failure in a report that has no context for it.
+func (c *CheckVerdict) offendingCommands() (commands []string) {
 	for _, command := range c.Failure.Offending {
-		lines, label = append(lines, label+serverFields.ReplaceAllString(command, "")), "then: "
+		commands = append(commands, cut(serverFields.ReplaceAllString(command, ""), blockWidth))
 	}
-	return lines
+	return commands
 }
-
-// shortMessage keeps the first failed rows of a table and one row that passed, and the start of any other long text.
-func shortMessage(message string) (lines []string) {
-	failed, passed := 0, 0
-	for line := range strings.SplitSeq(strings.TrimSpace(message), "\n") {
-		if strings.HasPrefix(line, "✗") {
-			if failed++; failed > blockFailedRows {
-				continue
-			}
-		} else if strings.HasPrefix(line, "✓") {
-			if passed++; passed > 1 {
-				continue
-			}
-		}
-		lines = append(lines, line)
-	}
-	if failed > blockFailedRows {
-		lines = append(lines, "and "+counted(failed-blockFailedRows, "more failed row"))
-	}
-	if n := len(lines) - blockMessageLines; n > 1 {
-		lines = append(lines[:blockMessageLines], fmt.Sprintf("and %d more lines in the reports", n))
-	}
-	return narrowed(lines)
-}
-
-// betweenCells separates the cells of a table.
-var betweenCells = regexp.MustCompile(` {2,}`)
-
-// narrowed aligns a table again, whose columns may have been as wide as rows that are gone.
-func narrowed(lines []string) []string {
-	isRow := func(line string) bool {
-		return strings.HasPrefix(line, "✗") || strings.HasPrefix(line, "✓") || tableHeading.MatchString(line)
-	}
-	widths := map[int]int{0: 1}
-	for _, line := range lines {
-		for i, cell := range betweenCells.Split(line, -1) {
-			if isRow(line) {
-				widths[i] = max(widths[i], len([]rune(cell)))
-			}
-		}
-	}
-	for k, line := range lines {
-		if !isRow(line) {
-			continue
-		}
-		lines[k] = ""
-		for i, cell := range betweenCells.Split(line, -1) {
-			lines[k] += fmt.Sprintf("%-*s  ", widths[i], cell)
-		}
-		lines[k] = strings.TrimRight(lines[k], " ")
-	}
-	return lines
-}
-
-var tableHeading = regexp.MustCompile(`^ +\w.*  expected +observed$`)
 
 // Line is what was expected and observed, in one line, and where it was asserted.
 func (c *CheckVerdict) Line() string {
 	if c.Failure == nil {
 		return visible(strings.Join(strings.Fields(c.Reason), " ") + c.judgedBy())
 	}
-	return visible(gist(c.Failure.Message) + " (" + c.Failure.Location + ")")
-}
-
-// requestInMessage matches the request before a response in a message.
-var requestInMessage = regexp.MustCompile(`\b(GET|POST|PUT|PATCH|DELETE) /\S*: `)
-
-// gist is a failure message in one line that starts with what was expected and observed. Each part is cut by itself, so
-// that a long one cannot push out the others.
-func gist(message string) string {
-	lines := strings.Split(strings.TrimSpace(message), "\n")
-	expected := slices.IndexFunc(lines, func(l string) bool {
-		return strings.HasPrefix(l, "expected ") || strings.HasPrefix(l, "did not expect ")
-	})
-	observed := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "observed ") })
-	heading := slices.IndexFunc(lines, tableHeading.MatchString)
-	row := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "✗") })
-	var parts []string
-	switch {
-	case heading >= 0 && row > heading:
-		names, cells := betweenCells.Split(lines[heading], -1), betweenCells.Split(lines[row], -1)
-		if len(names) != len(cells) {
-			return oneLine(lines[row])
-		}
-		for i := range cells {
-			cells[i] = names[i] + " " + cells[i]
-		}
-		n := len(cells)
-		parts = []string{cells[n-2], cells[n-1], strings.Join(cells[1:n-2], ", "), strings.Join(lines[:heading], ", ")}
-	case expected >= 0 && observed > expected:
-		seen := requestInMessage.ReplaceAllString(strings.Join(lines[observed:], " "), "")
-		parts = []string{strings.Join(lines[expected:observed], " "), seen, strings.ReplaceAll(strings.Join(lines[:expected], ", "), ":,", ":")}
-	default:
-		return cut(strings.Join(strings.Fields(message), " "), 2*failureWidth)
-	}
-	for i := range parts {
-		parts[i] = oneLine(parts[i])
-	}
-	return strings.TrimSuffix(strings.Join(parts, "; "), "; ")
+	return c.failureViews()[0].sentence() + visible(inParens(c.Failure.Location))
 }
 
 // oneLine is a text in one line, cut where it is long.
@@ -220,4 +212,12 @@ func cut(text string, width int) string {
 		return string(runes[:width]) + " …"
 	}
 	return text
+}
+
+// inParens is a remark after a word, or nothing.
+func inParens(remark string) string {
+	if remark == "" {
+		return ""
+	}
+	return " (" + remark + ")"
 }

@@ -10,20 +10,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-func TestALineStartsWithExpectedAndObserved(t *testing.T) {
-	long := strings.Repeat("x", 2*failureWidth)
-	for message, want := range map[string]string{
-		"port name \"a.b\"\nexpected a rejection\nobserved POST /api/v1/namespaces/n/services: 201, type ClusterIP": `expected a rejection; observed 201, type ClusterIP; port name "a.b"`,
-		"expected " + long + "\nobserved b": "expected " + long[:failureWidth-len("expected ")] + " …; observed b",
-		"after: it is created\nnot met within 30s\n   name  type   expected    observed\n✓  a     A      1.2.3.4     1.2.3.4\n✗  b.a   CNAME  no records  CNAME x.": "expected no records; observed CNAME x.; name b.a, type CNAME; after: it is created, not met within 30s",
-		"the watch\nended": "the watch ended",
-	} {
-		if got := gist(message); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
-	}
-}
-
 func TestOneBugIsOneShortBlock(t *testing.T) {
 	must := requirement(t, spec.Must)
 	var results []check.Result
@@ -37,8 +23,8 @@ func TestOneBugIsOneShortBlock(t *testing.T) {
 	var out strings.Builder
 	Build(Run{}, results).WriteFailuresOf(&out, Palette{}, "my dir", nil)
 	for _, want := range []string{
-		"non-conformant  " + string(must) + ": check 7\n", "(MUST): ", "and 36 more failed rows\n", "request: kubectl patch\n    then: kubectl get\n",
-		"29 more checks failed: check 0; check 1", "reproducer: conformance report defect 'my dir' " + string(must) + " --script\n",
+		"FAILED  " + string(must) + " (MUST)\n", "Check     check 7", "more lines in the reports\n", "Request   kubectl patch\n            kubectl get\n",
+		"29 more checks of this requirement failed", "Script    conformance report defect 'my dir' " + string(must) + " --script\n",
 	} {
 		if strings.Count(out.String(), want) != 1 {
 			t.Errorf("%q is not there once:\n%s", want, &out)
@@ -53,7 +39,7 @@ func TestAFailedShouldSaysWhichMustItLeavesUnknown(t *testing.T) {
 	should, must := requirement(t, spec.Should), requirement(t, spec.Must)
 	r := result(should, "a", check.NonConformant)
 	r.Requirements, r.Failure.Violated, r.Failure.Undecided = []spec.ID{should, must}, []spec.ID{should}, []spec.ID{must}
-	if block := failureBlock(&CheckVerdict{Result: r}); !strings.Contains(block, "leaves MUST requirements unknown: "+string(must)) {
+	if block := failureText(&CheckVerdict{Result: r}); !strings.Contains(strings.Join(strings.Fields(block), " "), "leaves MUST requirements inconclusive: "+string(must)) {
 		t.Errorf("got\n%s", block)
 	}
 }

@@ -144,12 +144,12 @@ func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
 	return j
 }
 
-// junitBody is the text of a failure or an error. It starts with the title, which the name of the test case lacks.
+// junitBody is the text of a failure or an error. It has the title, which the name of the test case lacks.
 func (c *CheckVerdict) junitBody() string {
 	if c.Failure == nil {
 		return c.Titled() + "\n" + c.Reason + c.judgedBy() + "\n"
 	}
-	return c.Titled() + "\n" + failureText(c)
+	return failureText(c)
 }
 
 // aboutText names the check and its requirements. Jenkins' xUnit plugin rejects a file whose test cases have properties.

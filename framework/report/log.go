@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -13,13 +14,13 @@ import (
 )
 
 // Log writes verdicts as they come. It writes one failure for each requirement, and a reason that many checks have only
-// once. What is blocked is left to WriteReasons: which requirement is at the root is known at the end. For use by one
+// once. What is blocked is left to WriteFailures: which requirement is at the root is known at the end. For use by one
 // goroutine.
 type Log struct {
 	Palette Palette
 	// ShowKnownDeviations prints each known deviation with its reason. Otherwise the summary only counts them.
 	ShowKnownDeviations bool
-	// Brief writes a failure in two lines, for callers that end with WriteFailures.
+	// Brief writes a failure in one line, for callers that end with WriteFailures.
 	Brief    bool
 	failures int
 	failed   []spec.ID       // the requirements of the failures that were written
@@ -40,33 +41,30 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.Titled()))
 		fmt.Fprint(w, indented(c.KnownDeviation.Reason))
 	case c.Verdict == check.NonConformant:
-		known := len(l.failed)
-		for _, id := range c.Requirements {
-			if c.Violates(id) && !slices.Contains(l.failed, id) {
-				l.failed = append(l.failed, id)
+		for _, v := range c.failureViews() {
+			id := v.Requirement.ID
+			if id != "" && (!c.Violates(id) || slices.Contains(l.failed, id)) || c.For(id).KnownDeviation != nil {
+				continue
+			}
+			l.failed = append(append(l.failed, id), v.Also...)
+			if l.failures++; l.Brief || l.failures > failuresInFull {
+				fmt.Fprintf(w, "%sfailed%s  %s\n", p.Red, p.Reset, visible(cmp.Or(string(id), c.Titled())+inParens(string(v.Requirement.Level))))
+			} else {
+				fmt.Fprint(w, v.text(p, true))
 			}
 		}
-		if len(c.Requirements) > 0 && len(l.failed) == known {
-			return
-		}
-		writeHeading(w, p, c)
-		if l.failures++; l.Brief || l.failures > failuresInFull {
-			fmt.Fprint(w, indented(c.Line()))
-			return
-		}
-		fmt.Fprint(w, indented(failureBlock(c)))
 	case c.Verdict == check.Unknown && !l.told[kindOf(c.Reason)]:
 		if l.told == nil {
 			l.told = map[string]bool{}
 		}
 		l.told[kindOf(c.Reason)] = true
-		fmt.Fprintf(w, "%sunknown%s  %s\n%s", p.Yellow, p.Reset, visible(c.Titled()), indented(c.Reason))
+		fmt.Fprintf(w, "%sinconclusive%s  %s\n%s", p.Yellow, p.Reset, visible(c.Titled()), indented(c.Reason))
 	}
 }
 
 // Postpone writes that a check is unknown so far, for this reason. It runs once more at the end of the run.
 func (l *Log) Postpone(w io.Writer, name, reason string) {
-	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indented(oneLine("unknown, will be retried at the end: "+reason)))
+	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indented(oneLine("inconclusive, will be retried at the end: "+reason)))
 }
 
 // kindOf is what reasons have in common that differ by numbers and by names of pods only.
@@ -77,37 +75,32 @@ var digits = regexp.MustCompile(`[0-9]+`)
 // listedReasons is how many reasons a summary lists.
 const listedReasons = 10
 
-// WriteReasons writes why checks are unknown and what blocks others, with the number of checks, the most frequent reason first.
+// WriteReasons writes why checks are inconclusive, with the number of checks, the most frequent reason first. Those that a
+// failure blocks are listed with it.
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
-	for _, verdict := range []check.Verdict{check.Unknown, check.Blocked} {
-		var groups []group
-		index := map[string]int{}
-		for i := range r.Checks {
-			c := &r.Checks[i]
-			reason := c.Reason
-			switch also := c.alsoUnknown(c.Requirements...); {
-			case verdict == check.Unknown && also != "":
-				reason = also
-			case c.Verdict != verdict:
-				continue
-			case verdict == check.Blocked:
-				reason = blockedText(c)
-			}
-			if k, ok := index[kindOf(reason)]; ok {
-				groups[k].checks++
-			} else {
-				index[kindOf(reason)] = len(groups)
-				groups = append(groups, group{reason, 1})
-			}
+	var groups []group
+	index := map[string]int{}
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		reason := c.alsoUnknown(c.Requirements...)
+		if reason == "" && c.Verdict != check.Unknown {
+			continue
 		}
-		slices.SortStableFunc(groups, func(a, b group) int { return b.checks - a.checks })
-		for i, g := range groups {
-			if i == listedReasons {
-				fmt.Fprintf(w, "%s%s%s  for %s: see the reports\n", p.Yellow, verdict, p.Reset, counted(len(groups)-i, "more reason"))
-				break
-			}
-			fmt.Fprintf(w, "%s%s%s  %s: %s\n", p.Yellow, verdict, p.Reset, counted(g.checks, "check"), strings.TrimPrefix(oneLine(g.reason), "blocked "))
+		reason = cmp.Or(reason, c.Reason)
+		if k, ok := index[kindOf(reason)]; ok {
+			groups[k].checks++
+		} else {
+			index[kindOf(reason)] = len(groups)
+			groups = append(groups, group{reason, 1})
 		}
+	}
+	slices.SortStableFunc(groups, func(a, b group) int { return b.checks - a.checks })
+	for i, g := range groups {
+		if i == listedReasons {
+			fmt.Fprintf(w, "%sinconclusive%s  for %s: see the reports\n", p.Yellow, p.Reset, counted(len(groups)-i, "more reason"))
+			break
+		}
+		fmt.Fprintf(w, "%sinconclusive%s  %s: %s\n", p.Yellow, p.Reset, counted(g.checks, "check"), oneLine(g.reason))
 	}
 }
 

@@ -21,15 +21,15 @@ func TestALogStaysShort(t *testing.T) {
 	write(check.Result{Check: "fine", Verdict: check.Conformant})
 	write(check.Result{Check: "later", Verdict: check.Blocked})
 	got := text.String()
-	if n := strings.Count(got, "asserted at"); n != failuresInFull {
+	if n := strings.Count(got, "(proxy/x.go:1)"); n != failuresInFull {
 		t.Errorf("%d failures were told in full, want %d", n, failuresInFull)
 	}
-	for want, times := range map[string]int{"non-conformant  red": 100, "unknown  lost 0": 1, "unknown  lost": 1, "unknown  other": 1, "fine": 0, "later": 0} {
+	for want, times := range map[string]int{"failed  red": 100 - failuresInFull, "inconclusive  lost 0": 1, "inconclusive  lost": 1, "inconclusive  other": 1, "fine": 0, "later": 0} {
 		if n := strings.Count(got, want); n != times {
 			t.Errorf("%q stands %d times, want %d, in\n%s", want, n, times, got)
 		}
 	}
-	if !strings.Contains(got, "non-conformant  red 99\n    a b c d e (proxy/x.go:1)\n") {
+	if !strings.Contains(got, "\nfailed  red 99\n") {
 		t.Errorf("the last failure has no line of its own in\n%s", got)
 	}
 }
@@ -45,8 +45,8 @@ func TestReasonsAreCounted(t *testing.T) {
 	var text strings.Builder
 	r.WriteReasons(&text, Palette{})
 	got := text.String()
-	if !strings.HasPrefix(got, "unknown  12 checks: pod p-0 did not start its log\nunknown  1 check: odd x\n") ||
-		!strings.HasSuffix(got, "unknown  for 3 more reasons: see the reports\nblocked  1 check: by proxy-root\n") {
+	if !strings.HasPrefix(got, "inconclusive  12 checks: pod p-0 did not start its log\ninconclusive  1 check: odd x\n") ||
+		!strings.HasSuffix(got, "inconclusive  for 3 more reasons: see the reports\n") {
 		t.Errorf("got\n%s", got)
 	}
 }

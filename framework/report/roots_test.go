@@ -162,11 +162,6 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	if err != nil || !strings.Contains(string(data), `"blockedBy":{"alloc-c":["alloc-a"]}`) || !strings.Contains(string(data), `"blockedBy":["alloc-a"]`) {
 		t.Errorf("%v\n%s", err, data)
 	}
-	var text strings.Builder
-	r.WriteReasons(&text, Palette{})
-	if want := "blocked  1 check: by alloc-a\n"; text.String() != want {
-		t.Errorf("%q, want %q", &text, want)
-	}
 	if c := r.Summary.Checks; c.NonConformant != 1 || c.Blocked != 1 || c.Conformant != 0 || c.Unknown != 0 {
 		t.Errorf("counts %+v", c)
 	}

@@ -111,9 +111,9 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 	}
 	for fault, want := range map[string]string{
 		"":                                     "PASSED: no MUST requirement failed",
-		"load-balancer-uses-excluded-nodes":    "non-conformant  proxy-loadbalancer-node-exclusion: ",
-		"load-balancer-serves-on":              "non-conformant  proxy-loadbalancer-cleanup-type: ",
-		"load-balancer-asks-health-check-once": "non-conformant  proxy-loadbalancer-local: ",
+		"load-balancer-uses-excluded-nodes":    "FAILED  proxy-loadbalancer-node-exclusion (",
+		"load-balancer-serves-on":              "FAILED  proxy-loadbalancer-cleanup-type (",
+		"load-balancer-asks-health-check-once": "FAILED  proxy-loadbalancer-local (",
 	} {
 		args := []string{"run", "--implementation", file, "--focus", "proxy-loadbalancer-*", "--report-dir", filepath.Join(dir, "report")}
 		if fault != "" {

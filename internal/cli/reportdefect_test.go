@@ -21,7 +21,7 @@ func TestDefectScript(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		ran, _, _ := conformance(t, dir, "run", "--seed", "7", "--fault", c.fault, "--focus", c.requirement)
-		if offered := strings.Contains(ran, "reproducer: conformance report defect conformance-report "+c.requirement+" --script"); offered != (c.code == report.ExitConformant) {
+		if offered := strings.Contains(ran, "Script    conformance report defect conformance-report "+c.requirement+" --script"); offered != (c.code == report.ExitConformant) {
 			t.Errorf("%s: the run offers a reproducer: %t\n%s", c.fault, offered, ran)
 		}
 		stdout, stderr, code := conformance(t, dir, "report", "defect", "conformance-report", c.requirement, "--script")

@@ -68,9 +68,11 @@ func expectEach(ctx context.Context, net *check.Network, what string, demands ma
 		}
 	}
 	var findings []check.Finding
-	for i, o := range net.Await(ctx, what, check.ConvergenceBound, cases...) {
+	seen := net.Await(ctx, what, check.ConvergenceBound, cases...)
+	for i, o := range seen {
 		if o.Failure != "" && (len(findings) == 0 || findings[len(findings)-1].Requirement != ids[i]) {
-			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure})
+			first := slices.Index(ids, ids[i])
+			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure, Observations: casesSeen(seen[first : first+len(demands[ids[i]])])})
 		}
 	}
 	if len(findings) > 0 {

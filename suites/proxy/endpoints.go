@@ -24,7 +24,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 	by := check.AnsweredBy(pods...)
 	return check.Want{
 		Text:  fmt.Sprintf("%s, with every pod reached on each of the ports %v", by.Text, ports),
-		Still: &by,
+		Still: &by, AboutPort: true,
 		Shots: check.TrialsUntil(1/float64(n)) + int(float64(n)*math.Log(float64(n))) + 1, // the union bound
 		Met: func(os []candidate.Outcome) bool {
 			seen := map[endpoint]bool{}

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // member is a scenario in a batch. The members of a batch move from state to state together, and share each wait.
@@ -82,10 +83,20 @@ type finding struct {
 	requirement spec.ID
 	table       string
 	control     bool
+	// seen is the probe's result, and placement has the names and numbers that go with it.
+	seen      verdict.Case
+	placement *scenario.Placement
+	// passing are variants of the scenario that lack something, and pass.
+	passing []scenario.Scenario
+	notes   []string
 	// unanswered is set if no backend answered, and passesAlone if the scenario does not fail on its own.
 	unanswered, passesAlone bool
 	// unreduced is set if shrinking stopped before the scenario was minimal.
 	unreduced bool
+}
+
+func (f *finding) note(text string) {
+	f.table, f.notes = f.table+"\n"+text, append(slices.Clip(f.notes), text)
 }
 
 // phase is 0 for a failure of the planned change, and 1 for one after a later deletion or repetition.
@@ -264,6 +275,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
 			want.Text, want.Shots = st.describe(&out, previous)
+			want.AboutSource = out.KeepsSource
 			if p.Brief {
 				want.Shots = min(want.Shots, briefRequests)
 			}
@@ -295,15 +307,16 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 		if st.env.AwaitIngress != nil && !st.net.CanTest(requirement) { // the load balancer's scenarios rely on it, but it is not under test
 			requirement = spec.ProxyLoadBalancerCreated
 		}
+		f := finding{
+			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control, seen: t.described(o.Case, index), placement: t.placement,
+			unanswered: !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
+		}
 		overwritten, err := t.placement.StatusOverwritten(ctx, t.probe.Service)
 		if check.Must(err); overwritten && t.probe.To == scenario.ToIngress { // not the proxy's fault
-			requirement = spec.ProxyLoadBalancerClassIgnored
-			o.Failure += "\nsomething replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass"
+			f.requirement = spec.ProxyLoadBalancerClassIgnored
+			f.note("something replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass")
 		}
-		t.stopped, t.findings = true, append(t.findings, finding{
-			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control,
-			unanswered: !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
-		})
+		t.stopped, t.findings = true, append(t.findings, f)
 		t.failed = append(t.failed, t.probe)
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // lossBudget is the number of requests to bystanders that one check may lose. A lost request is sent again at once,
@@ -36,6 +37,7 @@ type bystanders struct {
 	revisits bool
 	sent     int
 	lost     []string
+	cases    []verdict.Case // of the lost requests
 }
 
 // working returns those that answer now.
@@ -133,6 +135,10 @@ func (b *bystanders) count(ctx context.Context, after string, all []bystander) {
 		for i, outcomes := range b.send(ctx, all) {
 			if by, o := all[i], &outcomes[0]; !by.answered(o) {
 				b.lost = append(b.lost, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.what, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
+				b.cases = append(b.cases, verdict.Case{
+					Step: after, Subject: fmt.Sprintf("%s, from the %s to %s", by.what, by.probe.From, by.probe.To),
+					Expected: verdict.Observation{Text: "answered by " + by.pod.Name + ", as before"}, Observed: verdict.Observation{Text: strings.TrimSpace(fmt.Sprint(o.Result, " ", o.Pod.Name))},
+				})
 				again = append(again, by)
 			}
 		}
@@ -159,8 +165,9 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 	}
 	b.net.PodsLive(ctx)
 	return []check.Finding{{
-		Requirement: spec.ProxyOtherTrafficUnaffected,
-		Message:     fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lost), b.sent, lossBudget, strings.Join(b.lost, "\n")),
+		Requirement:  spec.ProxyOtherTrafficUnaffected,
+		Message:      fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lost), b.sent, lossBudget, strings.Join(b.lost, "\n")),
+		Observations: b.cases, Context: &verdict.Context{Notes: []string{fmt.Sprintf("%d of %d such requests were lost while other Services changed", len(b.lost), b.sent)}},
 	}}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // A check starts no further round of shrinking after shrinkEach for one finding, or shrinkAll for all of them.
@@ -96,6 +97,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
 			diagnosed = append(diagnosed, check.Finding{
 				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
+				Observations: []verdict.Case{f.seen}, Context: st.contextOf(&f),
 			})
 		}
 	}
@@ -154,6 +156,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	ginkgo.GinkgoHelper()
 	minimal := true
 	var graver *finding
+	var passing []scenario.Scenario // since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
 		if minimal = graver == nil && time.Now().Before(deadline); !minimal {
 			return nil
@@ -186,11 +189,17 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 					graver = cmp.Or(graver, g)
 				}
 			}
-			results = append(results, result)
+			if results = append(results, result); len(m.findings) == 0 && !m.rejected {
+				passing = append(passing, m.Scenario)
+			}
+		}
+		if slices.ContainsFunc(results, func(f *finding) bool { return f != nil }) {
+			passing = nil
 		}
 		return results
 	}
 	_, f = scenario.Shrink(f.scenario, f, st.width(), st.admit, try)
+	f.passing = passing
 	if graver != nil {
 		started := time.Now()
 		if confirmed := st.test(ctx, []scenario.Scenario{graver.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == graver.requirement && !confirmed[0].control {
@@ -208,7 +217,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		}
 	}
 	if f.unreduced = !minimal; f.unreduced {
-		f.table += "\nthe scenario was not fully reduced, so the cause may be another of its settings"
+		f.note("the scenario was not fully reduced, so the cause may be another of its settings")
 	}
 	if narrower := oracle.Narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
 		f.requirement = narrower
@@ -219,8 +228,8 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 // blameAddress marks a finding whose scenario passes on its own. An unanswered probe then counts against its kind of
 // address, unless that would change the level.
 func (st *stage) blameAddress(f finding) finding {
-	f.passesAlone = true
-	f.table += "\nthe scenario passes on its own, so the cause is timing, or another Service that was created or deleted"
+	f.passesAlone, f.passing = true, nil
+	f.note("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 	general := f
 	general.requirement = oracle.Reachable(lastProbe(f.scenario))
 	if f.unanswered && general.weight() == f.weight() && st.supports(general.requirement) {

@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("a Service", func() {
 					if slices.ContainsFunc(seen[i].Outcomes, byOld) {
 						kind.requirement = spec.ProxyServiceRemoved
 					}
-					findings = append(findings, check.Finding{Requirement: kind.requirement, Message: seen[i].Failure})
+					findings = append(findings, check.Finding{Requirement: kind.requirement, Message: seen[i].Failure, Observations: casesSeen(seen)})
 				}
 			}
 			if len(findings) > 0 {

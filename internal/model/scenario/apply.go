@@ -98,6 +98,23 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 	return commands
 }
 
+// Rehearse calls write for each request that would take a scenario through its states under the names and numbers of
+// the placement, and done after each state. It sends nothing.
+func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), done func(index int)) {
+	twin := p.env.Place(p.slot, s)
+	twin.nodePorts = maps.Clone(p.nodePorts)
+	for i, state := range s.States {
+		_, _ = twin.move(state, func(r request) error { // only this function can fail
+			write(r.object, r.remove)
+			return nil
+		})
+		done(i)
+	}
+}
+
+// ServiceName returns the name of the Service with an ID.
+func (p *Placement) ServiceName(id int) string { return p.name(id) }
+
 // request creates an object, unless it has a patch or remove is set.
 type request struct {
 	id     int

@@ -6,6 +6,9 @@ type Case struct {
 	Met bool `json:"met,omitempty"`
 	// Step is what the check had just done, or was waiting for.
 	Step string `json:"step,omitempty"`
+	// Waited is how many seconds the case had to become true, and Unstable says that it was true at times.
+	Waited   float64 `json:"waited,omitempty"`
+	Unstable bool    `json:"unstable,omitempty"`
 	// Subject is what the assertion looked at, such as "spec.clusterIP".
 	Subject string `json:"subject,omitempty"`
 	// Client and Destination are set in a case of traffic.
@@ -19,7 +22,7 @@ type Case struct {
 
 // Place is where traffic comes from or goes to.
 type Place struct {
-	// Kind is "pod", "node" or "external" for a client. For a destination it is the kind of address.
+	// Kind is one of the constants below.
 	Kind string `json:"kind,omitempty"`
 	// Name is that of a client pod, or of the Service that a destination belongs to.
 	Name string `json:"name,omitempty"`
@@ -27,7 +30,27 @@ type Place struct {
 	Node     string `json:"node,omitempty"`
 	Address  string `json:"address,omitempty"`
 	Protocol string `json:"protocol,omitempty"`
+	// Detail is what else is special, such as a client's fixed source port or the path of an HTTP request.
+	Detail string `json:"detail,omitempty"`
 }
+
+// The kinds of client.
+const (
+	FromPod      = "pod"
+	FromNode     = "node"
+	FromExternal = "external"
+)
+
+// The kinds of destination.
+const (
+	ToClusterIP    = "cluster IP"
+	ToNodePort     = "node port"
+	ToExternalIP   = "external IP"
+	ToLoadBalancer = "load balancer IP"
+	ToHealthCheck  = "health check node port"
+	ToNode         = "node IP"
+	ToPod          = "pod IP"
+)
 
 // Observation is an expected or an observed result.
 type Observation struct {
@@ -44,5 +67,40 @@ type Tally struct {
 	Result  string `json:"result"`
 	Backend string `json:"backend,omitempty"`
 	Node    string `json:"node,omitempty"` // of the backend
-	Count   int    `json:"count"`
+	// Port is the backend's, and Source the client's address as the backend saw it. They are set only if they matter.
+	Port   int    `json:"port,omitempty"`
+	Source string `json:"source,omitempty"`
+	Count  int    `json:"count"`
+}
+
+// Context is the state of the cluster in which a requirement failed, and how the check got there.
+type Context struct {
+	// ServiceCIDRs and NodePorts are set if the failure is about allocation from them.
+	ServiceCIDRs []string `json:"serviceCIDRs,omitempty"`
+	NodePorts    string   `json:"nodePorts,omitempty"`
+	// Services are those that the traffic went to, and others that the check had just changed.
+	Services []Service `json:"services,omitempty"`
+	// Steps are the last things that the check did, oldest first.
+	Steps []string `json:"steps,omitempty"`
+	// Needs are settings or steps without which a generated scenario passes.
+	Needs []string `json:"needs,omitempty"`
+	Notes []string `json:"notes,omitempty"`
+}
+
+// Service is a Service with its settings that are not the default, each as "field: value" in the spelling of the API.
+type Service struct {
+	Name     string    `json:"name"`
+	Deleted  bool      `json:"deleted,omitempty"`
+	Settings []string  `json:"settings,omitempty"`
+	Backends []Backend `json:"backends,omitempty"`
+}
+
+// Backend is a pod that a Service selects, or an endpoint that the check wrote for it.
+type Backend struct {
+	Name string `json:"name"`
+	Node string `json:"node,omitempty"`
+	// Settings say how it differs from a ready endpoint.
+	Settings []string `json:"settings,omitempty"`
+	// In describes the EndpointSlice or Endpoints object that lists it.
+	In string `json:"in,omitempty"`
 }

@@ -33,6 +33,8 @@ type Outcome struct {
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
+	// Context says what the check had set up and done when it failed.
+	Context *Context `json:"context,omitempty"`
 	// Cases has a line for each case that failed, in the frozen wording that a symptom matches.
 	Cases []string `json:"cases,omitempty"`
 	// TestedBy is what would test a requirement that was left out, such as "--slow".

@@ -47,11 +47,9 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		return err
 	}
 	r.WriteReasons(o.Out, o.Palette)
-	if o.Rerun != nil && (r.NotRun > 0 || r.Summary.Requirements.Undecided() > 0) {
-		r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, nil)
+	r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
+	if o.Rerun != nil && (r.NotRun > 0 || r.Summary.Requirements.Unknown > 0 || len(r.Roots) > 1) {
 		fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(o.Rerun(nil)))
-	} else {
-		r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
 	}
 	r.WriteSummary(o.Out, o.Palette)
 	if len(paths) > 0 {

@@ -1,0 +1,133 @@
+package check
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file turns the journal of a failed check into the context of each failure.
+
+// keptCases bounds the failed cases of an outcome, and separately those that held.
+const keptCases = 64
+
+// explain completes the outcomes of the requirements that failed.
+func (r *running) explain(failures []Outcome) {
+	for i := range failures {
+		o := &failures[i]
+		o.Observations = boundCases(o.Observations)
+		if k := slices.IndexFunc(r.findings, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
+			o.Context = r.findings[k].Context
+		}
+		switch {
+		case o.Context != nil || r.cp == nil:
+		case r.declared.Traffic:
+			o.Context = r.cp.contextOf(o.Observations)
+		default:
+			o.Context = r.cp.requestsBefore(o)
+		}
+	}
+}
+
+// boundCases returns a copy with at most keptCases cases that failed and as many that held. Beyond that, it keeps each
+// failed case that is the first of its kind.
+func boundCases(cases []verdict.Case) (kept []verdict.Case) {
+	count, kinds := map[bool]int{}, map[string]bool{}
+	for _, c := range cases {
+		kind := fmt.Sprint(c.Step, c.Subject, c.Request, c.Client.Kind, c.Destination.Kind, c.Destination.Protocol, c.Expected, c.Observed.Text, c.Observed.Status)
+		for _, t := range c.Observed.Results {
+			kind += fmt.Sprint(t.Result, t.Backend, t.Port)
+		}
+		if count[c.Met]++; count[c.Met] <= keptCases || !c.Met && !kinds[kind] {
+			kept = append(kept, c)
+		}
+		kinds[kind] = kinds[kind] || !c.Met
+	}
+	return kept
+}
+
+// contextOf returns the present context of a traffic check, and names the Service of each case's destination.
+func (cp *ControlPlane) contextOf(cases []verdict.Case) *verdict.Context {
+	j := cp.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	log := recap.Log{Nodes: j.nodes}
+	for _, e := range j.entries {
+		switch {
+		case e.pod != nil:
+			e.pod.addTo(&log)
+		case e.pause > 0:
+			log.Did(fmt.Sprint("waited ", e.pause))
+		case e.probes != nil && !e.probes.failed:
+			log.Did(recap.TrafficPassed)
+		case e.action != "":
+			log.Did(e.action)
+		case e.writes() && !e.createsNamespace() && e.code/100 == 2:
+			request := e.request()
+			kind, namespace, name := request.Object()
+			log.Stored(kind, namespace, name, e.response, e.method == http.MethodDelete)
+		}
+	}
+	var services []string
+	for i := range cases {
+		if log.Resolve(&cases[i].Destination); !cases[i].Met {
+			services = append(services, cases[i].Destination.Name)
+		}
+	}
+	return log.Context(services...)
+}
+
+func (a *podAction) addTo(log *recap.Log) {
+	switch a.action {
+	case transcript.Start:
+		log.Started(a.pod)
+	case transcript.Ready, transcript.Unready:
+		log.SetReady(a.pod.Name, a.action == transcript.Ready)
+	case transcript.Terminate:
+		log.Ended(a.pod.Name, "terminating")
+	case transcript.Kill:
+		log.Ended(a.pod.Name, "dead without the API server knowing")
+	case transcript.Remove:
+		log.Ended(a.pod.Name, "deleted")
+	}
+}
+
+func (e *entry) request() recap.Request {
+	e.decode()
+	return recap.Request{
+		Method: e.method, Target: e.target, ContentType: e.contentType, Body: e.body, Response: e.response, Code: e.code, Concurrent: e.concurrent, Action: e.action,
+	}
+}
+
+// requestsBefore returns the context of a failure of an API check: its requests up to the wrong response, and the ranges.
+func (cp *ControlPlane) requestsBefore(o *Outcome) *verdict.Context {
+	j, c := cp.journal, &verdict.Context{}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	all, at := j.requests(o.Evidence, false)
+	var requests []recap.Request
+	for _, e := range j.entries {
+		if e.action != "" || e.method != "" && !e.createsNamespace() {
+			requests = append(requests, e.request())
+		}
+		if at >= 0 && e == all[at] {
+			break
+		}
+	}
+	allocation := strings.HasPrefix(string(o.Requirement), "alloc-")
+	c.Steps = recap.Steps(requests, at >= 0, allocation, j.trimmed)
+	if first, last := cp.lease.NodePorts(); first > 0 && strings.Contains(string(o.Requirement), "node-port") {
+		c.NodePorts = spec.PortRange{First: first, Last: last}.String()
+	} else if allocation {
+		for _, cidr := range cp.lease.ServiceCIDRs() {
+			c.ServiceCIDRs = append(c.ServiceCIDRs, cidr.String())
+		}
+	}
+	return c
+}

@@ -1,0 +1,333 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"al.essio.dev/pkg/shellescape"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// failureView is one failure as people read it. Every format renders this. Its texts are not escaped.
+type failureView struct {
+	// Requirement is the one that is violated, and Source where it is documented. Of an unknown one, only the ID is set.
+	Requirement spec.Requirement
+	Source      spec.Reference
+	// Check is the simplest one that failed it.
+	Check *CheckVerdict
+	// Facts come before the Table, which only a failure of traffic has, and Findings after it.
+	Facts, Findings []detail
+	Table           *failureTable
+	// Also are the requirements that fail with it, and Blocked those that it leaves inconclusive.
+	Also, Blocked []spec.ID
+	// OtherChecks are the titles of the other checks that failed the requirement.
+	OtherChecks []string
+	// Rerun is the command that tests it again. It lacks the flags that the report does not record.
+	Rerun string
+
+	failed  []verdict.Case
+	message string
+}
+
+// detail is a labeled part of a failure. Each line is a paragraph, unless it is Verbatim.
+type detail struct {
+	Label    string
+	Lines    []string
+	Verbatim bool
+}
+
+// failureViews returns the failures that are no known deviations, MUSTs first. A requirement that fails with another, or
+// because of it, has no view of its own.
+func (r *Report) failureViews() (views []failureView) {
+	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
+	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int { return cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]) })
+	for _, q := range failed {
+		checks, _ := r.FailedChecks(q.ID) // an error leaves none
+		if checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil }); len(checks) == 0 {
+			continue
+		}
+		i := slices.IndexFunc(views, func(v failureView) bool { return v.Check.Violates(q.ID) || checks[0].Violates(v.Requirement.ID) })
+		if i >= 0 {
+			views[i].Also = append(views[i].Also, q.ID)
+		} else {
+			views = append(views, r.failureView(q.ID, checks))
+		}
+	}
+	for _, q := range r.Requirements {
+		i := slices.IndexFunc(views, func(v failureView) bool {
+			return slices.ContainsFunc(q.BlockedBy, func(id spec.ID) bool { return id == v.Requirement.ID || slices.Contains(v.Also, id) })
+		})
+		switch {
+		case i < 0:
+		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.found().Violates(q.ID) }):
+			views[i].Also = append(views[i].Also, q.ID)
+		default:
+			views[i].Blocked = append(views[i].Blocked, q.ID)
+		}
+	}
+	return views
+}
+
+// failureView describes the failure of a requirement by the first of its failed checks.
+func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
+	v := checks[0].failureView(id)
+	for _, c := range checks[1:] {
+		if title := spec.CheckTitle(c.Check); c.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
+			v.OtherChecks = append(v.OtherChecks, title)
+		}
+	}
+	arguments := []string{"conformance", "run", "--tier", cmp.Or(r.Candidate.Tier, "cluster"), "--seed", fmt.Sprint(r.Seed)}
+	if len(r.Candidate.Faults) > 0 {
+		arguments = append(arguments, "--fault", strings.Join(r.Candidate.Faults, ","))
+	}
+	v.Rerun = shellescape.QuoteCommand(append(arguments, "--focus", r.Focus(id)))
+	return v
+}
+
+// failureViews returns a view for each different failure of a check, whatever else the run found.
+func (c *CheckVerdict) failureViews() (views []failureView) {
+	for _, o := range c.found().Recorded() {
+		if o.State != verdict.Violated {
+			continue
+		}
+		if i := slices.IndexFunc(views, func(v failureView) bool { return v.message == o.Evidence }); i >= 0 {
+			views[i].Also = append(views[i].Also, o.Requirement)
+		} else {
+			views = append(views, c.failureView(o.Requirement))
+		}
+	}
+	if len(views) == 0 {
+		views = append(views, c.failureView(""))
+	}
+	return views
+}
+
+// shownCases bounds the failed cases of a view without a table.
+const shownCases = 3
+
+func (c *CheckVerdict) failureView(id spec.ID) failureView {
+	o := check.Outcome{Evidence: c.Failure.Message}
+	if i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated }); i >= 0 {
+		o = c.Outcomes[i]
+	}
+	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence}
+	if q := spec.Default().Get(id); q != nil {
+		v.Requirement = *q
+		if sources := spec.Default().References(q); len(sources) > 0 {
+			v.Source = sources[min(max(0, slices.Index(q.Sources, q.PromisedBy)), len(sources)-1)]
+		}
+	}
+	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
+	context := cmp.Or(o.Context, &verdict.Context{})
+	v.Facts = contextFacts(context)
+	if o.Context == nil && c.Suite != "proxy" && len(c.Failure.Offending) > 0 {
+		v.Facts = append(v.Facts, detail{"Request", c.offendingCommands(), true})
+	}
+	switch {
+	case len(v.failed) == 0:
+		v.Facts = append(v.Facts, detail{Label: "Failure", Lines: strings.Split(strings.TrimSpace(o.Evidence), "\n")})
+	case v.failed[0].Client.Kind != "":
+		v.Facts = addFact(v.Facts, "When", when(&v.failed[0]))
+		v.Table, v.Findings = tableOf(o.Observations)
+	default:
+		v.Facts = append(v.Facts, caseFacts(v.failed, len(o.Observations)-len(v.failed))...)
+	}
+	if len(context.Needs) > 0 {
+		v.Findings = addFact(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+strings.Join(context.Needs, ", or without "))
+	}
+	v.Findings = addFact(v.Findings, "Note", context.Notes...)
+	if o.SetUp {
+		v.Findings = addFact(v.Findings, "Note", "the check failed in its set-up, before the change that it is about")
+	}
+	return v
+}
+
+// addFact adds a fact, unless it has no text.
+func addFact(facts []detail, label string, lines ...string) []detail {
+	if strings.Join(lines, "") == "" {
+		return facts
+	}
+	return append(facts, detail{Label: label, Lines: lines})
+}
+
+func contextFacts(c *verdict.Context) (facts []detail) {
+	for _, text := range c.ServiceCIDRs {
+		if cidr, err := netip.ParsePrefix(text); err == nil {
+			if b := check.BandsOf(cidr); b.Offset > 0 {
+				text += fmt.Sprintf(": lower band %s-%s, upper band %s-%s", b.First, b.StaticLast, b.DynamicFirst, b.Last)
+			}
+		}
+		facts = addFact(facts, "CIDR", text)
+	}
+	var first, last int
+	if n, _ := fmt.Sscanf(c.NodePorts, "%d-%d", &first, &last); n == 2 {
+		text := "node ports " + c.NodePorts
+		if band := check.NodePortBand(first, last); band > 0 {
+			text += fmt.Sprintf(": lower band %d-%d, upper band %d-%d", first, first+band-1, first+band, last)
+		}
+		facts = addFact(facts, "Range", text)
+	}
+	for _, s := range c.Services {
+		name := s.Name
+		if s.Deleted {
+			name += " (deleted)"
+		}
+		facts = addFact(facts, "Service", strings.Join(append([]string{name}, s.Settings...), "  "))
+		facts = addFact(facts, "Backends", backendLines(s.Backends)...)
+	}
+	steps := slices.Clone(c.Steps)
+	for i := range steps {
+		if len(steps) > 1 {
+			steps[i] = fmt.Sprintf("%d. %s", i+1, steps[i])
+		}
+	}
+	return addFact(facts, "Action", steps...)
+}
+
+// backendLines has a line for the pods that a Service selects, and one for each object that lists endpoints.
+func backendLines(backends []verdict.Backend) (lines []string) {
+	for i, b := range backends {
+		text := onNode(b.Name, b.Node) + inParens(strings.Join(b.Settings, ", "))
+		if i > 0 && backends[i-1].In == b.In {
+			lines[len(lines)-1] += ", " + text
+		} else {
+			lines = append(lines, text)
+		}
+		if b.In != "" && (i == len(backends)-1 || backends[i+1].In != b.In) {
+			lines[len(lines)-1] += ", in " + b.In
+		}
+	}
+	if len(lines) == 0 {
+		return []string{"none"}
+	}
+	return lines
+}
+
+func onNode(name, node string) string {
+	if node == "" {
+		return name
+	}
+	return name + " on " + node
+}
+
+// when says what the check had just done, and how long it waited.
+func when(c *verdict.Case) string {
+	switch {
+	case c.Unstable:
+		return c.Step + "; the result was right at times, but did not stay so"
+	case c.Waited > 0:
+		return fmt.Sprintf("%s; still wrong after %s", c.Step, time.Duration(c.Waited*float64(time.Second)))
+	}
+	return c.Step
+}
+
+// caseFacts describes the failed cases of an assertion that is not about traffic.
+func caseFacts(failed []verdict.Case, met int) (facts []detail) {
+	for i, c := range failed[:min(len(failed), shownCases)] {
+		if i == 0 || c.Step != failed[i-1].Step {
+			facts = addFact(facts, "When", when(&c))
+		}
+		facts = addFact(facts, "Checked", c.Subject)
+		facts = addFact(facts, "Expected", strings.Split(described(&c.Expected), "\n")...)
+		facts = addFact(facts, "Observed", strings.Split(described(&c.Observed), "\n")...)
+	}
+	if len(failed) > shownCases || met > 0 {
+		facts = addFact(facts, "In all", fmt.Sprintf("%d of %d cases are wrong", len(failed), len(failed)+met))
+	}
+	return facts
+}
+
+// shownResults bounds the kinds of result that are named for one case.
+const shownResults = 6
+
+// described puts an observation into words.
+func described(o *verdict.Observation) string {
+	if len(o.Results) == 0 {
+		if o.Text == "" && o.Status != 0 {
+			return fmt.Sprint("status ", o.Status)
+		}
+		return o.Text
+	}
+	total := 0
+	for _, t := range o.Results {
+		total += t.Count
+	}
+	var parts []string
+	for _, t := range o.Results {
+		text := t.Result
+		if t.Backend != "" {
+			if text = onNode(t.Backend, t.Node); t.Result != "answered" {
+				text = t.Result + " by " + text
+			}
+		}
+		if t.Port != 0 {
+			text += fmt.Sprint(" at port ", t.Port)
+		}
+		if t.Source != "" {
+			text += " saw source IP " + t.Source
+		}
+		if total > 1 {
+			text += fmt.Sprintf(" (%d of %d)", t.Count, total)
+		}
+		parts = append(parts, text)
+	}
+	return shortList(parts, shownResults)
+}
+
+// sentence says in one sentence what was wrong. It does not name the requirement.
+func (v *failureView) sentence() string {
+	if len(v.failed) == 0 {
+		return oneLine(v.message)
+	}
+	c := &v.failed[0]
+	text := fmt.Sprintf("expected %s, observed %s", described(&c.Expected), described(&c.Observed))
+	if c.Client.Kind != "" {
+		text = fmt.Sprintf("%s to %s: %s", clientLabel(&c.Client), destinationLabel(&c.Destination), text)
+	} else if c.Subject != "" {
+		text = c.Subject + ": " + text
+	}
+	return visible(strings.Join(strings.Fields(text), " "))
+}
+
+// related returns the facts that name what else the failure affects.
+func (v *failureView) related() (facts []detail) {
+	const listed = 6
+	names := func(ids []spec.ID) string {
+		texts := make([]string, len(ids))
+		for i, id := range ids {
+			texts[i] = string(id)
+		}
+		return shortList(texts, listed)
+	}
+	var also []string
+	if len(v.Also) > 0 {
+		also = append(also, "failed: "+names(v.Also))
+	}
+	if len(v.Blocked) > 0 {
+		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
+	}
+	if n := len(v.OtherChecks); n > 0 {
+		also = append(also, fmt.Sprintf("%s of this requirement failed, such as %q", counted(n, "more check"), v.OtherChecks[0]))
+	}
+	if musts := v.Check.stoppedMusts(); len(musts) > 0 && len(v.Blocked) == 0 {
+		also = append(also, "this failure stopped the check, which leaves MUST requirements inconclusive: "+names(musts))
+	}
+	return addFact(nil, "Also", also...)
+}
+
+// stoppedMusts explains why a run in which only a SHOULD failed can end as inconclusive.
+func (c *CheckVerdict) stoppedMusts() (musts []spec.ID) {
+	for _, id := range c.Requirements {
+		if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.Unknown && !c.BreaksMust() && !slices.Contains(musts, id) {
+			musts = append(musts, id)
+		}
+	}
+	return musts
+}

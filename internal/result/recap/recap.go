@@ -1,0 +1,335 @@
+// Package recap turns what a failed check did into the context of its failure: the Services, their backends and the last
+// steps, in the terms of the Kubernetes API.
+package recap
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// Bounds of a context.
+const (
+	maxSteps    = 6
+	maxServices = 2
+	maxBackends = 12
+)
+
+// TrafficPassed is the step of an assertion on traffic that held.
+const TrafficPassed = "traffic was as expected"
+
+// Log follows the objects and pods of a traffic check.
+type Log struct {
+	Nodes []candidate.Node
+
+	objects  []*object // in the order of their last change
+	versions []corev1.Service
+	pods     []*pod
+	steps    []string
+}
+
+type object struct {
+	kind, namespace, name string
+	data                  []byte
+	deleted               bool
+}
+
+type pod struct {
+	candidate.Pod
+	state []string
+}
+
+// Did adds a step.
+func (l *Log) Did(step string) {
+	if len(l.steps) == 0 || l.steps[len(l.steps)-1] != step {
+		l.steps = append(l.steps, step)
+	}
+}
+
+// setUp adds a step, unless the check has only created things so far. The state shows those.
+func (l *Log) setUp(step string) {
+	if len(l.steps) > 0 {
+		l.Did(step)
+	}
+}
+
+// Started adds a pod.
+func (l *Log) Started(p candidate.Pod) {
+	if p.Name == "" || l.pod(p.Name) != nil {
+		return
+	}
+	l.pods = append(l.pods, &pod{Pod: p})
+	if len(p.Labels) > 0 {
+		l.setUp(fmt.Sprintf("started pod %s on %s", p.Name, p.Node))
+	}
+}
+
+func (l *Log) pod(name string) *pod {
+	if i := slices.IndexFunc(l.pods, func(p *pod) bool { return p.Name == name }); i >= 0 {
+		return l.pods[i]
+	}
+	return nil
+}
+
+// SetReady records a change of a pod's readiness.
+func (l *Log) SetReady(name string, ready bool) {
+	if p := l.pod(name); p != nil {
+		p.Unready = !ready
+	}
+	l.Did("pod " + name + map[bool]string{true: " became ready", false: " stopped being ready"}[ready])
+}
+
+// Ended records that a pod is in a state such as "terminating".
+func (l *Log) Ended(name, state string) {
+	if p := l.pod(name); p != nil {
+		p.state = []string{state}
+	}
+	l.Did("pod " + name + " is " + state)
+}
+
+// Stored records the state of an object after a write.
+func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
+	now, old := &object{kind, namespace, name, data, deleted}, &object{deleted: true}
+	if i := slices.IndexFunc(l.objects, func(o *object) bool { return o.kind == kind && o.namespace == namespace && o.name == name }); i >= 0 {
+		old = l.objects[i]
+		l.objects = slices.Delete(l.objects, i, i+1)
+	}
+	l.objects = append(l.objects, now)
+	switch what := kind + " " + name; {
+	case deleted:
+		now.data = old.data
+		l.Did("deleted " + what)
+		return
+	case old.deleted:
+		l.setUp("created " + what)
+	default:
+		changes := l.settingsOf(now).since(l.settingsOf(old))
+		step := "updated " + what + with(" to ", changes)
+		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // which cannot be set on creation
+			l.setUp(step)
+		} else if len(changes) > 0 {
+			l.Did(step)
+		}
+	}
+	var svc corev1.Service
+	if kind == "Service" && json.Unmarshal(data, &svc) == nil {
+		l.versions = append(l.versions, svc)
+	}
+}
+
+// settingsOf names the endpoints of an object by their pods.
+func (l *Log) settingsOf(o *object) settings {
+	s := settingsOf(o.data)
+	if s == nil {
+		return settings{}
+	}
+	if backends, ok := l.listedIn(o); ok {
+		var names []string
+		for _, b := range backends {
+			names = append(names, b.Name+with(" {", b.Settings)+strings.Repeat("}", min(1, len(b.Settings))))
+		}
+		if len(names) > maxBackends {
+			names = append(names[:longList], fmt.Sprintf("and %d more", len(names)-longList))
+		}
+		delete(s, "subsets")
+		s["endpoints"] = "[" + strings.Join(names, ", ") + "]"
+	}
+	return s
+}
+
+// listedIn returns the endpoints of an EndpointSlice or an Endpoints object.
+func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
+	var listing struct {
+		Endpoints []json.RawMessage
+		Subsets   []struct{ Addresses, NotReadyAddresses []struct{ IP string } }
+	}
+	if o.kind != "EndpointSlice" && o.kind != "Endpoints" || json.Unmarshal(o.data, &listing) != nil {
+		return nil, false
+	}
+	for _, raw := range listing.Endpoints {
+		var e discoveryv1.Endpoint
+		if json.Unmarshal(raw, &e) != nil || len(e.Addresses) == 0 {
+			continue
+		}
+		b, s := l.backendAt(e.Addresses[0]), settingsOf(raw)
+		if s["ready"], s["nodeName"] = cmp.Or(s["ready"], "unset"), cmp.Or(s["nodeName"], "unset"); s["nodeName"] == b.Node {
+			delete(s, "nodeName")
+		}
+		if e.Conditions.Serving == nil && s["ready"] != "true" {
+			s["serving"] = "unset"
+		}
+		if len(e.Addresses) == 1 {
+			delete(s, "addresses")
+		}
+		for _, key := range []string{"kind", "name", "namespace", "uid"} {
+			delete(s, "targetRef."+key)
+		}
+		b.Settings = s.list(s["ready"] == "false") // the other conditions then matter
+		backends = append(backends, b)
+	}
+	for _, subset := range listing.Subsets {
+		for i, a := range slices.Concat(subset.Addresses, subset.NotReadyAddresses) {
+			b := l.backendAt(a.IP)
+			if i >= len(subset.Addresses) {
+				b.Settings = []string{"not ready"}
+			}
+			backends = append(backends, b)
+		}
+	}
+	return backends, true
+}
+
+func (l *Log) backendAt(address string) verdict.Backend {
+	a, _ := netip.ParseAddr(address) // no pod has an invalid one
+	for _, p := range slices.Backward(l.pods) {
+		if slices.Contains(p.Addresses, a) {
+			return verdict.Backend{Name: p.Name, Node: p.Node}
+		}
+	}
+	return verdict.Backend{Name: address}
+}
+
+// Resolve sets the Service of a destination, if one has or had that address.
+func (l *Log) Resolve(to *verdict.Place) {
+	at, err := netip.ParseAddrPort(to.Address)
+	if err != nil || to.Name != "" {
+		return
+	}
+	ip, port := at.Addr().String(), int32(at.Port())
+	for _, svc := range slices.Backward(l.versions) {
+		hasPort := slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port })
+		onNode := to.Kind == verdict.ToNodePort || to.Kind == verdict.ToNode
+		switch {
+		case onNode && port != 0 && svc.Spec.HealthCheckNodePort == port:
+			to.Kind = verdict.ToHealthCheck
+		case onNode && slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == port }):
+			to.Kind = verdict.ToNodePort
+		case slices.Contains(svc.Spec.ClusterIPs, ip):
+			to.Kind = verdict.ToClusterIP
+		case hasPort && slices.Contains(svc.Spec.ExternalIPs, ip):
+			to.Kind = verdict.ToExternalIP
+		case hasPort && slices.ContainsFunc(svc.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) bool { return in.IP == ip }):
+			to.Kind = verdict.ToLoadBalancer
+		default:
+			continue
+		}
+		to.Name = svc.Name
+		return
+	}
+}
+
+// Context returns the last steps, and the Services with the given names. If those are few, it adds the ones that changed last.
+func (l *Log) Context(names ...string) *verdict.Context {
+	c := &verdict.Context{Steps: lastOf(l.steps)}
+	if !slices.ContainsFunc(l.steps, func(step string) bool { return step != TrafficPassed }) {
+		c.Steps = nil
+	}
+	var named, others []*object
+	for _, o := range slices.Backward(l.objects) {
+		if o.kind == "Service" && slices.Contains(names, o.name) {
+			named = append(named, o)
+		} else if o.kind == "Service" {
+			others = append(others, o)
+		}
+	}
+	all := slices.Concat(named, others)
+	for _, o := range all[:min(len(all), maxServices)] {
+		c.Services = append(c.Services, l.service(o))
+	}
+	if n := len(all) - maxServices; n > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("the check has %d Services in all", len(all)))
+	}
+	if shown := fmt.Sprint(c.Services); strings.Contains(shown, "hints.forZones") || strings.Contains(shown, "trafficDistribution") || strings.Contains(shown, "topology") {
+		var zones []string
+		for _, node := range l.Nodes {
+			zones = append(zones, node.Name+" in "+cmp.Or(node.Zone, "none"))
+		}
+		c.Notes = append(c.Notes, with("zones: ", zones))
+	}
+	return c
+}
+
+func lastOf(steps []string) []string {
+	if n := len(steps) - maxSteps; n > 1 {
+		return append([]string{fmt.Sprintf("(%d earlier steps)", n)}, steps[n:]...)
+	}
+	return slices.Clone(steps)
+}
+
+func (l *Log) service(o *object) verdict.Service {
+	s := verdict.Service{Name: o.name, Deleted: o.deleted, Settings: settingsOf(o.data).list(false)}
+	var svc corev1.Service
+	_ = json.Unmarshal(o.data, &svc) // without it, there is no selector
+	for _, p := range l.pods {
+		if len(svc.Spec.Selector) > 0 && p.Namespace == o.namespace && labels.SelectorFromSet(svc.Spec.Selector).Matches(labels.Set(p.Labels)) {
+			b := verdict.Backend{Name: p.Name, Node: p.Node, Settings: slices.Clone(p.state)}
+			if p.Unready {
+				b.Settings = append(b.Settings, "not ready")
+			}
+			if p.HostNetwork {
+				b.Settings = append(b.Settings, "hostNetwork: true")
+			}
+			s.Backends = append(s.Backends, b)
+		}
+	}
+	for _, other := range l.objects {
+		var slice discoveryv1.EndpointSlice
+		_ = json.Unmarshal(other.data, &slice) // without it, there is no label
+		if other.deleted || other.namespace != o.namespace || slice.Labels[discoveryv1.LabelServiceName] != o.name && (other.kind != "Endpoints" || other.name != o.name) {
+			continue
+		}
+		backends, _ := l.listedIn(other)
+		rest := l.settingsOf(other)
+		if delete(rest, "endpoints"); len(slice.Labels) == 1 {
+			delete(rest, "labels")
+		}
+		if len(backends) == 0 {
+			backends = []verdict.Backend{{Name: "no endpoints"}}
+		}
+		for _, b := range backends {
+			b.In = other.kind + " " + other.name + with(" with ", rest.list(false))
+			s.Backends = append(s.Backends, b)
+		}
+	}
+	if n := len(s.Backends); n > maxBackends {
+		s.Backends = append(s.Backends[:maxBackends-1], verdict.Backend{Name: fmt.Sprintf("%d more", n-maxBackends+1)})
+	}
+	return s
+}
+
+// Lacking returns the settings of Services and backends that a variant of a context lacks. It is empty if the variant
+// differs in another way.
+func Lacking(whole, variant *verdict.Context) string {
+	parts := func(c *verdict.Context) (settings, backends []string) {
+		for _, s := range c.Services {
+			settings = append(settings, s.Settings...)
+			for _, b := range s.Backends {
+				settings, backends = append(settings, b.Settings...), append(backends, b.Name+b.In)
+			}
+		}
+		return settings, backends
+	}
+	lacking, backends := parts(whole)
+	kept, keptBackends := parts(variant)
+	for _, setting := range kept {
+		i := slices.Index(lacking, setting)
+		if i < 0 {
+			return ""
+		}
+		lacking = slices.Delete(lacking, i, i+1)
+	}
+	if !slices.Equal(backends, keptBackends) || len(whole.Services) != len(variant.Services) {
+		return ""
+	}
+	return strings.Join(slices.Compact(lacking), " and ")
+}

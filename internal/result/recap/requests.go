@@ -1,0 +1,168 @@
+package recap
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Request is an API request with its response, or else an Action in words.
+type Request struct {
+	Method, Target, ContentType string
+	Body, Response              []byte
+	Code                        int
+	Concurrent                  bool
+	Action                      string
+}
+
+var (
+	resourcePath = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/(.+))?$`)
+	kinds        = map[string]string{
+		"services": "Service", "endpointslices": "EndpointSlice", "endpoints": "Endpoints", "servicecidrs": "ServiceCIDR", "ipaddresses": "IPAddress",
+		"resourcequotas": "ResourceQuota", "pods": "Pod", "nodes": "Node", "namespaces": "Namespace",
+	}
+)
+
+// Object returns what the request is about. The kind is empty if that is no object of the API.
+func (r *Request) Object() (kind, namespace, name string) {
+	path, _, _ := strings.Cut(r.Target, "?")
+	m := resourcePath.FindStringSubmatch(path)
+	if m == nil {
+		return "", "", ""
+	}
+	for _, data := range [][]byte{r.Response, r.Body} {
+		var object struct{ Metadata struct{ Name string } }
+		if m[3] == "" && json.Unmarshal(data, &object) == nil {
+			m[3] = object.Metadata.Name
+		}
+	}
+	return cmp.Or(kinds[m[2]], m[2]), m[1], m[3]
+}
+
+// Accepted reports whether the request succeeded.
+func (r *Request) Accepted() bool { return r.Code/100 == 2 }
+
+// allocation matches an address or a node port in JSON.
+var allocation = regexp.MustCompile(`"[0-9a-f]*[.:][0-9a-f.:]+"|[nN]odePort":[0-9]+`)
+
+// related reports whether a request can matter to a later one: it is about the same object, or about no Service, or it got
+// an address or node port that the later one names.
+func (r *Request) related(later *Request) bool {
+	kind, _, name := r.Object()
+	_, _, laterName := later.Object()
+	return name == laterName && r.Accepted() || r.Action != "" || r.Accepted() && (kind != "Service" ||
+		slices.ContainsFunc(allocation.FindAll(r.Response, -1), func(value []byte) bool {
+			return strings.Contains(string(later.Body)+string(later.Response), string(value))
+		}))
+}
+
+// Steps describes the last writes of an API check, with each run of similar ones as one step. If lastIsWrong is set, the
+// last request is the one that failed. Unless all is set, those that have nothing to do with it are left out. gaps says
+// that requests are missing from long runs.
+func Steps(requests []Request, lastIsWrong, all, gaps bool) []string {
+	var steps []string
+	stored := map[string]settings{}
+	shape, repeats := "", 0
+	for i := range requests {
+		r, last := &requests[i], i == len(requests)-1
+		kind, _, name := r.Object()
+		was := stored[kind+name]
+		if r.Accepted() && name != "" {
+			stored[kind+name] = settingsOf(r.Response)
+		}
+		if wrong := last && lastIsWrong; !wrong && (r.Method == http.MethodGet || !all && !r.related(&requests[len(requests)-1]) && !last) {
+			continue
+		}
+		step := cmp.Or(r.Action, r.describe(was))
+		if now := numbers.ReplaceAllString(step, "") + fmt.Sprint(r.Code); now != shape || last && lastIsWrong {
+			shape, repeats = now, 0
+		}
+		count := fmt.Sprint(repeats)
+		if gaps && repeats > 50 {
+			count = "hundreds"
+		}
+		switch repeats++; {
+		case repeats <= 2:
+			steps = append(steps, step)
+		default:
+			steps[len(steps)-1] = count + " more like it; the last: " + r.outcome()
+		}
+	}
+	return lastOf(steps)
+}
+
+// numbers matches what tells the requests of a loop apart.
+var numbers = regexp.MustCompile(`[0-9a-f]*:[0-9a-f:]+|[0-9]+`)
+
+var verbs = map[string]string{http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete", http.MethodGet: "get"}
+
+// describe says what the request asks for, and how the server responded. was has the object's settings before it.
+func (r *Request) describe(was settings) string {
+	kind, _, name := r.Object()
+	path, query, _ := strings.Cut(r.Target, "?")
+	if kind == "" {
+		return r.Method + " " + r.Target + ": " + r.outcome()
+	}
+	text := strings.TrimSpace(cmp.Or(verbs[r.Method], r.Method) + " " + kind + " " + name)
+	var how []string
+	if subresource := resourcePath.FindStringSubmatch(path)[4]; subresource != "" {
+		how = append(how, "subresource "+subresource)
+	}
+	if query, _ = url.QueryUnescape(query); query != "" {
+		how = append(how, query)
+	}
+	if r.Method == http.MethodPatch && r.ContentType != "application/merge-patch+json" {
+		how = append(how, r.ContentType)
+	}
+	if r.Concurrent {
+		how = append(how, "concurrently with other requests")
+	}
+	if len(how) > 0 {
+		text += with(" (", how) + ")"
+	}
+	sent := settingsOf(r.Body)
+	if sent["selector"] == "{app: "+name+"}" && r.Method == http.MethodPost { // which checks set on every Service
+		delete(sent, "selector")
+	}
+	var other any
+	switch {
+	case sent != nil && r.Method == http.MethodPut && was != nil:
+		text += with(" to ", sent.since(was))
+	case sent != nil:
+		text += with(" with ", sent.list(true))
+	case decode(r.Body, &other) == nil:
+		text += " with " + flow(other)
+	case len(r.Body) > 0:
+		text += " with a body of type " + r.ContentType
+	}
+	return text + " → " + r.outcome()
+}
+
+// outcome is the status of the response, with what was allocated.
+func (r *Request) outcome() string {
+	if r.Code == 0 {
+		return "no response"
+	}
+	text := fmt.Sprint(r.Code, " ", http.StatusText(r.Code))
+	if r.Method == http.MethodDelete || !r.Accepted() {
+		return text
+	}
+	got, sent := settingsOf(r.Response), string(r.Body)
+	var allocated []string
+	if ip := got["clusterIP"]; ip != "" && r.Method == http.MethodPost && !strings.Contains(sent, `"clusterIP`) {
+		allocated = append(allocated, "cluster IP "+strings.Trim(cmp.Or(got["clusterIPs"], ip), "[]"))
+	}
+	for _, m := range nodePort.FindAllStringSubmatch(got["ports"], 2) {
+		if r.Method == http.MethodPost && !strings.Contains(sent, m[1]) {
+			allocated = append(allocated, "node port "+m[1])
+		}
+	}
+	return text + with(", ", allocated)
+}
+
+var nodePort = regexp.MustCompile(`nodePort: ([0-9]+)`)

@@ -1,0 +1,87 @@
+package proxy
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file describes a failed scenario for the report.
+
+var destinationKinds = map[scenario.To]string{
+	scenario.ToClusterIP: verdict.ToClusterIP, scenario.ToNodePort: verdict.ToNodePort, scenario.ToExternal: verdict.ToExternalIP,
+	scenario.ToIngress: verdict.ToLoadBalancer, scenario.ToHealth: verdict.ToHealthCheck,
+}
+
+// described adds what the scenario knows to the case of a trial in the state with an index.
+func (t *trial) described(c verdict.Case, index int) verdict.Case {
+	c.Destination.Kind, c.Destination.Name = destinationKinds[t.probe.To], t.placement.ServiceName(t.probe.Service)
+	if t.probe.Former {
+		c.Destination.Detail = "from before the last step"
+	}
+	if c.Step = "the objects are created"; index > 0 { // the step of the batch covers all its members
+		c.Step = "the objects are changed"
+	}
+	return c
+}
+
+// contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes.
+func (st *stage) contextOf(f *finding) *verdict.Context {
+	context := st.rehearse(f.placement, f.scenario)
+	context.Notes = append(context.Notes, f.notes...)
+	for _, variant := range f.passing {
+		if lastProbe(variant) != lastProbe(f.scenario) {
+			continue
+		}
+		needs := recap.Lacking(context, st.rehearse(f.placement, variant))
+		if last := len(f.scenario.States) - 1; last > 0 && reflect.DeepEqual(variant.States, f.scenario.States[last:]) {
+			needs = "the earlier steps"
+		} else if len(variant.States) != last+1 {
+			continue
+		}
+		if needs != "" && !slices.Contains(context.Needs, needs) {
+			context.Needs = append(context.Needs, needs)
+		}
+	}
+	return context
+}
+
+func (st *stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
+	log := recap.Log{Nodes: st.env.Nodes[:]}
+	for _, pod := range st.env.Backends {
+		log.Started(pod)
+	}
+	p.Rehearse(s, func(object metav1.Object, removed bool) {
+		data, _ := json.Marshal(object) // API objects always encode
+		log.Stored(reflect.TypeOf(object).Elem().Name(), object.GetNamespace(), object.GetName(), data, removed)
+	}, func(index int) {
+		state := &s.States[index]
+		for _, v := range state.Services {
+			if v.Inherits != nil && index > 0 && s.States[index-1].Service(v.ID) == nil {
+				log.Did(fmt.Sprintf("(%s requested the cluster IPs and node ports that %s had)", p.ServiceName(v.ID), p.ServiceName(*v.Inherits)))
+			}
+		}
+		if index < len(s.States)-1 && len(state.Probes) > 0 {
+			log.Did(recap.TrafficPassed)
+		}
+	})
+	return log.Context(p.ServiceName(lastProbe(s).Service))
+}
+
+// casesSeen returns the cases that were sent.
+func casesSeen(observations []check.Observation) (cases []verdict.Case) {
+	for _, o := range observations {
+		if o.Outcomes != nil {
+			cases = append(cases, o.Case)
+		}
+	}
+	return cases
+}
