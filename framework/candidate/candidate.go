@@ -73,6 +73,8 @@ type Description struct {
 	ProxyMode string `json:"proxyMode,omitempty"`
 	// FurtherServiceCIDRs are ranges that addresses come from as well, beside those of the control planes: somebody has extended the cluster by ServiceCIDR objects.
 	FurtherServiceCIDRs []string `json:"furtherServiceCIDRs,omitempty"`
+	// ServiceCIDRPool limits the ServiceCIDRs that checks add to the Shared control plane.
+	ServiceCIDRPool ServiceCIDRPool `json:"serviceCIDRPool,omitzero"`
 	// Admission is set where the operators may have configured what the API server admits. A run asks it before it
 	// begins (check.FindAdmission), and puts here what it found. nil means that Services are stored as they are sent.
 	Admission *Admission `json:"admission,omitempty"`

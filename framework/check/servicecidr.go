@@ -3,11 +3,15 @@ package check
 import (
 	"context"
 	"encoding/json"
+	"net/netip"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // ServiceCIDRs is the path of the ServiceCIDR objects (KEP-1880).
@@ -24,10 +28,23 @@ func ServiceCIDR(name string, cidrs ...string) []byte {
 	return body
 }
 
+// ServiceCIDRPool returns where the check may add ServiceCIDRs. An API server of its own has no nodes, and so no limit.
+func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
+	if what := setup.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
+		return what.ServiceCIDRPool
+	}
+	return candidate.ServiceCIDRPool{}
+}
+
 // AddServiceCIDR adds ranges until the end of the check, and returns the name of their object. The Services go first: what
 // has an address of the range must not outlive it.
 func (cp *ControlPlane) AddServiceCIDR(ctx context.Context, cidrs ...string) string {
 	ginkgo.GinkgoHelper()
+	for _, text := range cidrs {
+		if cidr, err := netip.ParsePrefix(text); err == nil && !cp.ServiceCIDRPool().Allows(cidr) {
+			LeaveUnjudged("a --service-cidr-pool with "+text, "the check adds a ServiceCIDR that is outside of --service-cidr-pool")
+		}
+	}
 	name := cp.Name(cp.Namespace())
 	Expect(cp.Do(ctx, "POST", ServiceCIDRs, "application/json", ServiceCIDR(name, cidrs...))).To(BeAccepted())
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {

@@ -61,6 +61,8 @@ type Options struct {
 	Shard candidate.Shard
 	// Disposable says that nobody else uses the cluster: a check may have its ranges for itself, and fill them.
 	Disposable bool
+	// ServiceCIDRPool limits the ServiceCIDRs that checks add to a Disposable cluster.
+	ServiceCIDRPool candidate.ServiceCIDRPool
 	// Alone makes Open fail with ErrAnotherRun if one is at work, and keeps others out until Close. It also removes what a killed
 	// run has left, if the cluster is Disposable or has the Identity in Resumes.
 	Alone   bool

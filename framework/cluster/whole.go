@@ -39,6 +39,7 @@ func (c *Cluster) describeOwn() {
 		if c.description.Has(spec.ServiceCIDRAPI) {
 			add(spec.ManageServiceCIDRs)
 		}
+		c.description.ServiceCIDRPool = c.options.ServiceCIDRPool
 		c.description.Shared = &candidate.SharedRanges{ServiceCIDRs: spec.ServiceCIDRs(c.cidrs).String(), NodePorts: c.nodePorts.String()}
 	}
 	if c.options.Proxies != nil {

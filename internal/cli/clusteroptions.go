@@ -16,6 +16,9 @@ func (f *runFlags) clusterOptions() options.Table {
 			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are; on an existing cluster, stop at the first failure and keep its namespace"},
 		}.For(options.NoForward, onKind, onCluster),
 		options.Table{
+			{Name: "service-cidr-pool", Value: &f.cluster.pool, Help: "unused `CIDRs` from which checks add temporary ServiceCIDRs to a disposable cluster, or \"none\" (default 198.18.0.0/16, 100.127.0.0/16, 2001:db8:52::/110)"},
+		}.For(0, onKind, onCluster),
+		options.Table{
 			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},
 			{Name: "context", Value: &f.cluster.context, Traits: options.Common, Help: "kubeconfig context of --tier cluster (default: the current context)"},
 			{Name: "outside", Value: &f.cluster.outside, Help: "file that conformance outside wrote on the external client; with --cluster-command, it takes the same placeholders"},

@@ -28,6 +28,7 @@ type clusterTier struct {
 	context    string
 	outside    string // file
 	disruptive bool
+	pool       []string
 	commands   clusterCommands
 	policy     policyFlags
 
@@ -48,6 +49,9 @@ type clusterTier struct {
 func (t *clusterTier) validate(f *runFlags) error {
 	if t.outside != "" && f.agentImage == "" && t.policy.baseImage == noBaseImage {
 		return usage("--outside needs test pods; omit --base-image none, or pass --agent-image")
+	}
+	if _, err := t.serviceCIDRPool(); err != nil {
+		return err
 	}
 	if err := t.policy.parse(); err != nil {
 		return usage("%w", err)
@@ -83,6 +87,14 @@ func (t *clusterTier) validate(f *runFlags) error {
 	return nil
 }
 
+func (t *clusterTier) serviceCIDRPool() (candidate.ServiceCIDRPool, error) {
+	pool, err := candidate.ParseServiceCIDRPool(t.pool)
+	if err != nil {
+		return pool, usage("--service-cidr-pool: %w", err)
+	}
+	return pool, nil
+}
+
 // inPod reports whether there may be a service account that leads to a cluster.
 func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
@@ -103,6 +115,9 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
 	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, os.Stderr, p.KeepFailed
 	t.policy.apply(&o, p)
+	if o.ServiceCIDRPool, err = t.serviceCIDRPool(); err != nil {
+		return nil, err
+	}
 	if t.outside != "" {
 		o.Outside, err = cluster.ReadOutside(t.outside)
 	}

@@ -59,7 +59,8 @@ func (t *kindTier) validate(f *runFlags) error {
 	if err := candidate.CheckProxyMode(f.proxyMode); err != nil {
 		return usage("%w", err)
 	}
-	return nil
+	_, err := f.cluster.serviceCIDRPool()
+	return err
 }
 
 func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {

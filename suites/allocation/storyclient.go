@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -372,7 +373,7 @@ func (c *client) turnRange(ctx context.Context) {
 		return
 	}
 	cp := c.servers[0]
-	if !cp.Has(spec.ManageServiceCIDRs) || !cp.Claims(spec.FeatureServiceCIDR) {
+	if !cp.Has(spec.ManageServiceCIDRs) || !cp.Claims(spec.FeatureServiceCIDR) || !cp.ServiceCIDRPool().Allows(netip.MustParsePrefix(storiedFurther)) {
 		return
 	}
 	name := cp.Name(cp.Namespace())

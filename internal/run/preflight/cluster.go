@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Cluster checks the permissions of a run on a cluster, and the admission of its objects. If the run sends traffic, it also starts an agent on each node and
@@ -32,6 +33,9 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	findings := []Finding{permissions(ctx, c.Client(), role, file)}
 	if Err(findings) == nil {
 		findings = append(findings, admission(ctx, c)...)
+		if what := c.Describe(); what.Disposable && what.Has(spec.ManageServiceCIDRs) {
+			findings = append(findings, addedServiceCIDRs(ctx, c.Client(), what.ServiceCIDRPool, c.ServiceCIDRs()[0].Addr().Is6()))
+		}
 	}
 	if !traffic || Err(findings) != nil {
 		return findings

@@ -1,0 +1,56 @@
+package candidate
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+)
+
+// ServiceCIDRPool is where checks may add ServiceCIDRs to a cluster. The zero value leaves the choice to them.
+type ServiceCIDRPool struct {
+	// None forbids adding any.
+	None  bool           `json:"none,omitempty"`
+	CIDRs []netip.Prefix `json:"cidrs,omitempty"`
+}
+
+// defaultPool has ranges for benchmarks, carrier-grade NAT and documentation (RFC 2544, 6598 and 3849), none of which is routed on
+// the internet.
+var defaultPool = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("100.127.0.0/16"), netip.MustParsePrefix("2001:db8:52::/110")}
+
+// poolHostBits is the size of the smallest range that holds all the ServiceCIDRs that a check adds at once.
+const poolHostBits = 14
+
+// ParseServiceCIDRPool parses a list of CIDRs, or the single word "none".
+func ParseServiceCIDRPool(values []string) (pool ServiceCIDRPool, err error) {
+	if slices.Equal(values, []string{"none"}) {
+		return ServiceCIDRPool{None: true}, nil
+	}
+	for _, value := range values {
+		cidr, err := netip.ParsePrefix(value)
+		switch {
+		case err != nil || cidr.Addr().Is4In6():
+			return pool, fmt.Errorf(`%q is not a CIDR; list CIDRs such as 172.21.0.0/18, or only "none"`, value)
+		case cidr != cidr.Masked():
+			return pool, fmt.Errorf("%s has host bits set; use %s", cidr, cidr.Masked())
+		case cidr.Addr().BitLen()-cidr.Bits() < poolHostBits:
+			return pool, fmt.Errorf("%s is too small; use at least a /%d", cidr, cidr.Addr().BitLen()-poolHostBits)
+		}
+		pool.CIDRs = append(pool.CIDRs, cidr)
+	}
+	return pool, nil
+}
+
+// Ranges returns the ranges of one IP family, in order of preference.
+func (p ServiceCIDRPool) Ranges(ipv6 bool) []netip.Prefix {
+	all := p.CIDRs
+	if len(all) == 0 && !p.None {
+		all = defaultPool
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(r netip.Prefix) bool { return r.Addr().Is6() != ipv6 })
+}
+
+// Allows reports whether a check may add this particular CIDR.
+func (p ServiceCIDRPool) Allows(cidr netip.Prefix) bool {
+	within := func(r netip.Prefix) bool { return r.Bits() <= cidr.Bits() && r.Contains(cidr.Addr()) }
+	return !p.None && (len(p.CIDRs) == 0 || slices.ContainsFunc(p.CIDRs, within))
+}

@@ -1,0 +1,75 @@
+package allocation
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"math/big"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+// networksInUse returns every address and CIDR that the ServiceCIDRs, Nodes, Pods and Services of the cluster mention.
+func networksInUse(ctx context.Context, cp *check.ControlPlane) (all []netip.Prefix) {
+	ginkgo.GinkgoHelper()
+	for _, path := range []string{check.ServiceCIDRs, "/api/v1/nodes", "/api/v1/pods", "/api/v1/services"} {
+		switch a := cp.Do(ctx, http.MethodGet, path, "", nil); {
+		case a.Accepted():
+			all = append(all, networksIn(a.Body)...)
+		case a.Code == http.StatusForbidden:
+			check.NeedOtherServiceCIDR(smallCIDR, "the run may not list %s, so it cannot tell which networks are free for a ServiceCIDR", path)
+		case a.Code != http.StatusNotFound:
+			check.Abort("cannot list %s to find a free network for a ServiceCIDR: %s", path, a)
+		}
+	}
+	return all
+}
+
+// networkPatterns match an address of each IP family and its optional prefix length. Nested JSON may escape the slash.
+var networkPatterns = []*regexp.Regexp{
+	regexp.MustCompile(`((?:\d{1,3}\.){3}\d{1,3})(?:\\*(/\d+))?`),
+	regexp.MustCompile(`((?:[[:xdigit:]]*:){2,}[[:xdigit:]]*)(?:\\*(/\d+))?`),
+}
+
+// networksIn searches inside each string of a JSON document, since network plugins keep lists and whole documents in annotations.
+func networksIn(document []byte) (all []netip.Prefix) {
+	tokens := json.NewDecoder(bytes.NewReader(document))
+	for token, err := tokens.Token(); err == nil; token, err = tokens.Token() {
+		text, _ := token.(string)
+		for _, pattern := range networkPatterns {
+			for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+				_, unlabeled, _ := strings.Cut(match[1], ":") // in "node:fd00::5", the match starts at "de:"
+				for _, address := range []string{match[1], unlabeled} {
+					if p, err := netip.ParsePrefix(address + match[2]); err == nil && p.Bits() > 0 {
+						all = append(all, p)
+					} else if a, err := netip.ParseAddr(address); err == nil {
+						all = append(all, netip.PrefixFrom(a, a.BitLen()))
+					}
+				}
+			}
+		}
+	}
+	return all
+}
+
+// mostTried bounds the search in one range, which may be an IPv6 /64 that is all taken.
+const mostTried = 1 << 14
+
+// spareCIDR returns a CIDR with that many host bits from one of the ranges that overlaps none of those taken, or an invalid one.
+func spareCIDR(ranges []netip.Prefix, bits int, taken []netip.Prefix) netip.Prefix {
+	for _, r := range ranges {
+		for i, a := 0, r.Addr(); i < mostTried && r.Contains(a); i, a = i+1, check.AddressPlus(a, big.NewInt(1<<bits)) {
+			if p := netip.PrefixFrom(a, a.BitLen()-bits); !slices.ContainsFunc(taken, p.Overlaps) {
+				return p
+			}
+		}
+	}
+	return netip.Prefix{}
+}
