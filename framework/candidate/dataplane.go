@@ -273,7 +273,7 @@ type ProxyConfiguration struct {
 	SyncPeriod    string `json:"syncPeriod,omitempty"`
 	// Scheduler is the IPVS scheduler.
 	Scheduler string `json:"scheduler,omitempty"`
-	// NodePortAddresses are CIDRs, or "primary".
+	// NodePortAddresses are CIDRs and the keywords "primary", "localhost" and "all".
 	NodePortAddresses []string `json:"nodePortAddresses,omitempty"`
 	// FeatureGates are switched as said.
 	FeatureGates map[string]bool `json:"featureGates,omitempty"`

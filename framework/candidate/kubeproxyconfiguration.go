@@ -88,8 +88,29 @@ func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]s
 
 // onLoopback reports whether loopback addresses are among those with node ports, as mode iptables has it (pkg/proxy/iptables/proxier.go (v1.37.1) lines 223-227).
 func (p *KubeProxyConfiguration) onLoopback() bool {
-	return len(p.NodePortAddresses) == 0 || slices.ContainsFunc(p.NodePortAddresses, func(text string) bool {
-		prefix, err := netip.ParsePrefix(text) // else it is the word "primary"
-		return err == nil && prefix.Addr().Is4() && (prefix.Bits() == 0 || prefix.Addr().IsLoopback())
+	return len(p.NodePortAddresses) == 0 || slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
+		return cidr.Addr().Is4() && (cidr.Bits() == 0 || cidr.Addr().IsLoopback())
 	})
+}
+
+// NodePortCIDRs expands nodePortAddresses for a node with these primary IPs. Its keywords can be mixed with each other and with
+// CIDRs (expandNodePortAddressKeywords in cmd/kube-proxy/app/server.go, v1.37.1).
+func NodePortCIDRs(nodePortAddresses []string, primary ...netip.Addr) (all []netip.Prefix) {
+	for _, text := range nodePortAddresses {
+		switch text {
+		case "primary":
+			for _, a := range primary {
+				all = append(all, netip.PrefixFrom(a, a.BitLen()))
+			}
+		case "localhost":
+			all = append(all, netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128"))
+		case "all":
+			all = append(all, netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0"))
+		default:
+			if cidr, err := netip.ParsePrefix(text); err == nil {
+				all = append(all, cidr)
+			}
+		}
+	}
+	return all
 }

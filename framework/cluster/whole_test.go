@@ -217,6 +217,8 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 		"loopback beside chosen ones":   {chosen, candidate.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback beside the primary":   {primary, candidate.IPTables, spec.NodePortLoopback, "not-served"},
 		"loopback among all addresses":  {everywhere, candidate.IPTables, spec.NodePortLoopback, "served"},
+		"loopback by the keyword all":   {candidate.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
+		"loopback in a mixed list":      {candidate.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
 		"loopback and nftables mode":    {chosen, candidate.NFTables, spec.NodePortLoopback, ""},
 		"health on its port":            {candidate.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, candidate.IPTables, spec.ProxyHealth, "port-10256"},
 		"health of nobody knows where":  {elsewhere, candidate.IPTables, spec.ProxyHealth, ""},

@@ -61,6 +61,10 @@ func TestNodePortAddresses(t *testing.T) {
 		"iptables, all":      {"iptables", []string{"0.0.0.0/0"}, served, served, served},
 		"nftables, all":      {"nftables", []string{"0.0.0.0/0"}, served, served, left},
 		"iptables, loopback": {"iptables", []string{"10.0.0.0/8", "127.0.0.0/8"}, left, left, served},
+		"keyword all":        {"iptables", []string{"all"}, served, served, served},
+		"keyword localhost":  {"iptables", []string{"localhost"}, left, left, served},
+		"two keywords":       {"iptables", []string{"primary", "localhost"}, served, left, served},
+		"keyword and range":  {"nftables", []string{"primary", "172.30.2.0/24"}, served, served, left},
 	} {
 		n := nodeWith(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, web(nil), slice(endpoint(1, "n1", ready)))
 		expect(t, name+", primary address", reached(n, packet(outsideIP, nodeIP+":30080")), c.primary)

@@ -75,13 +75,8 @@ var (
 			return false
 		case len(allowed) == 0:
 			return nodePortDefault.In(n.book).Do(n, a)
-		case slices.Contains(allowed, "primary"):
-			return slices.Contains(n.Addresses, a)
 		}
-		return slices.ContainsFunc(allowed, func(text string) bool {
-			p, err := netip.ParsePrefix(text)
-			return err == nil && p.Contains(a)
-		})
+		return slices.ContainsFunc(candidate.NodePortCIDRs(allowed, n.Addresses...), func(p netip.Prefix) bool { return p.Contains(a) })
 	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary)
 
 	// Every address serves them, in nftables mode the primary ones.
