@@ -122,11 +122,15 @@ func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
 		return
 	}
 	for _, node := range c.nodes {
-		switch i := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == node.Name }); {
-		case i < 0 && !cordonedOnly, i >= 0 && leaving(&list.Items[i]):
+		i, why := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == node.Name }), beingDrained
+		if i >= 0 {
+			why = whyLost(&list.Items[i])
+		}
+		switch {
+		case why != "" && (i >= 0 || !cordonedOnly):
 			if _, known := c.drained.Swap(node.Name, true); !known {
 				c.sources.nodes.Delete(node.Name)
-				c.disturb(&c.drains, "node %s is being drained; continuing without it", node.Name)
+				c.disturb(&c.drains, "node %s %s; continuing without it", node.Name, why)
 			}
 		case i >= 0 && usable(&list.Items[i]):
 			c.drained.Delete(node.Name)
@@ -151,7 +155,7 @@ func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 		case c.outages.since(now.Add(-recovery)) != "", c.drains.since(now.Add(-recovery)) != "":
 		case len(nodes) < min(2, len(c.nodes)) && c.drains.since(now.Add(-OutageLimit)) != "":
 		case len(nodes) == 0:
-			return nil, errors.New("every node of the run has been drained")
+			return nil, errors.New("every node of the run has been drained or is not ready")
 		default:
 			if waited {
 				c.lookForLosses(ctx)

@@ -161,12 +161,29 @@ func nobodyIn(list *corev1.NodeList) (nobody []netip.Addr) {
 
 // usable reports whether a node stays, as far as can be seen.
 func usable(n *corev1.Node) bool {
-	ready := slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+	_, spare := n.Labels[candidate.SpareLabel]
+	return nodeIsReady(n) && !spare && !leaving(n) && n.Labels[corev1.LabelOSStable] != "windows"
+}
+
+func nodeIsReady(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
-	_, spare := n.Labels[candidate.SpareLabel]
-	return ready && !spare && !leaving(n) && n.Labels[corev1.LabelOSStable] != "windows"
 }
+
+// whyLost says why a run cannot go on using a node, or returns "". Kubernetes does not cordon a node that has failed. It has
+// already waited for the node's heartbeats, and a node that is ready again after the recovery time is taken back.
+func whyLost(n *corev1.Node) string {
+	switch {
+	case leaving(n):
+		return beingDrained
+	case !nodeIsReady(n):
+		return "is not ready"
+	}
+	return ""
+}
+
+const beingDrained = "is being drained"
 
 // leaving reports whether a node is cordoned or about to be removed.
 func leaving(n *corev1.Node) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -67,5 +68,31 @@ func TestTheAgentIsUploadedToFewNodesOfALargeCluster(t *testing.T) {
 	c := &Cluster{options: Options{Pods: PodOptions{BaseImage: "busybox", AgentBinary: func(context.Context, string) ([]byte, error) { return nil, nil }}}}
 	if got, want := selected(t, c, nodes), "a0 a1 a2 a3 b0 b1 b2 b3 c0 c1"; got != want {
 		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+func TestANodeThatIsNotReadyIsLeftUntilItRecovers(t *testing.T) {
+	a, b := readyNode("a", nil), readyNode("b", nil)
+	c := disposable(t, &a, &b)
+	c.nodes = nodesOf(&corev1.NodeList{Items: []corev1.Node{a, b}})
+	for _, step := range []struct {
+		status   corev1.ConditionStatus
+		left     int
+		evidence string // without it, a failure stands
+	}{
+		{corev1.ConditionTrue, 2, ""},
+		{corev1.ConditionUnknown, 1, "node b is not ready; continuing without it"},
+		{corev1.ConditionFalse, 1, ""},
+		{corev1.ConditionTrue, 2, ""},
+	} {
+		b.Status.Conditions[0].Status = step.status
+		if _, err := c.client.CoreV1().Nodes().Update(t.Context(), &b, metav1.UpdateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		c.drains.Store(nil)
+		c.lookForDrains(t.Context(), false)
+		if left, evidence := len(c.nodesLeft()), c.drains.since(time.Time{}); left != step.left || evidence != step.evidence {
+			t.Errorf("%+v: %d nodes are left, evidence %q", step, left, evidence)
+		}
 	}
 }
