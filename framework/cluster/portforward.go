@@ -13,8 +13,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	protocols "k8s.io/apimachinery/pkg/util/portforward"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/portforward"
 	"k8s.io/client-go/transport/spdy"
+	"k8s.io/client-go/transport/websocket"
 	"k8s.io/streaming/pkg/httpstream"
+	spdystream "k8s.io/streaming/pkg/httpstream/spdy"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
@@ -96,18 +101,53 @@ func (t *tunnel) open(ctx context.Context) error {
 			return nil
 		}
 	}
-	transport, upgrader, err := spdy.RoundTripperFor(t.cluster.config)
-	if err != nil {
-		return err
+	at := t.cluster.client.CoreV1().RESTClient().Post().Namespace(t.pod.Namespace).Resource("pods").Name(t.pod.Name).SubResource("portforward").URL().String()
+	// Many gateways pass only WebSocket. Old API servers, and roles that may create but not get pods/portforward, allow only SPDY.
+	session, first := overWebSocket(ctx, t.cluster.config, at)
+	if first != nil {
+		var second error
+		if session, second = overSPDY(ctx, t.cluster.config, at); second != nil {
+			return fmt.Errorf("over WebSocket: %w; over SPDY: %w", first, second)
+		}
 	}
-	at := t.cluster.client.CoreV1().RESTClient().Post().Namespace(t.pod.Namespace).Resource("pods").Name(t.pod.Name).SubResource("portforward").URL()
-	ctx, cancel := context.WithTimeout(ctx, 3*reachTimeout)
+	t.session = session
+	return nil
+}
+
+const upgradeTimeout = 3 * reachTimeout
+
+// overWebSocket opens a session that is tunneled through a WebSocket. Unlike the dialer of client-go, it ends with the context.
+func overWebSocket(ctx context.Context, config *rest.Config, at string) (httpstream.Connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, upgradeTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, at.String(), nil)
-	if err == nil {
-		t.session, _, err = spdy.NegotiateStreaming(upgrader, &http.Client{Transport: transport}, request, "portforward.k8s.io")
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
+	if err != nil {
+		return nil, err
 	}
-	return err
+	transport, holder, err := websocket.RoundTripperFor(config)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := websocket.Negotiate(transport, holder, request, protocols.WebsocketsSPDYTunnelingPortForwardV1)
+	if err != nil {
+		return nil, err
+	}
+	return spdystream.NewClientConnectionWithPings(portforward.NewTunnelingConnection("client", conn), portforward.PingPeriod)
+}
+
+func overSPDY(ctx context.Context, config *rest.Config, at string) (httpstream.Connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, upgradeTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, at, nil)
+	if err != nil {
+		return nil, err
+	}
+	transport, upgrader, err := spdy.RoundTripperFor(config)
+	if err != nil {
+		return nil, err
+	}
+	session, _, err := spdy.NegotiateStreaming(upgrader, &http.Client{Transport: transport}, request, portforward.PortForwardProtocolV1Name)
+	return session, err
 }
 
 // dial opens a connection to the port. The protocol takes a stream for errors and one for data.
