@@ -22,7 +22,7 @@ inputs:
     description: Set it to true to run only the checks that catch the most faults per second, on one kind cluster.
     default: "false"
   shard:
-    description: Run one part of the checks, such as 2/4. The name of its artifact then ends in -shard-2-of-4.
+    description: Run one part of the checks, such as 2/4. The name of its artifact then ends in -shard-2-of-4, and on a re-run in -shard-2-of-4-attempt-2.
     default: ""
   merge:
     description: Set it to true to download and merge the reports of all shards, in place of running tests. Only artifact, report-dir and args apply.
@@ -71,7 +71,7 @@ runs:
           echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum internal/tier/lab/programs/*.go | git hash-object --stdin)"
         } >>"$GITHUB_OUTPUT"
     - name: cache Go modules and builds
-      uses: actions/cache@v4
+      uses: actions/cache@v5
       with:
         path: ${{ runner.temp }}/conformance-go
         key: conformance-go-${{ runner.os }}-${{ runner.arch }}-${{ steps.cache.outputs.go }}
@@ -90,7 +90,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/hack/prepare-runner.sh" "$TIER"'
     - name: cache the lab binaries
       if: ${{ inputs.tier == 'lab' && inputs.merge != 'true' }}
-      uses: actions/cache@v4
+      uses: actions/cache@v5
       with:
         path: ~/.cache/conformance
         key: conformance-lab-${{ runner.os }}-${{ runner.arch }}-${{ inputs.kubernetes-version }}-${{ steps.cache.outputs.lab }}
@@ -104,7 +104,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/hack/action.sh" locate'
     - name: download the shards
       if: ${{ inputs.merge == 'true' }}
-      uses: actions/download-artifact@v6
+      uses: actions/download-artifact@v7
       with:
         pattern: ${{ steps.shards.outputs.pattern }}
         path: ${{ steps.shards.outputs.directory }}
@@ -127,7 +127,7 @@ runs:
     # Without overwrite, two runs that share a name fail here, and neither replaces a shard of the other.
     - name: upload the reports
       if: ${{ !cancelled() && inputs.artifact != '' && (inputs.shard == '' || steps.run.outputs.artifact-suffix != '') }}
-      uses: actions/upload-artifact@v5
+      uses: actions/upload-artifact@v6
       with:
         name: ${{ inputs.artifact }}${{ steps.run.outputs.artifact-suffix }}
         path: ${{ inputs.report-dir }}

@@ -13,11 +13,21 @@ usage() {
   exit 64
 }
 
+# superseded DIRECTORY succeeds if the same shard has a report from a later attempt.
+superseded() {
+  local shard=$1 attempt=1 other
+  if [[ $1 =~ ^(.*)-attempt-([0-9]+)$ ]]; then shard=${BASH_REMATCH[1]} attempt=${BASH_REMATCH[2]}; fi
+  for other in "$shard"-attempt-*; do
+    if [ -d "$other" ] && [ "${other##*-}" -gt "$attempt" ]; then return 0; fi
+  done
+  return 1
+}
+
 if [ "${1:-}" = locate ]; then
   directory=$(mktemp -d "$RUNNER_TEMP/conformance-shards.XXXXXX") || exit 70 # a job may merge several runs
   output directory "$directory"
   literal=$(printf %s "$ARTIFACT" | tr -d '\r\n' | sed 's/[][(){}*?!#+@\\]/\\&/g')
-  output pattern "$literal-shard-+([0-9])-of-+([0-9])"
+  output pattern "$literal-shard-+([0-9])-of-+([0-9])?(-attempt-+([0-9]))"
   exit
 fi
 
@@ -26,8 +36,11 @@ true)
   [ -z "$SHARD" ] || usage "set either shard or merge: merge in a job that needs the shards"
   [ -n "$ARTIFACT" ] || usage "merge needs the artifact input that the shards had"
   # download-artifact makes a directory for each artifact only if there are several, and succeeds if there is none.
-  shards=("${SHARDS_DIR:?}/$ARTIFACT"-shard-*)
-  [ -d "${shards[0]}" ] || shards=("$SHARDS_DIR")
+  shards=()
+  for directory in "${SHARDS_DIR:?}/$ARTIFACT"-shard-*; do
+    if [ -d "$directory" ] && ! superseded "$directory"; then shards+=("$directory"); fi
+  done
+  [ "${#shards[@]}" -gt 0 ] || shards=("$SHARDS_DIR")
   arguments=(report merge "${shards[@]}" --out "$REPORT_DIR")
   ;;
 false)
@@ -52,6 +65,8 @@ code=$?
 output exit-code "$code"
 if [ -n "$SHARD" ]; then
   suffix=-shard-${SHARD%/*}-of-${SHARD#*/}
+  # Of artifacts with one name, download-artifact takes the highest ID, which need not be the latest.
+  [ "${GITHUB_RUN_ATTEMPT:-1}" = 1 ] || suffix+=-attempt-$GITHUB_RUN_ATTEMPT
   [ "$code" -le 2 ] || suffix+=-error # its report may not show the error, so the merge must not find it
   output artifact-suffix "$suffix"
 fi

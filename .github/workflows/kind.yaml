@@ -74,7 +74,7 @@ jobs:
           MODE: ${{ matrix.mode }}
           RANGES: ${{ matrix.ranges }}
       # The logs that kind exports of a cluster that was not found conformant, or could not be judged, are in the folder of the report.
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: report-kind-${{ matrix.cell }}

@@ -24,7 +24,7 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: hack/prepare-runner.sh lab kind
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ~/.cache/conformance
           key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
@@ -34,7 +34,7 @@ jobs:
         shell: bash
         env:
           NODE_IMAGE: kindest/node:v1.37.0
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: nightly

@@ -35,7 +35,7 @@ jobs:
       - run: make selftest-quick
       - run: make escapes-sample COMMITS=${{ github.run_number }}
       - run: make replay-sample
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: report-reference
@@ -58,7 +58,7 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: hack/prepare-runner.sh lab
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ~/.cache/conformance
           key: lab-proxy-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
@@ -67,7 +67,7 @@ jobs:
       - run: make lab-surroundings PROXY_MODE=${{ matrix.mode }}
       - if: matrix.mode == 'iptables'
         run: make lab-stays
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: report-lab-${{ matrix.mode }}
@@ -90,13 +90,13 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       # kube-apiserver and etcd take minutes to build; they depend on the version, on Go and on how the lab builds them.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ~/.cache/conformance
           key: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
           restore-keys: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-
       - run: make lab VERSIONS=${{ matrix.kubernetes }}
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: report-lab-${{ matrix.kubernetes }}
@@ -114,7 +114,7 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make fuzz
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ failure() }}
         with:
           name: fuzz-failures

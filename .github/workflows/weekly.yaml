@@ -27,7 +27,7 @@ jobs:
       - name: corpus folder
         id: corpus
         run: echo "path=$(go env GOCACHE)/fuzz" >>"$GITHUB_OUTPUT"
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ${{ steps.corpus.outputs.path }}
           key: fuzz-${{ github.run_id }}
@@ -35,7 +35,7 @@ jobs:
       - run: make fuzz FUZZ_RUNS="$RUNS"
         env:
           RUNS: ${{ inputs.runs || '3000000' }}
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ failure() }}
         with:
           name: fuzz-failures
@@ -54,7 +54,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       # It fails if a fault changed a check that it seemed not to reach, and names the check and the rules.
       - run: make selftest-complete
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         if: ${{ failure() }}
         with:
           name: selftest-complete

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (
 	cmd.Env = append(os.Environ(), asProgram+"=1", "CONFORMANCE="+os.Args[0])
 	for _, set := range []map[string]string{
 		{"TIER": "reference", "SUITES": "", "SERVICE_CIDRS": "", "KUBERNETES_VERSION": "", "ARGUMENTS": "", "REPORT_DIR": "reports"},
-		{"SHARD": "", "MERGE": "false", "ARTIFACT": "results", "SHARDS_DIR": "", "RUNNER_TEMP": dir},
+		{"SHARD": "", "MERGE": "false", "ARTIFACT": "results", "SHARDS_DIR": "", "RUNNER_TEMP": dir, "GITHUB_RUN_ATTEMPT": "1"},
 		files, inputs,
 	} {
 		for name, value := range set {
@@ -111,10 +112,33 @@ func TestActionMergesShards(t *testing.T) {
 	}
 }
 
+func TestActionMergesTheHighestAttemptOfEachShard(t *testing.T) {
+	t.Parallel()
+	const focus = "--focus alloc-upper-band-first --service-cidr 10.96.0.0/24"
+	downloads := downloadedShards(t, focus, "1/2", "2/2")
+	for _, c := range []struct {
+		attempt, fault string
+		code           int
+	}{{"9", " --fault lower-band-first", 1}, {"10", "", 0}} {
+		for _, shard := range []string{"1", "2"} {
+			suffix := "-shard-" + shard + "-of-2-attempt-" + c.attempt
+			_, output, _ := judge(t, t.TempDir(), map[string]string{
+				"SHARD": shard + "/2", "GITHUB_RUN_ATTEMPT": c.attempt, "ARGUMENTS": focus + c.fault, "REPORT_DIR": filepath.Join(downloads, "results"+suffix),
+			})
+			if !strings.Contains(output, "artifact-suffix="+suffix+"\n") {
+				t.Fatalf("output %q, want the suffix %s", output, suffix)
+			}
+		}
+		if _, _, code := judge(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": downloads}); code != c.code {
+			t.Errorf("after attempt %s: exit code %d, want %d", c.attempt, code, c.code)
+		}
+	}
+}
+
 func TestActionDownloadsOnlyItsFinishedShards(t *testing.T) {
 	t.Parallel()
 	_, output, code := judge(t, t.TempDir(), map[string]string{"ARTIFACT": "kind [ipv6]"}, "locate")
-	if code != 0 || !strings.HasSuffix(output, `pattern=kind \[ipv6\]-shard-+([0-9])-of-+([0-9])`+"\n") {
+	if code != 0 || !strings.HasSuffix(output, `pattern=kind \[ipv6\]-shard-+([0-9])-of-+([0-9])?(-attempt-+([0-9]))`+"\n") {
 		t.Errorf("exit code %d, output %q", code, output)
 	}
 	_, output, _ = judge(t, t.TempDir(), map[string]string{"SHARD": "1/2", "TIER": "moon"})
@@ -201,6 +225,19 @@ func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
 	for _, path := range append(paths, "../../action.yml") {
 		if text := fileText(t, path); len(latest.FindAllString(text, -1)) != strings.Count(text, "uses: actions/setup-go") {
 			t.Errorf("%s: every setup-go step needs %s", path, latest)
+		}
+	}
+}
+
+// Earlier versions declare Node.js 20, for which GitHub warns in the workflows of our users.
+func TestActionAndWorkflowsUseActionsOnNode24(t *testing.T) {
+	oldest := map[string]int{"cache": 5, "checkout": 5, "deploy-pages": 5, "download-artifact": 7, "setup-go": 6, "upload-artifact": 6, "upload-pages-artifact": 5}
+	paths, _ := filepath.Glob("../../.github/workflows/*.yaml") // the pattern is valid
+	for _, path := range append(paths, "../../action.yml") {
+		for _, use := range regexp.MustCompile(`uses: actions/(\S+)@v(\d+)`).FindAllStringSubmatch(fileText(t, path), -1) {
+			if major, _ := strconv.Atoi(use[2]); oldest[use[1]] == 0 || major < oldest[use[1]] {
+				t.Errorf("%s: %s is not known to run on Node.js 24", path, use[0])
+			}
 		}
 	}
 }
