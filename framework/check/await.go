@@ -41,7 +41,10 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 	var forStartup time.Duration
 	var silentBefore map[int][]candidate.Outcome
 	all, held, paced := indexes(len(cases)), 0, false
-	for {
+	for polled := false; ; polled = true {
+		if polled && cases[0].superseded != nil && cases[0].superseded() {
+			return nil, nil, 0
+		}
 		var silent map[int][]candidate.Outcome
 		if within > 0 {
 			var unmet []int

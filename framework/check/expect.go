@@ -40,6 +40,8 @@ type Case struct {
 	// Essential and Decides say what the case means for the requirements of the check; see Essential and About.
 	Essential bool
 	Decides   spec.ID
+	// superseded, if set, ends the wait for an unmet assertion without a result; see ExpectAtPublished.
+	superseded func() bool
 }
 
 func (c *Case) probe() candidate.Probe {
@@ -89,6 +91,9 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if failed != nil && within < full && !KnownSymptom(tableOf(what, within, held, failed, outcomes)) {
 		within = full
 		outcomes, failed, held = n.await(ctx, what, within, s.cases)
+	}
+	if outcomes == nil && len(s.cases) > 0 { // superseded
+		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
 	var elsewhere []int

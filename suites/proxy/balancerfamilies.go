@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"net/netip"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -49,10 +48,8 @@ func publishedAddressesReach(ctx context.Context, net *check.Network, svc *corev
 	ginkgo.GinkgoHelper()
 	eventually(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
 		var probes []candidate.Probe
-		for _, ingress := range now.Status.LoadBalancer.Ingress {
-			if address, err := netip.ParseAddr(ingress.IP); err == nil {
-				probes = append(probes, candidate.Probe{From: check.Balanced(), To: exposedAt(address), Protocol: corev1.ProtocolTCP})
-			}
+		for _, address := range ingressIPs(now) {
+			probes = append(probes, candidate.Probe{From: check.Balanced(), To: exposedAt(address), Protocol: corev1.ProtocolTCP})
 		}
 		g.Expect(probes).NotTo(BeEmpty(), "the IP addresses in status.loadBalancer.ingress")
 		for i, outcomes := range net.Send(ctx, probes...) {

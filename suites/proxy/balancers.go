@@ -73,17 +73,33 @@ func balancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, se
 	check.Deciding(func() {
 		eventually(ctx, net, svc, "a Service of type LoadBalancer is created", func(g Gomega, now *corev1.Service) {
 			g.Expect(now.Status.LoadBalancer.Ingress).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
-			for _, in := range now.Status.LoadBalancer.Ingress {
-				if a, err := netip.ParseAddr(in.IP); err == nil {
-					addresses = append(addresses, a)
-				}
-			}
-			if see != nil {
+			if addresses = ingressIPs(now); see != nil {
 				see(now)
 			}
 		})
 	}, append(deciding, spec.ProxyLoadBalancerCreated)...)
 	return addresses
+}
+
+func ingressIPs(svc *corev1.Service) (addresses []netip.Addr) {
+	for _, in := range svc.Status.LoadBalancer.Ingress {
+		if a, err := netip.ParseAddr(in.IP); err == nil {
+			addresses = append(addresses, a)
+		}
+	}
+	return addresses
+}
+
+// expectThroughBalancer waits until each address in the status meets want. With externalTrafficPolicy Local, an implementation
+// such as k3s' ServiceLB publishes the nodes that have endpoints, so the addresses are updated while it waits.
+func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.Addr, what string, want func() check.Want) {
+	ginkgo.GinkgoHelper()
+	published := func() []netip.Addr {
+		now := net.Get(ctx, svc.Name)
+		Expect(now).To(check.BeAccepted())
+		return ingressIPs(now.Service)
+	}
+	net.ExpectAtPublished(ctx, what, balancersBound, addresses, published, func(all []netip.Addr) []check.Case { return throughBalancer(all, want()) })
 }
 
 // throughBalancer are calls to the addresses through the load balancer that has them.
@@ -195,19 +211,26 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			leaves := named(0)
 			svc := net.Expose(ctx, ofBalancers("app", externalLocal))
 			addresses := balancerOf(ctx, net, svc, nil)
-			nodes := nodeAddresses(net)
-			by := func(pods ...candidate.Pod) []check.Case {
-				return throughBalancer(addresses, check.AllOf(byUsed(net, shotsForEachNode*len(net.Nodes()), pods...), check.NotSeenFrom(nodes...)))
+			perNode, requests := len(addresses), shotsForEachNode*len(net.Nodes())
+			expect := func(what string, pods ...candidate.Pod) {
+				ginkgo.GinkgoHelper()
+				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want {
+					want := byUsed(net, requests, pods...)
+					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has addresses of its own
+						want = answeredOften(requests, pods...)
+					}
+					return check.AllOf(want, check.NotSeenFrom(nodeAddresses(net)...))
+				})
 			}
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, by(leaves)...)
+				expect("its load balancer is provisioned", leaves)
 				for _, node := range []int{1, 0} { // there and back: a load balancer that uses one node prefers one of them
 					stays := named(node)
-					net.ExpectWithin(ctx, "an endpoint is added on a second node", balancersBound, by(leaves, stays)...)
+					expect("an endpoint is added on a second node", leaves, stays)
 					net.Terminate(ctx, leaves)
-					net.ExpectWithin(ctx, "the endpoint on the first node starts terminating", balancersBound, by(stays)...)
+					expect("the endpoint on the first node starts terminating", stays)
 					net.Remove(ctx, leaves)
-					net.ExpectWithin(ctx, "that endpoint is removed", balancersBound, by(stays)...)
+					expect("that endpoint is removed", stays)
 					leaves = stays
 				}
 			}, spec.ProxyLoadBalancerLocal)
@@ -220,15 +243,16 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc := net.Expose(ctx, ofBalancers("app", externalCluster))
 			addresses := balancerOf(ctx, net, svc, nil)
-			served := func(wants ...check.Want) []check.Case {
+			served := func(what string, wants ...check.Want) {
+				ginkgo.GinkgoHelper()
 				want := check.AllOf(append(wants, check.AnsweredBy(pod))...)
 				want.Shots = shotsForEachNode * len(net.Nodes())
-				return throughBalancer(addresses, want)
+				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want { return want })
 			}
-			check.Deciding(func() { net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, served()...) }, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() { served("its load balancer is provisioned") }, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
-				net.ExpectWithin(ctx, "externalTrafficPolicy becomes Local", balancersBound, served(check.NotSeenFrom(nodeAddresses(net)...))...)
+				served("externalTrafficPolicy becomes Local", check.NotSeenFrom(nodeAddresses(net)...))
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
@@ -456,9 +480,9 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			others := slices.DeleteFunc(slices.Clone(pods), func(p candidate.Pod) bool { return p.Node == own })
 			check.Deciding(func() {
 				excludeForAWhile(ctx, net, own)
-				net.ExpectWithin(ctx, "a node is excluded from load balancers", balancersBound, throughBalancer(addresses, byUsed(net, shots, others...))...)
+				expectThroughBalancer(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return byUsed(net, shots, others...) })
 				check.Must(net.ExcludeNode(ctx, own, false))
-				net.ExpectWithin(ctx, "the node is no longer excluded", balancersBound, all...)
+				expectThroughBalancer(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return byUsed(net, shots, pods...) })
 			}, spec.ProxyLoadBalancerNodeExclusion)
 		})
 })

@@ -1,0 +1,39 @@
+package check
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// mostRestarts is how often ExpectAtPublished follows a change of addresses. After that, the last ones must work.
+const mostRestarts = 5
+
+// ExpectAtPublished is ExpectWithin for addresses that the implementation may replace, such as those of a load balancer. While the
+// cases are unmet, it calls published, and starts again if that returns other addresses. An empty list is not followed.
+func (n *Network) ExpectAtPublished(ctx context.Context, what string, within time.Duration, addresses *[]netip.Addr, published func() []netip.Addr,
+	casesAt func([]netip.Addr) []Case,
+) [][]candidate.Outcome {
+	ginkgo.GinkgoHelper()
+	for restarts := 0; ; restarts++ {
+		cases, replaced := casesAt(*addresses), false
+		for i := range cases {
+			cases[i].superseded = func() bool {
+				now := published()
+				if replaced = restarts < mostRestarts && len(now) > 0 && !slices.Equal(now, *addresses); replaced {
+					Record("published addresses", "%s: %v replaced %v", what, now, *addresses)
+					*addresses = now
+				}
+				return replaced
+			}
+		}
+		if outcomes := n.ExpectWithin(ctx, what, within, cases...); !replaced {
+			return outcomes
+		}
+	}
+}

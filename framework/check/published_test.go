@@ -1,0 +1,37 @@
+package check
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+var _ = ginkgo.Describe("an assertion on published addresses", func() {
+	// Only vip works, and it is not the address that was published first.
+	stale, other := netip.MustParseAddr("10.96.0.8"), netip.MustParseAddr("10.96.0.9")
+	publishing := func(inTurn ...[]netip.Addr) TrafficBody {
+		return func(ctx context.Context, net *Network) {
+			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+				if p.To == vip {
+					return by("a")
+				}
+				return script.honest(p)
+			}
+			addresses, reads := []netip.Addr{stale}, 0
+			published := func() []netip.Addr { reads++; return inTurn[(reads-1)%len(inTurn)] }
+			net.ExpectAtPublished(ctx, "nothing", ConvergenceBound, &addresses, published, func(all []netip.Addr) (cases []Case) {
+				for _, a := range all {
+					cases = append(cases, Case{From: Host("node-0"), To: netip.AddrPortFrom(a, vip.Port()), Want: AnsweredBy(podNamed("a"))})
+				}
+				return cases
+			})
+		}
+	}
+	it("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{vip.Addr()}), judged{verdict: Conformant})
+	it("fails for a dead address that stays published", publishing([]netip.Addr{vip.Addr(), stale}), judged{verdict: NonConformant, message: []string{"10.96.0.8"}})
+	it("fails if no address is published any more", publishing(nil), judged{verdict: NonConformant, message: []string{"10.96.0.8"}})
+	it("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), judged{verdict: NonConformant})
+})
