@@ -110,6 +110,7 @@ func (d *dataPlane) Release() {
 func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
 	_, services, endpoints := d.world.server.ProxySnapshot()
 	zone := d.world.dns.Zone(services, endpoints)
+	zone.HasEndpointsObject = d.world.server.HasEndpointsObject
 	said := make([]candidate.Resolution, len(questions))
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()

@@ -519,6 +519,7 @@ const (
 	ProxyDNSDualStack                ID = "proxy-dns-dual-stack"
 	ProxyDNSReverse                  ID = "proxy-dns-reverse"
 	ProxyDNSHeadless                 ID = "proxy-dns-headless"
+	ProxyDNSHeadlessSlices           ID = "proxy-dns-headless-slices"
 	ProxyDNSHeadlessHostnames        ID = "proxy-dns-headless-hostnames"
 	ProxyDNSHeadlessReverse          ID = "proxy-dns-headless-reverse"
 	ProxyDNSPublishNotReady          ID = "proxy-dns-publish-not-ready"

@@ -75,8 +75,10 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			first.Endpoints[1].Conditions.Ready = &no
 			net.CreateSlice(ctx, first)
 			second := net.CreateSlice(ctx, net.Slice(svc, pods[2]))
+			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "EndpointSlices are created", resolving(net, svc, pods[0], pods[2]))
 			net.DeleteSlice(ctx, second)
+			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "an EndpointSlice is deleted", resolving(net, svc, pods[0]))
 		})
 
@@ -85,8 +87,16 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, headless("app", withoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
+			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "an EndpointSlice is created",
 				resolving(net, svc, pods...), check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))
+		})
+
+	check.It(spec.ProxyDNSHeadlessSlices, "resolves a headless Service that has an EndpointSlice but no Endpoints object",
+		func(ctx context.Context, net *check.Network) {
+			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headless("app", withoutSelector()))
+			net.CreateSlice(ctx, net.Slice(svc, pod))
+			net.ExpectRecords(ctx, "an EndpointSlice is created", resolving(net, svc, pod), check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(1)))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "publishes an SRV record for each named port of each endpoint of a headless Service",

@@ -276,7 +276,9 @@ func (st *stage) resolve(ctx context.Context, field string, scenarios ...scenari
 	for i := range scenarios[0].States {
 		var lookups []check.Lookup
 		for k, placement := range placements {
-			st.apply(ctx, placement, i, true)
+			if st.apply(ctx, placement, i, true); len(scenarios[k].States[0].Slices) > 0 && !scenarios[k].States[0].Services[0].Mirrored {
+				st.net.CopySlicesToEndpoints(ctx, placement.Stored()[0])
+			}
 			for q, records := range oracle.Answers(scenarios[k].States[:i+1]) {
 				if question, ok := placement.Question(q); ok {
 					lookups = append(lookups, check.Lookup{Question: question, Want: recordsWant(placement, question.Type, records)})

@@ -45,6 +45,11 @@ func (s *Server) Version() uint64 { return s.store.current() }
 // Node returns a Node, nil if there is none of that name. It must not be changed.
 func (s *Server) Node(name string) *corev1.Node { return s.node(name) }
 
+// HasEndpointsObject reports whether there is an Endpoints object with the name of a Service.
+func (s *Server) HasEndpointsObject(svc *corev1.Service) bool {
+	return s.store.get(endpoints, svc.Namespace, svc.Name) != nil
+}
+
 // Pod returns a Pod, nil if there is none of that name. It must not be changed.
 func (s *Server) Pod(namespace, name string) *corev1.Pod {
 	if e := s.store.get(pods, namespace, name); e != nil {

@@ -22,7 +22,7 @@ type endpoint struct {
 
 // readyEndpoints are the endpoints of a Service that are ready (section 2.1), those of all slices together.
 func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
-	for _, slice := range z.endpoints[svc.Name+"."+svc.Namespace] {
+	for _, slice := range slicesRead.In(z.book).Do(z, svc) {
 		for i := range slice.Endpoints {
 			e := &slice.Endpoints[i]
 			if !endpointReady.In(z.book).Do(&e.Conditions) {
@@ -43,6 +43,10 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 	}
 	return found
 }
+
+var slicesRead = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
+	return z.endpoints[svc.Name+"."+svc.Namespace]
+}, spec.ProxyDNSHeadlessSlices)
 
 // An endpoint is ready if its conditions say so: "a nil value should be interpreted as true".
 var endpointReady = rulebook.Rule(registry, "dns-endpoint-ready", func(c *discoveryv1.EndpointConditions) bool {

@@ -102,6 +102,14 @@ var wrongs = []wrong{
 	{rulebook.Fault("dns-selectorless-srv-hidden", "A headless Service without a selector has no SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
 		portsOfHeadless.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
 	}},
+	{rulebook.Fault("dns-needs-endpoints-object", "A headless Service without a selector has no records unless it has an Endpoints object.", spec.ProxyDNSHeadlessSlices), func(b *book) {
+		slicesRead.In(b).Replace(func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
+			if len(svc.Spec.Selector) == 0 && z.HasEndpointsObject != nil && !z.HasEndpointsObject(svc) {
+				return nil
+			}
+			return z.endpoints[svc.Name+"."+svc.Namespace]
+		})
+	}},
 	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
 		spec.ProxyDNSHeadless), func(b *book) { endpointsOfHeadless.In(b).Wrap(hidden(func(*query) bool { return true })) }},
 	{rulebook.Fault("dns-headless-without-ports-unknown", "The name of a headless Service that has no ports does not exist.",

@@ -31,6 +31,8 @@ type Zone struct {
 	*book
 	services  map[string]*corev1.Service // by name.namespace
 	endpoints map[string][]*discoveryv1.EndpointSlice
+	// HasEndpointsObject, if set before the first question, reports whether a Service has an Endpoints object. Only faults ask.
+	HasEndpointsObject func(*corev1.Service) bool
 }
 
 // query is the question for one name of a Service or below it, with what the answer is made of.

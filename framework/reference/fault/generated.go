@@ -181,6 +181,7 @@ var DNSHostnamesUnknown = New("dns-hostnames-unknown", "Pods with a hostname hav
 var DNSLeadingDigitUnknown = New("dns-leading-digit-unknown", "Services whose names begin with a digit have no records.", spec.ProxyDNSNameLeadingDigit)
 var DNSMissRemembered = New("dns-miss-remembered", "A name that was queried before it existed does not resolve for another minute.", spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames)
 var DNSNamespaceResolves = New("dns-namespace-resolves", "The name of a namespace resolves to the cluster IPs of its Services.", spec.ProxyDNSParentsEmpty)
+var DNSNeedsEndpointsObject = New("dns-needs-endpoints-object", "A headless Service without a selector has no records unless it has an Endpoints object.", spec.ProxyDNSHeadlessSlices)
 var DNSNotReadyUnpublished = New("dns-not-ready-unpublished", "Unready Pods get no DNS records, even if the EndpointSlice publishes them as ready.", spec.ProxyDNSPublishNotReady)
 var DNSPrimaryOnly = New("dns-primary-only", "A dual-stack Service has DNS records only for its primary cluster IP.", spec.ProxyDNSDualStack)
 var DNSReverseFirstFamily = New("dns-reverse-first-family", "Only the primary cluster IP of a dual-stack Service has a PTR record.", spec.ProxyDNSReverse)
