@@ -226,6 +226,7 @@ nightly:
 ## lint: run golangci-lint, actionlint and the prose linter
 lint: prose
 	go tool -modfile=tools/go.mod golangci-lint run ./...
+	go run ./hack/assertlint ./suites/...
 	go tool -modfile=tools/go.mod actionlint
 
 ## cross: compile for every supported platform

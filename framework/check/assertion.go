@@ -134,7 +134,9 @@ func (f *failedAssertion) record(step string) verdict.Case {
 	c := compare(f.actual, f.matcher, f.want)
 	c.Step = step
 	said, subject := descriptionText(f.description), f.subject
-	if held, ok := f.actual.(bool); ok && said != "" && subject == nil {
+	if held, ok := f.actual.(bool); ok && subject != nil {
+		said = "" // it is a statement, which the subject replaces
+	} else if ok && said != "" {
 		// What must be true is described as expected, and what must be false as observed.
 		if c.Expected.Text, c.Observed.Text, said = said, "this was not the case", ""; held {
 			c.Expected.Text, c.Observed.Text = "this does not happen", c.Expected.Text
@@ -142,6 +144,9 @@ func (f *failedAssertion) record(step string) verdict.Case {
 	}
 	if object, ok := f.actual.(metav1.Object); ok && subject == nil && c.Subject != "" {
 		subject, c.Subject = &Subject{name: phrase{format: c.Subject}, object: object}, ""
+	}
+	if _, ok := f.actual.(Response); ok && said != "" {
+		said = "the response (" + said + ")"
 	}
 	if subject == nil {
 		subject = As("%s", said)

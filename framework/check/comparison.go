@@ -49,9 +49,17 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 			c.Subject = strings.TrimSuffix(path+"."+c.Subject, ".")
 		}
 	case *matchers.EqualMatcher:
-		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.Kind() == reflect.Struct && expected.IsValid() && expected.Type() == v.Type() {
+		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.IsValid() && expected.IsValid() && expected.Type() == v.Type() {
 			if left, right := differences("", expected, v); len(left) > 0 {
-				c.Expected.Text, c.Observed.Text = strings.Join(left, ", "), strings.Join(right, ", ")
+				c.Expected.Text, c.Observed.Text = listText(left, listedDifferences), listText(right, listedDifferences)
+			}
+		}
+	case *matchers.HaveKeyWithValueMatcher:
+		if key := reflect.ValueOf(m.Key); v.Kind() == reflect.Map && key.IsValid() && key.Type() == v.Type().Key() {
+			if value := v.MapIndex(key); value.IsValid() {
+				c.Observed.Text = nestedText(key) + ": " + nestedText(value)
+			} else if v.Len() > 0 {
+				c.Observed.Text = "no such key among " + entries(v.Len())
 			}
 		}
 	case *matchers.HaveLenMatcher:
@@ -194,6 +202,10 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 	switch m := m.(type) {
 	case *matcher:
 		return not + m.wanted
+	case refusedOver:
+		return not + "the request to be rejected (4xx, or a 500 that names the mistake)"
+	case *matchers.WithTransformMatcher:
+		return expectation(m.Matcher, want, nil)
 	case *matchers.NotMatcher:
 		return expectation(m.Matcher, !want, like)
 	case *matchers.HaveValueMatcher:
@@ -213,7 +225,7 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 	case *matchers.BeFalseMatcher:
 		return either("false", "true")
 	case *matchers.BeZeroMatcher:
-		if v.CanInt() || v.CanFloat() {
+		if v.CanInt() && v.Kind() != reflect.Int32 || v.CanFloat() { // the API's numbers, such as ports, count nothing
 			return either("0", "at least 1")
 		}
 		return either(notSet, "a value")

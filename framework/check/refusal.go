@@ -12,10 +12,13 @@ import (
 // 500 whose message matches mistake, because the server has then found that mistake. A crash or an unrelated error
 // does not match.
 func BeRefusedOver(mistake *regexp.Regexp) types.GomegaMatcher {
-	return onResponse(fmt.Sprintf("the request to be rejected (4xx, or 500 with a message that matches %s)", mistake), func(a Response) bool {
+	return refusedOver{onResponse(fmt.Sprintf("the request to be rejected (4xx, or 500 with a message that matches %s)", mistake), func(a Response) bool {
 		return a.Status != nil && (a.Code >= 400 && a.Code < 500 || a.Code == http.StatusInternalServerError && mistake.MatchString(a.Status.Message))
-	})
+	})}
 }
+
+// refusedOver marks the matcher whose message has a regular expression, which its case leaves out.
+type refusedOver struct{ types.GomegaMatcher }
 
 var namesPort = regexp.MustCompile(`(?i)(\b|node)ports?\b`)
 

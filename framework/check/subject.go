@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -68,6 +69,19 @@ func (s *Subject) Fail(message string) {
 	ginkgo.GinkgoHelper()
 	noteCases(s.failure(message))
 	ginkgo.Fail(message)
+}
+
+// Matching gives the subject to a matcher of Eventually or Consistently, which take none beside the actual value.
+func (s *Subject) Matching(m types.GomegaMatcher) types.GomegaMatcher { return subjectMatcher{m, s} }
+
+type subjectMatcher struct {
+	types.GomegaMatcher
+	subject *Subject
+}
+
+func (m subjectMatcher) FailureMessage(actual any) string {
+	noteCases(m.subject.complete(compare(actual, m.GomegaMatcher, true)))
+	return m.GomegaMatcher.FailureMessage(actual)
 }
 
 // AssertAbout is the function AssertAbout with a subject.

@@ -15,8 +15,11 @@ import (
 // notSet stands for a field without a value.
 const notSet = "not set"
 
-// listedEntries is how many entries of a list or map a failure shows.
-const listedEntries = 24
+// How many entries of a list or map a failure shows, and how many fields in which two values differ.
+const (
+	listedEntries     = 24
+	listedDifferences = 6
+)
 
 // valueText writes a value on one line in the flow style of YAML, with the field names of the API and without the
 // fields that are not set.
@@ -28,6 +31,8 @@ func reflectedText(v reflect.Value) string {
 		return notSet
 	case text == "[]", text == "{}" && v.Kind() == reflect.Map:
 		return "none"
+	case v.Kind() == reflect.String && v.String() == strings.Join(strings.Fields(v.String()), " "):
+		return v.String()
 	default:
 		return text
 	}
@@ -51,7 +56,7 @@ func ownText(v reflect.Value) (string, bool) {
 		data, err := own.MarshalJSON()
 		return strings.Trim(string(data), `"`), err == nil
 	case fmt.Stringer:
-		return own.String(), v.Kind() != reflect.Pointer // API types print Go syntax
+		return own.String(), v.Kind() != reflect.Pointer && v.Kind() != reflect.Slice // API types print Go syntax
 	}
 	return "", false
 }
@@ -74,13 +79,13 @@ func nestedText(v reflect.Value) string {
 		for i := range v.Len() {
 			parts = append(parts, nestedText(v.Index(i)))
 		}
-		return "[" + listText(parts) + "]"
+		return "[" + listText(parts, listedEntries) + "]"
 	case reflect.Map:
 		for key, value := range v.Seq2() {
 			parts = append(parts, nestedText(key)+": "+nestedText(value))
 		}
 		slices.Sort(parts)
-		return "{" + listText(parts) + "}"
+		return "{" + listText(parts, listedEntries) + "}"
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if name := jsonName(v.Type().Field(i)); !v.Field(i).IsZero() && name != "managedFields" {
@@ -92,9 +97,9 @@ func nestedText(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-func listText(parts []string) string {
-	if len(parts) > listedEntries {
-		parts = append(parts[:listedEntries], fmt.Sprintf("and %d more", len(parts)-listedEntries))
+func listText(parts []string, limit int) string {
+	if len(parts) > limit {
+		parts = append(parts[:limit], fmt.Sprintf("and %d more", len(parts)-limit))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -89,12 +89,13 @@ func beRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, sprea
 	check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cp.CIDR()), spec.AllocUpperBandFirst)
 	check.Deciding(func() {
 		for _, addr := range addrs {
-			Expect(cp.CIDR().Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cp.CIDR())
+			Expect(cp.CIDR().Contains(addr), inCIDR(addr, cp.CIDR())).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cp.CIDR())
 		}
 	}, spec.AllocDynamicInRange)
 	check.Deciding(func() {
+		subject := allInBand(check.Upper, cp.CIDR(), addrs, 0)
 		for _, addr := range addrs {
-			Expect(addr).To(check.BeInBand(check.Upper, cp.CIDR()))
+			Expect(addr, subject).To(check.BeInBand(check.Upper, cp.CIDR()))
 		}
 	}, band...)
 	check.Deciding(func() {
@@ -225,7 +226,7 @@ func beSpread(cidr netip.Prefix, addrs []netip.Addr) {
 		from := check.AddressPlus(b.DynamicFirst, new(big.Int).Mul(quarter, big.NewInt(i)))
 		to := check.AddressPlus(from, quarter)
 		in := func(addr netip.Addr) bool { return !addr.Less(from) && (i == 3 || addr.Less(to)) }
-		Expect(slices.ContainsFunc(addrs, in)).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
+		Expect(slices.ContainsFunc(addrs, in), check.As("cluster IPs in quarter %d of the upper band of %s, from %s", i+1, cidr, from).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
 	}
 }
 
@@ -233,6 +234,6 @@ func beSpread(cidr netip.Prefix, addrs []netip.Addr) {
 func beInNoOrder(addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	descending := func(a, b netip.Addr) int { return b.Compare(a) }
-	Expect(slices.IsSortedFunc(addrs, netip.Addr.Compare)).To(BeFalse(), "%d addresses were dynamically allocated in ascending order: %v", len(addrs), addrs)
-	Expect(slices.IsSortedFunc(addrs, descending)).To(BeFalse(), "%d addresses were dynamically allocated in descending order: %v", len(addrs), addrs)
+	Expect(slices.IsSortedFunc(addrs, netip.Addr.Compare), inOrder("cluster IPs", "ascending", addrs)).To(BeFalse(), "%d addresses were dynamically allocated in ascending order: %v", len(addrs), addrs)
+	Expect(slices.IsSortedFunc(addrs, descending), inOrder("cluster IPs", "descending", addrs)).To(BeFalse(), "%d addresses were dynamically allocated in descending order: %v", len(addrs), addrs)
 }

@@ -57,7 +57,8 @@ func createOnChosen(ctx context.Context, cp *check.ControlPlane, cidr netip.Pref
 	if !slices.ContainsFunc(tried, func(ip netip.Addr) bool { return !used[ip] }) {
 		check.Abort("all %d randomly chosen addresses in %s are in use; the Service CIDR is too full for this check", attempts, cidr)
 	}
-	ginkgo.Fail(fmt.Sprintf("requests for %d randomly chosen cluster IPs in %s were all rejected; last response: %s", attempts, cidr, last))
+	check.As("requests for %d random cluster IPs in %s", attempts, cidr).Expected("those that are free to be accepted").Got(last).
+		Fail(fmt.Sprintf("requests for %d randomly chosen cluster IPs in %s were all rejected; last response: %s", attempts, cidr, last))
 	return nil
 }
 
@@ -132,7 +133,7 @@ func beAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.Addr)
 		return
 	}
 	Expect(a).To(check.BeAccepted())
-	Expect(clusterIP(a)).To(Equal(addr))
+	Expect(clusterIPOf(a)).To(Equal(addr))
 }
 
 // ofType is check.OfType, with a loadBalancerClass that keeps the cluster from provisioning a load balancer.

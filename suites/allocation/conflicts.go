@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 			first := check.BandsOf(primaryRange(cp)).First.String()
 			own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
-			Expect(own.Spec.ClusterIP).To(Equal(first))
+			Expect(check.Field(own, "spec.clusterIP")).To(Equal(first))
 			refuseTaken(ctx, cp, first)
 		})
 
@@ -73,14 +73,14 @@ var _ = ginkgo.Describe("conflicts", func() {
 				answers = race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), check.WithClusterIP(ip)) })
 				return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 			})
-			Expect(oneWon(answers, check.BeRefused()).Spec.ClusterIP).To(Equal(ip))
+			Expect(check.Field(oneWon(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 		})
 
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 concurrent clients", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			left := takeAllButOne(ctx, cp)
 			winner := oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer")) }, check.BeExhausted())
-			Expect(winner.Spec.ClusterIP).To(Equal(left))
+			Expect(check.Field(winner, "spec.clusterIP")).To(Equal(left))
 		})
 
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 clients when half request it explicitly", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 				}
 				return check.Service(cp.Name("racer"), check.WithClusterIP(left))
 			}, check.BeExhausted())
-			Expect(winner.Spec.ClusterIP).To(Equal(left))
+			Expect(check.Field(winner, "spec.clusterIP")).To(Equal(left))
 		})
 
 	check.It(spec.AllocAddressBeforeService, "reserves the cluster IP of a Service before a watch reports the Service",
@@ -180,7 +180,7 @@ func oneWon(answers []check.Response, refused OmegaMatcher) *corev1.Service {
 		}
 	}
 	created := winners(answers)
-	Expect(created).To(HaveLen(1), "Services created by %d concurrent clients", racers)
+	Expect(created, check.As("accepted creates").After("%d clients created Services that request the same value, at the same time", racers).Expected("1").Observed("%d", len(created))).To(HaveLen(1), "Services created by %d concurrent clients", racers)
 	return created[0]
 }
 
@@ -202,7 +202,7 @@ func speakOfAllocation(a check.Response) {
 	ginkgo.GinkgoHelper()
 	Expect(a).To(Or(check.BeRefused(), check.BeExhausted()), "the cluster IP cannot be allocated")
 	said := " " + strings.ToLower(a.Status.Message) + " "
-	Expect(slices.ContainsFunc(onAllocation, func(word string) bool { return strings.Contains(said, word) })).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
+	Expect(slices.ContainsFunc(onAllocation, func(word string) bool { return strings.Contains(said, word) }), check.As("the message of the rejection").Got(a).Expected("a message about the allocation of an IP address").Observed("%q", a.Status.Message)).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
 }
 
 // nextAdded returns the next Service that a watch sees for the first time, while it is being created or later.
@@ -244,7 +244,7 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 		Expect(a).To(check.BeAccepted())
 		ip := a.Service.Spec.ClusterIP
 		other, taken := owner[ip]
-		Expect(taken).To(BeFalse(), "%s belongs to %s/%s and was also allocated to %s/%s", ip, other.namespace, other.name, k.namespace, k.name)
+		Expect(taken, heldTwice("cluster IP", ip, other.name, k.name)).To(BeFalse(), "%s belongs to %s/%s and was also allocated to %s/%s", ip, other.namespace, other.name, k.namespace, k.name)
 		holds[k], owner[ip] = ip, k
 	}
 	var keys []key
@@ -263,7 +263,7 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 			if cp.CIDR().IsValid() && random.IntN(3) == 0 { // an address that is free to be named
 				named := createOnChosen(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
 				ip := named.Spec.ClusterIP
-				Expect(owner).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
+				Expect(owner, heldTwice("cluster IP", ip, owner[ip].name, named.Name)).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
 				k := key{named.Namespace, named.Name}
 				holds[k], owner[ip] = ip, k
 				keys = append(keys, k)

@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			ip := freeAddress(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
 			Expect(cp.Create(ctx, svc, check.DryRun())).To(check.BeAccepted())
-			Expect(cp.Get(ctx, "tried").Code).To(Equal(404), "the status code of a GET for a Service created in a dry run")
+			Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		})
 
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("dry run", func() {
 				if a := cp.Create(ctx, svc, check.DryRun()); !a.Accepted() {
 					return a
 				}
-				Expect(cp.Get(ctx, "tried").Code).To(Equal(404), "the status code of a GET for a Service created in a dry run")
+				Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 				return cp.Create(ctx, svc)
 			})
 			Expect(a).To(check.BeAccepted(), "a dry-run create, and then the same create")

@@ -53,9 +53,9 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			for range 8 {
 				a := cp.Create(ctx, check.Service(cp.Name("dual"), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 				Expect(a).To(check.BeAccepted())
-				Expect(a.Service.Spec.ClusterIPs).To(HaveLen(2))
+				Expect(check.Field(a.Service, "spec.clusterIPs")).To(HaveLen(2))
 				for i, ip := range a.Service.Spec.ClusterIPs {
-					Expect(ip).To(check.BeInBand(check.Upper, cp.CIDRs()[i]))
+					Expect(ip, check.As("spec.clusterIPs[%d]", i)).To(check.BeInBand(check.Upper, cp.CIDRs()[i]))
 				}
 			}
 		})
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 	check.It(spec.AllocUnique, "rejects a clusterIP that another Service uses as its secondary cluster IP", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			Expect(dual.Spec.ClusterIPs).To(HaveLen(2))
+			Expect(check.Field(dual, "spec.clusterIPs")).To(HaveLen(2))
 			refuseTaken(ctx, cp, dual.Spec.ClusterIPs[1], check.WithFamilies(cp.OtherFamily()))
 		})
 
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 				cp.Arrange(ctx, check.Service(name))
 				a := cp.MergePatch(ctx, name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)
 				Expect(a).To(check.BeAccepted())
-				Expect(a.Service.Spec.ClusterIPs).To(HaveLen(2))
+				Expect(check.Field(a.Service, "spec.clusterIPs")).To(HaveLen(2))
 				return a.Service.Spec.ClusterIPs[1]
 			})
 		})
@@ -112,11 +112,11 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			Expect(dual.Spec.ClusterIPs).To(HaveLen(2))
+			Expect(check.Field(dual, "spec.clusterIPs")).To(HaveLen(2))
 			object := cp.AddressObject(ctx, dual.Spec.ClusterIPs[1])
 			a := cp.MergePatch(ctx, "dual", `{"spec":{"ipFamilyPolicy":"SingleStack"}}`)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.ClusterIPs).To(HaveExactElements(dual.Spec.ClusterIPs[0]))
+			Expect(check.Field(a.Service, "spec.clusterIPs")).To(HaveExactElements(dual.Spec.ClusterIPs[0]))
 			refuseTaken(ctx, cp, dual.Spec.ClusterIPs[0])
 			becomesFree(ctx, cp, dual.Spec.ClusterIPs[1], object, check.WithFamilies(cp.OtherFamily()))
 		})

@@ -19,21 +19,21 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			created := cp.Create(ctx, check.Service("a"))
 			Expect(created).To(check.BeAccepted())
 			ip := created.Service.Spec.ClusterIP
-			Expect(clusterIP(created).IsValid()).To(BeTrue(), "the create response has a cluster IP: %s", created)
-			Expect(created.Service.Spec.ClusterIPs).To(HaveExactElements(ip))
+			Expect(clusterIP(created).IsValid(), hasClusterIP(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
+			Expect(check.Field(created.Service, "spec.clusterIPs")).To(HaveExactElements(ip))
 			read := cp.Get(ctx, "a")
 			Expect(read).To(check.BeAccepted())
-			Expect(read.Service.Spec.ClusterIP).To(Equal(ip), "spec.clusterIP as stored")
+			Expect(check.Field(read.Service, "spec.clusterIP")).To(Equal(ip), "spec.clusterIP as stored")
 
 			if !cp.MayUse(check.Headless(), check.ExternalName("example.org")) {
 				return
 			}
 			headless := cp.Create(ctx, check.Service("headless", check.Headless()))
 			Expect(headless).To(check.BeAccepted())
-			Expect(headless.Service.Spec.ClusterIP).To(Equal(corev1.ClusterIPNone))
+			Expect(check.Field(headless.Service, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone))
 			alias := cp.Create(ctx, check.Service("alias", check.ExternalName("example.org")))
 			Expect(alias).To(check.BeAccepted())
-			Expect(alias.Service.Spec.ClusterIP).To(BeEmpty(), "spec.clusterIP of an ExternalName Service")
+			Expect(check.Field(alias.Service, "spec.clusterIP")).To(BeEmpty(), "spec.clusterIP of an ExternalName Service")
 		})
 
 	check.It(spec.AllocDynamicAssigned, "allocates a cluster IP to a Service whose type is ClusterIP or unset",
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, t := range []corev1.ServiceType{"", corev1.ServiceTypeClusterIP} {
 				a := cp.Create(ctx, check.Service(cp.Name("typed"), check.OfType(t)))
 				Expect(a).To(check.BeAccepted(), "type %q", t)
-				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
+				Expect(clusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
 			}
 		})
 
@@ -52,7 +52,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 				if !a.Accepted() { // that there is the type is another requirement
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
-				Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
+				Expect(clusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
 			})
 	}
 
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			body := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"empty"},"spec":{"clusterIP":"","selector":{"app":"empty"},"ports":[{"port":80}]}}`
 			a := cp.Do(ctx, "POST", cp.Path(""), "application/json", []byte(body))
 			Expect(a).To(check.BeAccepted())
-			Expect(clusterIP(a).IsValid()).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
+			Expect(clusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
 		})
 
 	check.It(spec.AllocDynamicInRange, "allocates cluster IPs from within the Service CIDR",
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			cidr := primaryRange(cp)
 			for range 8 {
 				addr := clusterIP(cp.Create(ctx, check.Service(cp.Name("dynamic"))))
-				Expect(cidr.Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
+				Expect(cidr.Contains(addr), inCIDR(addr, cidr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
 			}
 		})
 
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, a := range answers {
 				Expect(a).To(check.BeAccepted())
 				addr := clusterIP(a)
-				Expect(owner[addr]).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
+				Expect(owner[addr], heldTwice("cluster IP", addr, owner[addr], "a new Service")).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
 				owner[addr] = a.Service.Name
 			}
 		})

@@ -138,13 +138,13 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 			if !end.Less(clusterIP(a)) {
 				freeAddresses(ctx, cp, cp.CIDR()).haveRoom() // others may have filled the dynamic band
 			}
-			Expect(end.Less(clusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the static band: %s", a)
+			Expect(end.Less(clusterIP(a)), check.As("spec.clusterIP").Got(a).Expected("an address above %s, where the lower band of %s ends", end, cp.CIDR()).Observed("%s", clusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the static band: %s", a)
 		}, e.end)
 	}
 	check.Deciding(func() {
 		own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 		check.Must(err)
-		Expect(own.Spec.ClusterIP).To(Equal(e.staticStart))
+		Expect(check.Field(own, "spec.clusterIP")).To(Equal(e.staticStart))
 		refuseTaken(ctx, cp, e.staticStart)
 		refuseAddress(ctx, cp, start.Prev())
 	}, e.start)
@@ -153,13 +153,13 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 // haveSize demands the number of addresses that is stated of a full range.
 func (f *fill) haveSize(n numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(len(f.all())+len(f.before)+len(f.reserved)).To(Equal(n.usable), "usable addresses in %s (%s)", f.cidr, f.takenBefore())
+	Expect(len(f.all())+len(f.before)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.takenBefore()).After(filled)).To(Equal(n.usable), "usable addresses in %s (%s)", f.cidr, f.takenBefore())
 }
 
 // haveEnd demands the last address that is stated.
 func (f *fill) haveEnd(n numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(slices.MaxFunc(slices.AppendSeq(f.all(), maps.Keys(f.before)), netip.Addr.Compare)).To(Equal(netip.MustParseAddr(n.rangeEnd)), "the highest address allocated from %s", f.cidr)
+	Expect(slices.MaxFunc(slices.AppendSeq(f.all(), maps.Keys(f.before)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(filled)).To(Equal(netip.MustParseAddr(n.rangeEnd)), "the highest address allocated from %s", f.cidr)
 }
 
 // haveBands demands the bands that are stated, if there are any.
@@ -171,12 +171,12 @@ func (f *fill) haveBands(n numbers) {
 	all, end := f.all(), netip.MustParseAddr(n.staticEnd)
 	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }
 	dynamic := slices.IndexFunc(all, inStatic)
-	Expect(dynamic).To(BeNumerically(">", 0), "addresses allocated before the first one from the static band, which ends at %s", end)
+	Expect(dynamic, check.As("addresses allocated before the first one from the lower band of %s, which ends at %s", f.cidr, end).After(filled)).To(BeNumerically(">", 0), "addresses allocated before the first one from the static band, which ends at %s", end)
 	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.before)), inStatic)
 	upper := slices.Concat(all[:dynamic], upperBefore)
-	Expect(len(upper)+len(f.reserved)).To(Equal(n.dynamic), "addresses above %s that were in use or reserved at the first allocation from the static band", end)
-	Expect(slices.MinFunc(upper, netip.Addr.Compare)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
-	Expect(len(all)+len(f.before)-len(upper)).To(Equal(n.offset), "addresses in the static band")
+	Expect(len(upper)+len(f.reserved), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(filled)).To(Equal(n.dynamic), "addresses above %s that were in use or reserved at the first allocation from the static band", end)
+	Expect(slices.MinFunc(upper, netip.Addr.Compare), check.As("the lowest address of the upper band of %s", f.cidr).After(filled)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
+	Expect(len(all)+len(f.before)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(filled)).To(Equal(n.offset), "addresses in the static band")
 }
 
 // beAboveStaticBand asserts of a Service CIDR larger than a /20 that a sample stays above the static band, and reaches
@@ -199,7 +199,7 @@ func beAboveStaticBand(ctx context.Context, cp *check.ControlPlane, staticEnd ne
 	addrs := sample(ctx, cp, check.TrialsUntil(excess/(size-256)))
 	check.InPart(fmt.Sprintf("a sample shows only that the static band ends below %s", slices.MinFunc(addrs, netip.Addr.Compare)), spec.AllocBandOffsetMaximum)
 	for _, addr := range addrs {
-		Expect(staticEnd.Less(addr)).To(BeTrue(), "dynamically allocated address %s is above the static band, which ends at %s", addr, staticEnd)
+		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(createdDynamic, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the static band, which ends at %s", addr, staticEnd)
 	}
-	Expect(slices.ContainsFunc(addrs, below)).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the static band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
+	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the static band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }

@@ -24,14 +24,14 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			for range 2 {
 				Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 			}
-			Expect(cp.Get(ctx, "late").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			Expect(check.StatusCode(cp.Get(ctx, "late"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.List(ctx)).To(HaveLen(len(full)), "Services after the rejected create")
 
 			Expect(cp.Delete(ctx, full[0].Name)).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the only free address", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late"))
 				g.Expect(a).To(check.BeAccepted())
-				g.Expect(a.Service.Spec.ClusterIP).To(Equal(full[0].Spec.ClusterIP))
+				g.Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(full[0].Spec.ClusterIP))
 			})
 		})
 
@@ -49,8 +49,8 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)).To(check.BeExhausted())
 			after := cp.Get(ctx, "alias")
 			Expect(after).To(check.BeAccepted())
-			Expect(after.Service.Spec.Type).To(Equal(corev1.ServiceTypeExternalName))
-			Expect(after.Service.ResourceVersion).To(Equal(alias.ResourceVersion), "metadata.resourceVersion after the rejected update")
+			Expect(check.Field(after.Service, "spec.type")).To(Equal(corev1.ServiceTypeExternalName))
+			Expect(check.Field(after.Service, "metadata.resourceVersion")).To(Equal(alias.ResourceVersion), "metadata.resourceVersion after the rejected update")
 		})
 
 	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes existing Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"type":"NodePort"}}`, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`} {
 				a := cp.MergePatch(ctx, full[0].Name, body)
 				Expect(a).To(check.BeAccepted())
-				Expect(a.Service.Spec.ClusterIP).To(Equal(full[0].Spec.ClusterIP))
+				Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(full[0].Spec.ClusterIP))
 			}
 			Expect(cp.Delete(ctx, full[0].Name)).To(check.BeAccepted())
 		})
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			for addr := b.DynamicFirst; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 				cp.Arrange(ctx, check.Service(cp.Name("upper"), check.Unserved(), check.WithClusterIP(addr.String())))
 			}
-			Expect(clusterIP(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "when the upper band is full")
+			Expect(clusterIPOf(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "when the upper band is full")
 			Expect(cp.Delete(ctx, "upper-1")).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the upper band", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("again"))
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 				if !b.InDynamic(clusterIP(a)) { // the freed address is not known to be free yet
 					g.Expect(cp.Delete(ctx, "again")).To(check.BeAccepted())
 				}
-				g.Expect(clusterIP(a)).To(check.BeInBand(check.Upper, cp.CIDR()))
+				g.Expect(clusterIPOf(a)).To(check.BeInBand(check.Upper, cp.CIDR()))
 			})
 		})
 })

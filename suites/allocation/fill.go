@@ -137,7 +137,7 @@ func (f *fill) all() []netip.Addr { return slices.Concat(f.bulk, f.rest) }
 func (f *fill) beInRange() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.all() {
-		Expect(f.cidr.Contains(addr)).To(BeTrue(), "allocated address %s is in Service CIDR %s", addr, f.cidr)
+		Expect(f.cidr.Contains(addr), inCIDR(addr, f.cidr)).To(BeTrue(), "allocated address %s is in Service CIDR %s", addr, f.cidr)
 	}
 }
 
@@ -145,7 +145,7 @@ func (f *fill) beInRange() {
 func (f *fill) beUsable() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.all() {
-		Expect(addr).To(check.BeInRange(f.cidr))
+		Expect(addr, check.As("a dynamically allocated cluster IP").After(filled)).To(check.BeInRange(f.cidr))
 	}
 }
 
@@ -153,7 +153,7 @@ func (f *fill) beUsable() {
 func (f *fill) beFree() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.all() {
-		Expect(f.before[addr]).To(BeFalse(), "%s was allocated although it was already in use", addr)
+		Expect(f.before[addr], heldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated although it was already in use", addr)
 	}
 }
 
@@ -162,7 +162,7 @@ func (f *fill) beDistinct() {
 	ginkgo.GinkgoHelper()
 	seen := map[netip.Addr]bool{}
 	for _, addr := range f.all() {
-		Expect(seen[addr]).To(BeFalse(), "%s was allocated twice", addr)
+		Expect(seen[addr], heldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 		seen[addr] = true
 	}
 }
@@ -171,8 +171,10 @@ func (f *fill) beDistinct() {
 func (f *fill) beUpperFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.freeIn(check.Upper)
-	for i, addr := range f.all()[:min(upper, len(f.all()))] {
-		Expect(addr).To(check.BeInBand(check.Upper, f.cidr), "after allocating %d of the %d free addresses in the upper band", i, upper)
+	addrs := f.all()[:min(upper, len(f.all()))]
+	subject := allInBand(check.Upper, f.cidr, addrs, 0)
+	for i, addr := range addrs {
+		Expect(addr, subject).To(check.BeInBand(check.Upper, f.cidr), "after allocating %d of the %d free addresses in the upper band", i, upper)
 	}
 }
 
@@ -180,8 +182,10 @@ func (f *fill) beUpperFirst() {
 func (f *fill) beLowerAfterUpper() {
 	ginkgo.GinkgoHelper()
 	upper := f.freeIn(check.Upper)
-	for _, addr := range f.all()[min(upper, len(f.all())):] {
-		Expect(addr).To(check.BeInBand(check.Lower, f.cidr), "after allocating all %d free addresses in the upper band", upper)
+	addrs := f.all()[min(upper, len(f.all())):]
+	subject := allInBand(check.Lower, f.cidr, addrs, upper)
+	for _, addr := range addrs {
+		Expect(addr, subject).To(check.BeInBand(check.Lower, f.cidr), "after allocating all %d free addresses in the upper band", upper)
 	}
 }
 
@@ -211,11 +215,11 @@ func (f *fill) beCompleteIn(band check.Band) {
 	ginkgo.GinkgoHelper()
 	in := f.bands.InStatic
 	if band == check.Upper {
-		Expect(f.early.Code).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.early)
+		Expect(f.early.Code, check.As("a create while the upper band of %s still had free addresses", f.cidr).Got(f.early).Expected("the request to be accepted")).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.early)
 		in = f.bands.InDynamic
 	}
 	handed := slices.DeleteFunc(f.all(), func(addr netip.Addr) bool { return !in(addr) })
-	Expect(handed).To(HaveLen(f.freeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
+	Expect(handed, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.takenBefore()).After(filled).Expected("%d", f.freeIn(band)).Observed("%d", len(handed))).To(HaveLen(f.freeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
 }
 
 // beComplete demands the same of both bands.

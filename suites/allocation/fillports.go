@@ -40,7 +40,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 		last, ports = refusal.Service, append(ports, nodePorts(refusal.Service)...)
 	}
 	check.Deciding(func() {
-		Expect(last).NotTo(BeNil(), "a node port is allocated after the upper band is exhausted: %s", refusal)
+		Expect(last, check.As("a create after the upper band of the node port range was used up").Got(refusal).Expected("a node port of the lower band").Observed("%s", refusal)).NotTo(BeNil(), "a node port is allocated after the upper band is exhausted: %s", refusal)
 		for _, port := range lower {
 			if slices.Contains(ports, port) || refusal.Accepted() {
 				continue
@@ -53,7 +53,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 	}, spec.AllocNodePortLowerBandAfterUpper)
 	check.Deciding(func() {
 		Expect(refusal).To(check.BeExhausted())
-		Expect(cp.Get(ctx, late.Name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
+		Expect(check.StatusCode(cp.Get(ctx, late.Name))).To(Equal(404), "the status code of a GET for the rejected Service")
 	}, spec.AllocNodePortExhaustedRefused)
 	check.Deciding(func() {
 		Expect(cp.Create(ctx, check.Service("plain", check.Unserved()))).To(check.BeAccepted())
@@ -83,7 +83,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))
-	Expect(slices.Compact(slices.Clone(sorted))).To(HaveLen(len(ports)), "distinct node ports allocated")
+	Expect(slices.Compact(slices.Clone(sorted)), check.As("distinct node ports").After(allocatedPorts, len(ports)).Expected("%d", len(ports)).Observed("%d", len(slices.Compact(slices.Clone(sorted))))).To(HaveLen(len(ports)), "distinct node ports allocated")
 	other := slices.DeleteFunc(sorted, func(port int) bool { return slices.Contains(upper, port) })
 	var free []int
 	for _, port := range upper {
@@ -91,5 +91,5 @@ func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []
 			free = append(free, port)
 		}
 	}
-	Expect(free).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
+	Expect(free, check.As("free node ports in the upper band when %v of the lower band were allocated", other).After(allocatedPorts, len(ports))).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
 }

@@ -92,13 +92,17 @@ func (s *story) beExplained(ctx context.Context, id spec.ID) {
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
 }
 
+const explicable = "a sequential order of all requests that explains every response"
+
 // decide demands that a history has an explanation.
 func (s *story) decide(h *history.History) {
 	ginkgo.GinkgoHelper()
 	unexplained, undecided := h.Decide(storyDecided)
 	if unexplained != nil {
 		s.recordObjects(unexplained.Register)
-		ginkgo.Fail(tellUnexplained(unexplained) + s.tellHolders(unexplained))
+		observed := tellUnexplained(unexplained) + s.tellHolders(unexplained)
+		check.As("%s", unexplained.Register).After("several clients created, updated and deleted Services at the same time").
+			Expected(explicable).Observed("%s", observed).Fail("expected " + explicable + "\nobserved that " + observed)
 	}
 	check.Asserted()
 	if len(undecided) > 0 {
@@ -139,7 +143,7 @@ func deletes(o *history.Operation, name string) bool {
 // tellUnexplained is what a reader sees: the requests in the order in which they began, each with its answer.
 func tellUnexplained(u *history.Unexplained) string {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "expected a sequential order of all requests that explains every response\nobserved that %s. No order of these requests explains their responses:", u.Why)
+	fmt.Fprintf(b, "%s. No order of these requests explains their responses:", u.Why)
 	for i := range u.Operations {
 		fmt.Fprintf(b, "\n%d. %s", i+1, tellOperation(&u.Operations[i], u.Register))
 	}

@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 				referTo(ctx, cp, svc, svc.Spec.ClusterIP)
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 				check.Converge(ctx, "deletion of the IPAddress", reuse, func(g Gomega) {
-					g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil).Code).To(Equal(404))
+					g.Expect(check.StatusCode(cp.Do(ctx, "GET", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil))).To(Equal(404))
 				})
 			}
 		})
@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			check.Converge(ctx, "allocation of an address that is no longer reserved", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late"))
 				g.Expect(a).To(check.BeAccepted())
-				g.Expect(a.Service.Spec.ClusterIP).To(Equal("10.96.0.4"))
+				g.Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal("10.96.0.4"))
 			})
 		})
 
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			reserve(ctx, cp, claimed, managedFor(svc, managerOf(ctx, cp, svc)))
 			reserve(ctx, cp, reserved, foreign())
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repaired, func(g Gomega) {
-				g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+claimed, "", nil).Code).To(Equal(404))
+				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ipAddresses+"/"+claimed, "", nil))).To(Equal(404))
 			})
 			becomesFree(ctx, cp, claimed, "")
 			refuseTaken(ctx, cp, reserved)
@@ -128,7 +128,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			manager := managerOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
 			reserve(ctx, cp, ip, managedFor(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
-				g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+ip, "", nil).Code).To(Equal(404))
+				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ipAddresses+"/"+ip, "", nil))).To(Equal(404))
 			})
 			becomesFree(ctx, cp, ip, "")
 		})
@@ -169,9 +169,9 @@ func referTo(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service, i
 	ginkgo.GinkgoHelper()
 	got, err := cp.Client().NetworkingV1().IPAddresses().Get(ctx, ip, metav1.GetOptions{})
 	Expect(check.Responded(err)).NotTo(HaveOccurred(), "the IPAddress of Service %s/%s", svc.Namespace, svc.Name)
-	Expect(got.Spec.ParentRef).To(Equal(&networkingv1.ParentReference{Resource: "services", Namespace: svc.Namespace, Name: svc.Name}))
-	Expect(got.Labels).To(HaveKeyWithValue(networkingv1.LabelIPAddressFamily, string(familyOf(ip))))
-	Expect(got.Labels).To(HaveKeyWithValue(networkingv1.LabelManagedBy, Not(BeEmpty())))
+	Expect(check.Field(got, "spec.parentRef")).To(Equal(&networkingv1.ParentReference{Resource: "services", Namespace: svc.Namespace, Name: svc.Name}))
+	Expect(check.Field(got, "metadata.labels")).To(HaveKeyWithValue(networkingv1.LabelIPAddressFamily, string(familyOf(ip))))
+	Expect(check.Field(got, "metadata.labels")).To(HaveKeyWithValue(networkingv1.LabelManagedBy, Not(BeEmpty())))
 }
 
 // managerOf is who manages the IPAddresses of Services, as their label says. The name is the implementation's own.

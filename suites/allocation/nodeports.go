@@ -68,13 +68,13 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			upper := slices.Sorted(slices.Values(nodePorts(cp.Arrange(ctx, check.Service("upper", manyPorts(48))))))
 			lost := lostPorts(ctx, cp, portsFrom(30016, 48), upper) // as many of the lower band are among the first 48 then
 			check.Deciding(func() {
-				Expect(upper[lost:]).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
+				Expect(upper[lost:], check.As("the first 48 node ports allocated from 30000-30063").Expected("the upper band, 30016-30063")).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
 			}, spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				a := cp.Create(ctx, check.Service("lower", manyPorts(16-lost)))
 				Expect(a).To(check.BeAccepted())
 				lower := slices.Concat(upper[:lost], nodePorts(a.Service))
-				Expect(slices.Sorted(slices.Values(lower))).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
+				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("the lower band, 30000-30015")).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
 			}, spec.AllocNodePortLowerBandAfterUpper)
 			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
 		})
@@ -82,16 +82,16 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortRandom, "allocates node ports in neither ascending nor descending order", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := nodePorts(cp.Arrange(ctx, check.Service("a", manyPorts(check.OrderedBy()))))
-			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
+			Expect(slices.IsSorted(ports), inOrder("node ports", "ascending", ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
 			slices.Reverse(ports)
-			Expect(slices.IsSorted(ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
+			Expect(slices.IsSorted(ports), inOrder("node ports", "descending (listed last to first)", ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
 		})
 
 	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			n := check.TrialsUntil(86.0 / 2768)
 			ports := nodePorts(cp.Arrange(ctx, check.Service("sample", manyPorts(n))))
-			Expect(slices.Min(ports)).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
+			Expect(slices.Min(ports), check.As("the lowest node port").After(allocatedPorts, n).Expected("at least 30086, where the upper band of 30000-32767 starts")).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
 		})
 
 	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"), check.Slow(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := nodePorts(cp.Arrange(ctx, check.Service("all", manyPorts(16))))
-			Expect(slices.Sorted(slices.Values(ports))).To(Equal(portsFrom(30000, 16)))
+			Expect(slices.Sorted(slices.Values(ports)), check.As("node ports allocated from 30000-30015")).To(Equal(portsFrom(30000, 16)))
 		})
 
 	check.It(spec.AllocNodePortStaticAnyBand, "assigns a requested nodePort at either end of either band and does not allocate it again", check.NodePorts(fewPorts),
@@ -109,9 +109,9 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			for _, port := range []int{30000, 30015, 30016, 30063} {
 				a := cp.Create(ctx, check.Service(cp.Name("static"), onNodePort(port)))
 				Expect(a).To(check.BeAccepted())
-				Expect(nodePorts(a.Service)).To(Equal([]int{port}))
+				Expect(nodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
 			}
-			Expect(fillPorts(ctx, cp)).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
+			Expect(fillPorts(ctx, cp), check.As("dynamically allocated node ports").After("requested node ports 30000, 30015, 30016 and 30063, then used up the range")).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
 		})
 
 	check.It(spec.AllocNodePortExhaustedRefused, "rejects a NodePort Service while node ports are exhausted and accepts it once one is free", check.NodePorts(fewPorts),
@@ -119,12 +119,12 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			last := cp.Arrange(ctx, check.Service("last", manyPorts(1)))
 			fillPorts(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted())
-			Expect(cp.Get(ctx, "late").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			Expect(check.StatusCode(cp.Get(ctx, "late"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Delete(ctx, "last")).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the only free node port", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late", manyPorts(1)))
 				g.Expect(a).To(check.BeAccepted())
-				g.Expect(nodePorts(a.Service)).To(Equal(nodePorts(last)))
+				g.Expect(nodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal(nodePorts(last)))
 			})
 		})
 
@@ -182,8 +182,8 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			for _, a := range answers {
 				Expect(a).To(check.BeAccepted())
 				port := nodePorts(a.Service)[0]
-				Expect(port).To(And(BeNumerically(">=", first), BeNumerically("<=", last)))
-				Expect(seen).NotTo(ContainElement(port), "node ports already allocated")
+				Expect(port, check.As("spec.ports[0].nodePort").Got(a)).To(And(BeNumerically(">=", first), BeNumerically("<=", last)))
+				Expect(seen, heldTwice("node port", port, "an earlier Service", a.Service.Name)).NotTo(ContainElement(port), "node ports already allocated")
 				seen = append(seen, port)
 			}
 		})
@@ -236,6 +236,7 @@ func createOnChosenPort(ctx context.Context, cp *check.ControlPlane) *corev1.Ser
 			return a.Service
 		}
 	}
-	ginkgo.Fail(fmt.Sprintf("requests for %d randomly chosen node ports in %d-%d were all rejected; last response: %s", attempts, first, last, a))
+	check.As("requests for %d random node ports in %d-%d", attempts, first, last).Expected("those that are free to be accepted").Got(a).
+		Fail(fmt.Sprintf("requests for %d randomly chosen node ports in %d-%d were all rejected; last response: %s", attempts, first, last, a))
 	return nil
 }

@@ -55,11 +55,11 @@ var _ = ginkgo.Describe("refused creates", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			Expect(cp.Create(ctx, check.Service("duplicate", check.WithClusterIP(ip)))).To(check.BeRefused())
-			Expect(cp.Get(ctx, "duplicate").Code).To(Equal(404), "the status code of a GET for the rejected Service")
+			Expect(check.StatusCode(cp.Get(ctx, "duplicate"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Get(ctx, "taken").Service).To(HaveField("Spec.ClusterIP", ip), "the cluster IP of the existing Service")
 			beyond := check.BandsOf(primaryRange(cp)).Network
 			Expect(cp.Create(ctx, check.Service("beyond", check.WithClusterIP(beyond.String())))).To(check.BeRefused())
-			Expect(cp.Get(ctx, "beyond").Code).To(Equal(404), "the status code of a GET for the Service rejected for requesting the network address")
+			Expect(check.StatusCode(cp.Get(ctx, "beyond"))).To(Equal(404), "the status code of a GET for the Service rejected for requesting the network address")
 		})
 
 	check.It(spec.AllocRefusedCreateLeaksNothing, "keeps a cluster IP allocated to its Service after rejecting other requests for it",

@@ -203,7 +203,7 @@ func (u updated) leavesFree(ctx context.Context, cp *check.ControlPlane) {
 		}
 		now := cp.Get(ctx, before.Name)
 		Expect(now).To(check.BeAccepted())
-		Expect(now.Service.Spec).To(Equal(before.Spec), "the Service spec after %s", way.what)
+		Expect(check.Field(now.Service, "spec")).To(Equal(before.Spec), "the Service spec after %s", way.what)
 		next := w.next(cp)
 		check.Converge(ctx, fmt.Sprintf("the requested cluster IP or node port is free after %s", way.what), named, func(g Gomega) {
 			g.Expect(cp.Create(ctx, next)).To(check.BeAccepted(), "%s must be free after %s", u.what, way.what)

@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("release", func() {
 			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"example.org"}}`)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.ClusterIP).To(BeEmpty())
+			Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty())
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
 		})
 
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("release", func() {
 				cp.Arrange(ctx, check.Service(name, check.ExternalName("example.org")))
 				a := cp.MergePatch(ctx, name, `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)
 				Expect(a).To(check.BeAccepted())
-				Expect(clusterIP(a)).To(check.BeInRange(primaryRange(cp)))
+				Expect(clusterIPOf(a)).To(check.BeInRange(primaryRange(cp)))
 				return a.Service.Spec.ClusterIP
 			})
 		})
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("release", func() {
 			Expect(patch(taken)).To(check.BeRefused())
 			free, a := onFreeAddress(ctx, cp, patch)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.ClusterIP).To(Equal(free))
+			Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(free))
 		})
 
 	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed", check.Aside(spec.AllocFreedStaysFree),
@@ -99,8 +99,8 @@ var _ = ginkgo.Describe("release", func() {
 			port := svc.Spec.Ports[0].NodePort
 			kept := cp.Get(ctx, svc.Name)
 			Expect(kept).To(check.BeAccepted())
-			Expect(kept.Service.Spec.ClusterIP).To(Equal(svc.Spec.ClusterIP))
-			Expect(kept.Service.Spec.Ports[0].NodePort).To(Equal(port))
+			Expect(check.Field(kept.Service, "spec.clusterIP")).To(Equal(svc.Spec.ClusterIP))
+			Expect(check.Field(kept.Service, "spec.ports[0].nodePort")).To(Equal(port))
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
 			if cp.Claims(spec.FeatureNodePort) {
 				Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("release", func() {
 
 			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
-			Expect(cp.Get(ctx, svc.Name).Code).To(Equal(404), "the status code of a GET for the Service after its finalizers were removed")
+			Expect(check.StatusCode(cp.Get(ctx, svc.Name))).To(Equal(404), "the status code of a GET for the Service after its finalizers were removed")
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
 		})
 
@@ -121,7 +121,7 @@ var _ = ginkgo.Describe("release", func() {
 			if cp.Get(ctx, svc.Name).Code != http.StatusNotFound { // no document says that such a write may do that
 				Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 			}
-			Expect(cp.Get(ctx, svc.Name).Code).To(Equal(http.StatusNotFound), "the status code of a GET for the Service after its finalizers were removed")
+			Expect(check.StatusCode(cp.Get(ctx, svc.Name))).To(Equal(http.StatusNotFound), "the status code of a GET for the Service after its finalizers were removed")
 			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
 			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeAccepted(), "node port %d must have been released", port)
 		})

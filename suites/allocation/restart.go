@@ -65,8 +65,8 @@ var _ = ginkgo.Describe("restart", func() {
 			owner := map[string]string{}
 			for i := range services {
 				ip := services[i].Spec.ClusterIP
-				Expect(ip).To(check.BeInRange(cp.CIDR()))
-				Expect(owner[ip]).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
+				Expect(ip, check.As("the cluster IP of Service %s", services[i].Name)).To(check.BeInRange(cp.CIDR()))
+				Expect(owner[ip], heldTwice("cluster IP", ip, owner[ip], services[i].Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
 				owner[ip] = services[i].Name
 			}
 			for ip := range owner {

@@ -59,17 +59,17 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses (%d distinct), starting with %v", len(addrs), len(different), addrs[:min(len(addrs), 8)]), cidr, different, 0)
 			check.Deciding(func() {
 				for _, addr := range addrs {
-					Expect(cidr.Contains(addr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
+					Expect(cidr.Contains(addr), inCIDR(addr, cidr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
 				}
 			}, spec.AllocDynamicInRange)
 			check.Deciding(func() {
 				for _, addr := range addrs {
-					Expect(addr).To(check.BeInRange(cidr))
+					Expect(addr, check.As("a dynamically allocated cluster IP").After(createdDynamic, len(addrs))).To(check.BeInRange(cidr))
 				}
 			}, spec.AllocDynamicNotNetworkOrBroadcast)
 			check.Deciding(func() {
 				for _, addr := range held {
-					Expect(slices.Contains(different, addr)).To(BeFalse(), "%s was allocated dynamically while another Service had it", addr)
+					Expect(slices.Contains(different, addr), heldTwice("cluster IP", addr, "a Service that requested it", "a later one without a clusterIP")).To(BeFalse(), "%s was allocated dynamically while another Service had it", addr)
 				}
 			}, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
 			bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
@@ -81,8 +81,9 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				if slices.ContainsFunc(addrs, b.InStatic) {
 					freeAddresses(ctx, cp, cidr).haveRoom() // others may have filled the upper band meanwhile
 				}
+				subject := allInBand(check.Upper, cidr, addrs, 0)
 				for _, addr := range addrs {
-					Expect(addr).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.upper)
+					Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.upper)
 				}
 			}, bounds.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
 			check.Deciding(bounds.reachStaticBand, spec.AllocBandOffsetFormula)
@@ -129,15 +130,15 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				if slices.Min(ports) < first+lower {
 					after.haveRoom()
 				}
-				Expect(slices.Min(ports)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
+				Expect(slices.Min(ports), check.As("the lowest node port").After(allocatedPorts+", while the upper band had %d free", len(ports), free.upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 					len(ports), free.lower, free.upper)
 			}, bounds.aboutStaticBand(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
 			check.Deciding(bounds.reachStaticBand, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				head := slices.Clone(ports[:check.OrderedBy()])
-				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were allocated in ascending order: %v", head)
+				Expect(slices.IsSorted(head), inOrder("node ports", "ascending", head)).To(BeFalse(), "node ports were allocated in ascending order: %v", head)
 				slices.Reverse(head)
-				Expect(slices.IsSorted(head)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", head)
+				Expect(slices.IsSorted(head), inOrder("node ports", "descending (listed last to first)", head)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", head)
 			}, spec.AllocNodePortRandom)
 		})
 
@@ -169,7 +170,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 					nameable = spec.AllocStaticWholeLowerBand
 				}
 				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
-				check.Deciding(func() { Expect(clusterIP(a)).To(Equal(addr)) }, spec.AllocStaticExact)
+				check.Deciding(func() { Expect(clusterIPOf(a)).To(Equal(addr)) }, spec.AllocStaticExact)
 				Expect(cp.Delete(ctx, a.Service.Name)).To(check.BeAccepted())
 			}
 			size := new(big.Int).Lsh(big.NewInt(1), uint(cidr.Addr().BitLen()-cidr.Bits()))
@@ -188,7 +189,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				return cp.Create(ctx, check.Service("lower", onNodePort(port)))
 			})
 			Expect(a).To(check.BeAccepted())
-			Expect(nodePorts(a.Service)).To(Equal([]int{port}))
+			Expect(nodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
 			createOnChosenPort(ctx, cp)
 		})
 

@@ -30,8 +30,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			for _, p := range cp.CIDRs() {
 				want = append(want, p.String())
 			}
-			Expect(cidr.Spec.CIDRs).To(Equal(want))
-			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
+			Expect(check.Field(cidr, "spec.cidrs")).To(Equal(want))
+			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), notReady(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
 	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(deleted),
@@ -43,8 +43,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultRestored, func(g Gomega) {
 				cidr, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 				g.Expect(check.Responded(err)).NotTo(HaveOccurred())
-				g.Expect(cidr.Spec.CIDRs).To(Equal(old.Spec.CIDRs))
-				g.Expect(cidr.UID).NotTo(Equal(old.UID), "the UID of the new ServiceCIDR")
+				g.Expect(check.Field(cidr, "spec.cidrs")).To(Equal(old.Spec.CIDRs))
+				g.Expect(check.Field(cidr, "metadata.uid")).NotTo(Equal(old.UID), "the UID of the new ServiceCIDR")
 				a := cp.Create(ctx, check.Service(cp.Name("later")))
 				g.Expect(a).To(check.BeAccepted())
 			})
@@ -90,13 +90,14 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 						g.Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 					}
 					g.Expect(a).To(check.BeExhausted())
-					g.Expect(cp.Get(ctx, name).Code).To(Equal(404), "the status code of a GET for the rejected Service")
+					g.Expect(check.StatusCode(cp.Get(ctx, name))).To(Equal(404), "the status code of a GET for the rejected Service")
 				})
 				if a := cp.Create(ctx, check.Service("headless", check.Headless())); !a.Accepted() {
-					check.AssertAbout(spec.AllocExhaustedOthersUnaffected, "expected a headless Service to be accepted\nobserved "+a.String())
+					check.As("a headless Service, while no ServiceCIDR has a free address").Expected("the request to be accepted").Got(a).
+						AssertAbout(spec.AllocExhaustedOthersUnaffected, "expected a headless Service to be accepted\nobserved "+a.String())
 				}
 				_, err = cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
-				Expect(check.Responded(err)).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
+				Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultRestored, func(g Gomega) {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("later")))).To(check.BeAccepted())
 				})
@@ -120,7 +121,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP("10.97.0.7")))).To(check.BeRefused(), "before the ServiceCIDR is added")
 			cp.AddServiceCIDR(ctx, second.String())
 			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic"))
-			Expect(clusterIP(dynamic)).To(check.BeInRange(second))
+			Expect(clusterIPOf(dynamic)).To(check.BeInRange(second))
 			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
@@ -130,13 +131,13 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			second := netip.MustParsePrefix("10.97.0.0/27")
 			b := check.BandsOf(second)
 			cp.AddServiceCIDR(ctx, second.String())
-			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
+			Expect(clusterIPOf(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
 			hand := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
 					a := cp.Create(ctx, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
-					Expect(clusterIP(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
+					Expect(clusterIPOf(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
 				}
 			}
 			hand(check.Upper, 1, b.DynamicCount().Int64())
@@ -157,7 +158,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			for range 30 - len(used) {
 				var addr netip.Addr // that the whole range is handed out is another requirement
 				check.Deciding(func() { addr = clusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
-				Expect(used[addr]).To(BeFalse(), "%s was allocated twice", addr)
+				Expect(used[addr], heldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
@@ -169,7 +170,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
 			first := createOnceAdded(ctx, cp, check.Service("first"))
 			second := cp.Create(ctx, check.Service("second"))
-			Expect([]netip.Addr{clusterIP(first), clusterIP(second)}).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
+			Expect([]netip.Addr{clusterIP(first), clusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.0", "10.97.0.3"} {
 				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
@@ -182,8 +183,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.2/31")
 			cp.AddServiceCIDR(ctx, "10.97.0.7/32")
 			cp.AddServiceCIDR(ctx, "10.97.0.8/30")
-			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String()).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
-			Expect(clusterIP(cp.Create(ctx, check.Service("second"))).String()).To(BeElementOf("10.97.0.9", "10.97.0.10"))
+			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
+			Expect(clusterIP(cp.Create(ctx, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
 				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
@@ -217,10 +218,10 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 			cidr, err := cidrs.Get(ctx, name, metav1.GetOptions{})
 			Expect(check.Responded(err)).NotTo(HaveOccurred(), "the ServiceCIDR that a Service depends on")
-			Expect(cidr.DeletionTimestamp).NotTo(BeNil())
+			Expect(check.Field(cidr, "metadata.deletionTimestamp")).NotTo(BeNil())
 			Expect(cp.Delete(ctx, "holder")).To(check.BeAccepted())
 			check.Converge(ctx, "deletion of the ServiceCIDR", cidrEnds, func(g Gomega) {
-				g.Expect(cp.Do(ctx, "GET", check.ServiceCIDRs+"/"+name, "", nil).Code).To(Equal(404))
+				g.Expect(check.StatusCode(cp.Do(ctx, "GET", check.ServiceCIDRs+"/"+name, "", nil))).To(Equal(404))
 			})
 		})
 
@@ -270,20 +271,20 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
 			check.Converge(ctx, "deletion of the ServiceCIDR after its finalizers are removed", reuse, func(g Gomega) {
 				_, err := cidrs.Patch(ctx, name, types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
-				g.Expect(check.Responded(err)).To(Satisfy(apierrors.IsNotFound))
+				g.Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("404 NotFound")).To(Satisfy(apierrors.IsNotFound))
 			})
 			kept := []*corev1.Service{static, dynamic}
 			for _, svc := range kept {
 				Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"labels":{"range":"gone"}}}`)).To(check.BeAccepted(), "a label change on Service %s", svc.Name)
 				now := cp.Get(ctx, svc.Name)
 				Expect(now).To(check.BeAccepted())
-				Expect(now.Service.Spec.ClusterIPs).To(Equal(svc.Spec.ClusterIPs), "the cluster IPs of Service %s after its ServiceCIDR was deleted", svc.Name)
+				Expect(check.Field(now.Service, "spec.clusterIPs")).To(Equal(svc.Spec.ClusterIPs), "the cluster IPs of Service %s after its ServiceCIDR was deleted", svc.Name)
 			}
 			cp.AddServiceCIDR(ctx, second.String())
 			used := map[netip.Addr]bool{clusterIP(check.Response{Service: static}): true, clusterIP(check.Response{Service: dynamic}): true}
 			for range int(check.BandsOf(second).Usable.Int64()) - len(used) {
 				ip := clusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("later"))))
-				Expect(used[ip]).To(BeFalse(), "%s was allocated twice", ip)
+				Expect(used[ip], heldTwice("cluster IP", ip, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", ip)
 				used[ip] = true
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
@@ -327,7 +328,7 @@ func removeDefault(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1
 	ginkgo.GinkgoHelper()
 	Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
 	_, err := cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
-	Expect(check.Responded(err)).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
+	Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 }
 
 // seldomAsked is how often a server at least asks the range that it asks less, if it asks any one of two. A map of Go begins at one of eight places.
@@ -339,7 +340,7 @@ func readyServiceCIDR(ctx context.Context, cp *check.ControlPlane, name string) 
 	check.Converge(ctx, "readiness of the ServiceCIDR", reuse, func(g Gomega) {
 		cidr, err := cp.Client().NetworkingV1().ServiceCIDRs().Get(ctx, name, metav1.GetOptions{})
 		g.Expect(check.Responded(err)).NotTo(HaveOccurred())
-		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
+		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), notReady(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 	})
 }
 

@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 					cp := servers[i%2]
 					answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
 				})
-				Expect(oneWon(answers, check.BeRefused()).Spec.ClusterIP).To(Equal(ip))
+				Expect(check.Field(oneWon(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 			}
 		})
 
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			for _, svc := range createdThroughBoth(answers) {
 				ip := svc.Spec.ClusterIP
 				Expect(ip).NotTo(BeEmpty(), "the cluster IP of %s", svc.Name)
-				Expect(owner[ip]).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
+				Expect(owner[ip], heldTwice("cluster IP", ip, owner[ip], svc.Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
 				owner[ip] = svc.Name
 			}
 			check.Record("Services with a cluster IP", "%d of %d concurrent creates across both API servers", len(owner), free)
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			owner := map[int]string{}
 			for _, svc := range createdThroughBoth(answers) {
 				for _, port := range nodePorts(svc) {
-					Expect(owner[port]).To(BeEmpty(), "node port %d belongs to %s and to %s", port, owner[port], svc.Name)
+					Expect(owner[port], heldTwice("node port", port, owner[port], svc.Name)).To(BeEmpty(), "node port %d belongs to %s and to %s", port, owner[port], svc.Name)
 					owner[port] = svc.Name
 				}
 			}
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			owner := map[string]string{}
 			for i := range services {
 				ip := services[i].Spec.ClusterIP
-				Expect(owner[ip]).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
+				Expect(owner[ip], heldTwice("cluster IP", ip, owner[ip], services[i].Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
 				owner[ip] = services[i].Name
 			}
 			for ip := range owner {

@@ -85,7 +85,7 @@ func assignExactly(ctx context.Context, cp *check.ControlPlane, t corev1.Service
 	svc := createOnChosen(ctx, cp, cidr, ofType(t), check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{"named": s.Spec.ClusterIP}
 	}))
-	Expect(svc.Spec.ClusterIP).To(Equal(svc.Annotations["named"]), "type %s in %s", t, cidr)
+	Expect(check.Field(svc, "spec.clusterIP")).To(Equal(svc.Annotations["named"]), "type %s in %s", t, cidr)
 }
 
 // refuseAddress demands that an address cannot be named.
@@ -115,7 +115,7 @@ func declareBandEdges() {
 					nameable = spec.AllocStaticWholeLowerBand
 				}
 				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
-				check.Deciding(func() { Expect(clusterIP(a)).To(Equal(addr)) }, spec.AllocStaticExact)
+				check.Deciding(func() { Expect(clusterIPOf(a)).To(Equal(addr)) }, spec.AllocStaticExact)
 			}
 			size := new(big.Int).Lsh(big.NewInt(1), uint(cp.CIDR().Addr().BitLen()-cp.CIDR().Bits()))
 			for _, addr := range []netip.Addr{b.Network.Prev(), check.AddressPlus(b.Network, size)} {

@@ -54,7 +54,7 @@ func assignTenthAddress(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 	Expect(a).To(check.BeAccepted())
-	Expect(a.Service.Spec.ClusterIP).To(Equal(tenthAddress(cp)))
+	Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(tenthAddress(cp)))
 }
 
 var _ = ginkgo.Describe("well-known addresses", func() {
@@ -65,11 +65,11 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			a := cp.Create(ctx, sent)
 			Expect(a).To(check.BeAccepted())
 			got := a.Service
-			Expect(got.Spec.ClusterIP).To(Equal("10.96.0.10"))
-			Expect(got.Spec.Ports).To(Equal(sent.Spec.Ports))
-			Expect(got.Spec.Selector).To(Equal(sent.Spec.Selector))
-			Expect(got.Spec.Type).To(Equal(corev1.ServiceTypeClusterIP))
-			Expect(got.Labels).To(Equal(sent.Labels))
+			Expect(check.Field(got, "spec.clusterIP")).To(Equal("10.96.0.10"))
+			Expect(check.Field(got, "spec.ports")).To(Equal(sent.Spec.Ports))
+			Expect(check.Field(got, "spec.selector")).To(Equal(sent.Spec.Selector))
+			Expect(check.Field(got, "spec.type")).To(Equal(corev1.ServiceTypeClusterIP))
+			Expect(check.Field(got, "metadata.labels")).To(Equal(sent.Labels))
 		})
 
 	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address on request to an ordinary Service after dynamic allocation has filled the upper band", check.WithoutDNSService(),
@@ -114,8 +114,8 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			f := fillRange(ctx, cp)
 			at := slices.Index(f.all(), netip.MustParseAddr(tenthAddress(cp)))
-			Expect(at).NotTo(Equal(-1), "the tenth address was never allocated")
-			Expect(at).To(BeNumerically(">=", f.freeIn(check.Upper)), "addresses allocated before the tenth address of the Service CIDR")
+			Expect(at, check.As("the tenth address of %s", f.cidr).After(filled).Expected("a Service gets it").Observed("it was never allocated")).NotTo(Equal(-1), "the tenth address was never allocated")
+			Expect(at, check.As("addresses allocated before the tenth address of %s", f.cidr).After(filled)).To(BeNumerically(">=", f.freeIn(check.Upper)), "addresses allocated before the tenth address of the Service CIDR")
 		})
 
 	check.It(spec.AllocWellKnownStays, "keeps a statically assigned clusterIP across updates that include or omit it",
@@ -136,7 +136,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 				update(svc)
 				a := cp.Update(ctx, svc)
 				Expect(a).To(check.BeAccepted(), "update %d", i)
-				Expect(a.Service.Spec.ClusterIP).To(Equal(ip), "the cluster IP after update %d", i)
+				Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(ip), "the cluster IP after update %d", i)
 				svc = a.Service
 			}
 			refuseTaken(ctx, cp, ip)
@@ -154,10 +154,10 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			}
 			ip, first := onFreeAddress(ctx, cp, apply)
 			Expect(first).To(check.BeAccepted())
-			Expect(first.Service.Spec.ClusterIP).To(Equal(ip))
+			Expect(check.Field(first.Service, "spec.clusterIP")).To(Equal(ip))
 			again := apply(ip)
 			Expect(again).To(check.BeAccepted())
-			Expect(again.Service.Spec.ClusterIP).To(Equal(ip))
+			Expect(check.Field(again.Service, "spec.clusterIP")).To(Equal(ip))
 			refuseTaken(ctx, cp, ip)
 		})
 })

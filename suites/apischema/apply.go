@@ -39,7 +39,7 @@ func applyConflict(field string) gomegatypes.GomegaMatcher {
 func applied(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	svc := cp.Get(ctx, applyName).Service
-	Expect(svc).NotTo(BeNil())
+	Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 	return svc
 }
 
@@ -48,15 +48,15 @@ var _ = ginkgo.Describe("server-side apply", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Code).To(Equal(http.StatusCreated))
-			Expect(applied(ctx, cp).Spec.Ports).To(HaveExactElements(HaveField("Port", int32(80))))
+			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
+			Expect(check.Field(applied(ctx, cp), "spec.ports")).To(HaveExactElements(HaveField("Port", int32(80))))
 		})
 
 	check.It(spec.APIApplyYaml, "accepts a YAML configuration in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			configuration := fmt.Sprintf("# a comment\napiVersion: v1\nkind: Service\nmetadata:\n  name: %s\n  labels: {quoted: \"true\"}\nspec:\n  ports:\n  - port: 80\n", applyName)
 			Expect(cp.Apply(ctx, "first", applyName, configuration)).To(check.BeAccepted())
-			Expect(applied(ctx, cp).Labels).To(HaveKeyWithValue("quoted", "true"))
+			Expect(check.Field(applied(ctx, cp), "metadata.labels")).To(HaveKeyWithValue("quoted", "true"))
 		})
 
 	check.It(spec.APIApplyManagerRequired, "rejects a server-side apply without a fieldManager",
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 				return And(HaveField("Manager", manager), HaveField("Operation", operation), HaveField("APIVersion", "v1"),
 					WithTransform(func(e metav1.ManagedFieldsEntry) string { return string(e.FieldsV1.GetRawBytes()) }, ContainSubstring(owns)))
 			}
-			Expect(applied(ctx, cp).ManagedFields).To(ConsistOf(
+			Expect(check.Field(applied(ctx, cp), "metadata.managedFields")).To(ConsistOf(
 				managed("creator", metav1.ManagedFieldsOperationUpdate, `"f:selector"`),
 				managed("applier", metav1.ManagedFieldsOperationApply, `"f:a"`)))
 		})
@@ -83,8 +83,8 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(applyConflict(".spec.sessionAffinity"))
 			svc := applied(ctx, cp)
-			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP))
-			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "a rejected apply changed the field")
+			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP))
+			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "a rejected apply changed the field")
 		})
 
 	check.It(spec.APIApplyForce, "transfers ownership of a conflicting field on a forced server-side apply",
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			const first = `"sessionAffinity":"ClientIP","ports":[{"port":80}]`
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None"`), applyForce())).To(check.BeAccepted())
-			Expect(applied(ctx, cp).Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityNone))
+			Expect(check.Field(applied(ctx, cp), "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(applyConflict(".spec.sessionAffinity"), "apply by the former owner")
 		})
 
@@ -102,9 +102,9 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(applied(ctx, cp).Spec.PublishNotReadyAddresses).To(BeTrue(), "the second manager still owns the field")
+			Expect(check.Field(applied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeTrue(), "the second manager still owns the field")
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(``))).To(check.BeAccepted())
-			Expect(applied(ctx, cp).Spec.PublishNotReadyAddresses).To(BeFalse(), "the field is still set although no manager owns it")
+			Expect(check.Field(applied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeFalse(), "the field is still set although no manager owns it")
 		})
 
 	check.It(spec.APIApplyRemovesOwn, "removes the fields that a manager omits from a server-side apply and keeps those of others",
@@ -113,9 +113,9 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
 			svc := applied(ctx, cp)
-			Expect(svc.Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
-			Expect(svc.Spec.Selector).To(BeEmpty(), "selector")
-			Expect(svc.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
+			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "publishNotReadyAddresses is set")
+			Expect(check.Field(svc, "spec.selector")).To(BeEmpty(), "selector")
+			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
 		})
 
 	check.It(spec.APIApplyUpdateConflict, "rejects a server-side apply that changes a field set by another manager's update",
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.MergePatch(ctx, applyName, `{"spec":{"sessionAffinity":"None","selector":{"app":"updated"}}}`, check.Query("fieldManager", "updater"))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(applyConflict(".spec.sessionAffinity"))
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(applyConflict(".spec.selector"))
-			Expect(applied(ctx, cp).Spec.Selector).To(HaveKeyWithValue("app", "updated"))
+			Expect(check.Field(applied(ctx, cp), "spec.selector")).To(HaveKeyWithValue("app", "updated"))
 		})
 
 	check.It(spec.APIApplyAtomicLists, "treats selector and externalIPs as atomic in a server-side apply",
@@ -134,8 +134,8 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(other))).To(And(applyConflict(".spec.selector"), applyConflict(".spec.externalIPs")))
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(other), applyForce())).To(check.BeAccepted())
 			svc := applied(ctx, cp)
-			Expect(svc.Spec.Selector).To(Equal(map[string]string{"c": "3"}))
-			Expect(svc.Spec.ExternalIPs).To(Equal([]string{"192.0.2.6"}))
+			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"c": "3"}))
+			Expect(check.Field(svc, "spec.externalIPs")).To(Equal([]string{"192.0.2.6"}))
 		})
 })
 
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
 				applyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
 		})
@@ -154,18 +154,18 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 	check.It(spec.APIApplyPortKeys, "removes only the omitted one of two ports with the same number on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS))
+			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS))
 		})
 
 	check.It(spec.APIApplyPortProtocolDefault, "treats a port without a protocol as TCP when merging a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNSTCP))
+			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNSTCP))
 		})
 
 	check.It(spec.APIApplyPortDuplicate, "rejects a server-side apply that lists the same port and protocol twice",
@@ -174,7 +174,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 			for _, again := range []string{`{"name":"again","port":53,"protocol":"TCP"}`, `{"name":"again","port":53}`} {
 				Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateEntry), "%s", again)
 			}
-			Expect(patchPorts(ctx, cp, applyName)).To(ConsistOf(patchDNSTCP))
+			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNSTCP))
 		})
 })
 
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("server-side apply of conditions", func() {
 			}
 			Expect(apply("first", "example.com/A", "True")).To(check.BeAccepted())
 			Expect(apply("second", "example.com/B", "False")).To(check.BeAccepted())
-			Expect(applied(ctx, cp).Status.Conditions).To(ConsistOf(HaveField("Type", "example.com/A"), HaveField("Type", "example.com/B")))
+			Expect(check.Field(applied(ctx, cp), "status.conditions")).To(ConsistOf(HaveField("Type", "example.com/A"), HaveField("Type", "example.com/B")))
 			Expect(apply("second", "example.com/A", "False")).To(applyConflict(`.status.conditions[type="example.com/A"].status`))
 		})
 })

@@ -62,7 +62,7 @@ func clusterIPClaim(ctx context.Context, cp *check.ControlPlane, family corev1.I
 func clusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
 	check.Converge(ctx, "availability of "+ip, othersPass, func(g Gomega) {
-		g.Expect(clusterIPObstacle(ctx, cp, ip)).To(BeEmpty(), "%s should be free", ip)
+		g.Expect(clusterIPObstacle(ctx, cp, ip), check.As("what keeps another Service from getting cluster IP %s", ip).Expected("nothing: the address is free")).To(BeEmpty(), "%s should be free", ip)
 	})
 }
 
@@ -110,7 +110,8 @@ func clusterIPFreed(ctx context.Context, cp *check.ControlPlane, ip string, obje
 			return
 		}
 	}
-	ginkgo.Fail(fmt.Sprintf("expected %s to be free again\nobserved %s", ip, obstacle))
+	check.As("cluster IP %s", ip).Expected("it is free again").Observed("%s", obstacle).
+		Fail(fmt.Sprintf("expected %s to be free again\nobserved %s", ip, obstacle))
 }
 
 // clusterIPHeld demands that the address is in use: no other Service can have it.
@@ -160,14 +161,14 @@ var _ = ginkgo.Describe("clusterIP", func() {
 			ips = append(ips, ip)
 		}
 		check.Record("assigned in this order", "%v", ips)
-		Expect(slices.IsSortedFunc(ips, netip.Addr.Compare)).To(BeFalse(), "assigned in ascending order: %v", ips)
-		Expect(slices.IsSortedFunc(ips, func(a, b netip.Addr) int { return b.Compare(a) })).To(BeFalse(), "assigned in descending order: %v", ips)
+		Expect(slices.IsSortedFunc(ips, netip.Addr.Compare), check.As("the order of dynamically allocated cluster IPs").After("created %d Services without a clusterIP", len(ips)).Expected("random").Observed("ascending: %v", ips)).To(BeFalse(), "assigned in ascending order: %v", ips)
+		Expect(slices.IsSortedFunc(ips, func(a, b netip.Addr) int { return b.Compare(a) }), check.As("the order of dynamically allocated cluster IPs").After("created %d Services without a clusterIP", len(ips)).Expected("random").Observed("descending: %v", ips)).To(BeFalse(), "assigned in descending order: %v", ips)
 	})
 
 	check.It(spec.APIClusterIPChosen, "assigns the clusterIP that the client requests", func(ctx context.Context, cp *check.ControlPlane) {
 		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIP).To(Equal(ip))
+		Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(ip))
 	})
 
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP outside the Service CIDR", func(ctx context.Context, cp *check.ControlPlane) {
@@ -257,8 +258,8 @@ var _ = ginkgo.Describe("clusterIP", func() {
 			}) {
 				a := update()
 				Expect(a).To(check.BeAccepted(), what)
-				Expect(a.Service.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), what)
-				Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs), what)
+				Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), what)
+				Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs), what)
 			}
 		})
 	}
@@ -273,7 +274,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			a := cp.Create(ctx, check.Service(name, option))
 			Expect(a).To(check.BeAccepted(), name)
 			svc := typeStored(ctx, cp, name)
-			Expect(svc.Spec.ClusterIP).To(Equal(corev1.ClusterIPNone), name)
+			Expect(check.Field(svc, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone), name)
 		}
 	})
 

@@ -38,13 +38,13 @@ func clusterIPsClaim(ctx context.Context, cp *check.ControlPlane, name string, f
 // clusterIPsDemandFamilies demands one address of each of the families, in this order, and that ipFamilies says the same.
 func clusterIPsDemandFamilies(svc *corev1.Service, families ...corev1.IPFamily) {
 	ginkgo.GinkgoHelper()
-	Expect(svc.Spec.IPFamilies).To(Equal(families), "ipFamilies")
-	Expect(svc.Spec.ClusterIPs).To(HaveLen(len(families)), "clusterIPs")
-	Expect(svc.Spec.ClusterIP).To(Equal(svc.Spec.ClusterIPs[0]), "clusterIP must equal clusterIPs[0]")
+	Expect(check.Field(svc, "spec.ipFamilies")).To(Equal(families), "ipFamilies")
+	Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(len(families)), "clusterIPs")
+	Expect(check.Field(svc, "spec.clusterIP")).To(Equal(svc.Spec.ClusterIPs[0]), "clusterIP must equal clusterIPs[0]")
 	for i, s := range svc.Spec.ClusterIPs {
 		ip, err := netip.ParseAddr(s)
 		Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
-		Expect(ip.Is4()).To(Equal(families[i] == corev1.IPv4Protocol), "%s must be an %s address", ip, families[i])
+		Expect(ip.Is4(), check.As("spec.clusterIPs[%d]", i).Expected("an %s address, as in spec.ipFamilies[%d]", families[i], i).Observed("%s", ip)).To(Equal(families[i] == corev1.IPv4Protocol), "%s must be an %s address", ip, families[i])
 	}
 }
 
@@ -53,12 +53,12 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		cp.Arrange(ctx, check.Service("a"))
 		svc := typeStored(ctx, cp, "a")
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
-		Expect(svc.Spec.ClusterIPs).To(Equal([]string{svc.Spec.ClusterIP}))
+		Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
 	check.It(spec.APIClusterIPsAssigned, "lists None in clusterIPs for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
-		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}))
+		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
 	check.It(spec.APIClusterIPsAssigned, "lists both cluster IPs of a dual-stack Service in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -67,19 +67,19 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		if len(svc.Spec.IPFamilies) != 2 {
 			check.Abort("a RequireDualStack Service has ipFamilies %v, so two cluster IPs cannot be expected", svc.Spec.IPFamilies)
 		}
-		Expect(svc.Spec.ClusterIPs).To(HaveLen(2))
-		Expect(svc.Spec.ClusterIPs[0]).To(Equal(svc.Spec.ClusterIP))
+		Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(2))
+		Expect(check.Field(svc, "spec.clusterIPs[0]")).To(Equal(svc.Spec.ClusterIP))
 	})
 
 	check.It(spec.APIClusterIPsFromClusterIP, "initializes clusterIPs from the requested clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIPs).To(Equal([]string{ip}), "in the response")
-		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(Equal([]string{ip}), "as stored")
+		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{ip}), "in the response")
+		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
 		// Allocation also fills in clusterIPs. None is not allocated, so only the initialization can put it there.
 		if cp.Claims(spec.FeatureHeadlessService) {
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
-			Expect(typeStored(ctx, cp, "headless").Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
+			Expect(check.Field(typeStored(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
 		}
 	})
 
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		}
 		svc := typeStored(ctx, cp, "a")
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
-		Expect(svc.Spec.ClusterIPs).To(Equal([]string{svc.Spec.ClusterIP}))
+		Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
 	check.It(spec.APIClusterIPsAtMostTwo, "rejects clusterIPs with more than two entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -159,7 +159,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsChosen, "assigns both addresses that the client requests in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		ips, a := clusterIPsClaim(ctx, cp, "a", cp.PrimaryFamily(), cp.OtherFamily())
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIPs).To(Equal(ips))
+		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(ips))
 		for _, ip := range ips {
 			clusterIPHeld(ctx, cp, ip)
 		}
@@ -211,7 +211,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsSecondaryImmutable, "rejects a change of the secondary address in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		ip := clusterIPUnused(ctx, cp, cp.OtherFamily())
 		patch := fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, ip)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsFields...))

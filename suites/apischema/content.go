@@ -3,6 +3,7 @@ package apischema
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"mime"
 	"net/http"
 	"strings"
@@ -26,6 +27,18 @@ type contentResponse struct {
 	code  int
 	media string // without parameters
 	body  []byte
+	// request describes the request with its headers.
+	request string
+}
+
+func (a contentResponse) about(part string) *check.Subject {
+	return check.As("%s of the response", part).After("%s", a.request)
+}
+
+func (a contentResponse) status() (int, *check.Subject) { return a.code, a.about("the status code") }
+
+func (a contentResponse) contentType() (string, *check.Subject) {
+	return a.media, a.about("the Content-Type")
 }
 
 // contentRequest sends a request with the given Content-Type and Accept headers. Without a response the check is unknown.
@@ -48,7 +61,7 @@ func contentRequest(ctx context.Context, cp *check.ControlPlane, method, path, c
 		check.Abort("%s %s: %d: %s", method, path, response.StatusCode, b.String())
 	}
 	media, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
-	return contentResponse{code: response.StatusCode, media: media, body: b.Bytes()}
+	return contentResponse{code: response.StatusCode, media: media, body: b.Bytes(), request: fmt.Sprintf("%s %s with Content-Type %q and Accept %q", method, path, contentType, accept)}
 }
 
 // contentProtobuf reads and writes protobuf with the envelope that Kubernetes puts around it.
@@ -62,9 +75,9 @@ var _ = ginkgo.Describe("the content type", func() {
 			body := objectBody(`"apiVersion":"v1","kind":"Service",`, "encoded")
 			for _, accept := range []string{"application/json", "*/*", "text/html, application/json;q=0.9"} {
 				a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), "application/json", accept, body)
-				Expect(a.code).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
-				Expect(a.media).To(Equal("application/json"), "Accept: %s", accept)
-				Expect(a.body).To(ContainSubstring(`"encoded"`))
+				Expect(a.status()).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
+				Expect(a.contentType()).To(Equal("application/json"), "Accept: %s", accept)
+				Expect(a.body, a.about("the body")).To(ContainSubstring(`"encoded"`))
 				Expect(cp.Delete(ctx, "encoded")).To(check.BeAccepted())
 			}
 		})
@@ -73,12 +86,12 @@ var _ = ginkgo.Describe("the content type", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := "# a comment\napiVersion: v1\nkind: Service\nmetadata: {name: encoded, labels: {quoted: 'yes'}}\nspec:\n  ports:\n  - port: 80\n"
 			a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), "application/yaml", "application/yaml", []byte(body))
-			Expect(a.code).To(Equal(http.StatusCreated), "%s", a.body)
-			Expect(a.media).To(Equal("application/yaml"))
+			Expect(a.status()).To(Equal(http.StatusCreated), "%s", a.body)
+			Expect(a.contentType()).To(Equal("application/yaml"))
 			var svc corev1.Service
 			Expect(yaml.UnmarshalStrict(a.body, &svc)).To(Succeed(), "%s", a.body)
-			Expect(strings.TrimSpace(string(a.body))).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
-			Expect(cp.Get(ctx, "encoded").Service).To(And(HaveField("Labels", Equal(map[string]string{"quoted": "yes"})), HaveField("Spec", svc.Spec)))
+			Expect(strings.TrimSpace(string(a.body)), a.about("the body").Expected("block-style YAML, not JSON")).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
+			Expect(cp.Get(ctx, "encoded").Service, check.As("the Service that was sent as YAML")).To(And(HaveField("Labels", Equal(map[string]string{"quoted": "yes"})), HaveField("Spec", svc.Spec)))
 		})
 
 	check.It(spec.APIContentProtobuf, "accepts and returns a Service as protobuf without losing fields",
@@ -97,17 +110,17 @@ var _ = ginkgo.Describe("the content type", func() {
 			body, err := runtime.Encode(contentProtobuf(), sent)
 			check.Must(err)
 			a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), media, media, body)
-			Expect(a.code).To(Equal(http.StatusCreated), "%q", a.body)
-			Expect(a.media).To(Equal(media))
+			Expect(a.status()).To(Equal(http.StatusCreated), "%q", a.body)
+			Expect(a.contentType()).To(Equal(media))
 			decoded, err := runtime.Decode(contentProtobuf(), a.body)
 			Expect(err).NotTo(HaveOccurred())
-			Expect(decoded).To(BeAssignableToTypeOf(sent))
+			Expect(decoded, a.about("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
 			stored := cp.Get(ctx, "encoded").Service // as JSON
-			Expect(stored).NotTo(BeNil())
-			Expect(decoded.(*corev1.Service).Spec).To(Equal(stored.Spec))
-			Expect(stored.Spec.Ports).To(Equal(sent.Spec.Ports))
-			Expect(stored.Spec.SessionAffinityConfig).To(Equal(sent.Spec.SessionAffinityConfig))
-			Expect(stored.Annotations).To(Equal(sent.Annotations))
+			Expect(stored, check.As("the Service that was sent as protobuf")).NotTo(BeNil())
+			Expect(decoded.(*corev1.Service).Spec, a.about("spec")).To(Equal(stored.Spec))
+			Expect(check.Field(stored, "spec.ports")).To(Equal(sent.Spec.Ports))
+			Expect(check.Field(stored, "spec.sessionAffinityConfig")).To(Equal(sent.Spec.SessionAffinityConfig))
+			Expect(check.Field(stored, "metadata.annotations")).To(Equal(sent.Annotations))
 		})
 
 	check.It(spec.APIContentProtobuf, "returns Service lists and error statuses as protobuf",
@@ -115,12 +128,12 @@ var _ = ginkgo.Describe("the content type", func() {
 			cp.Arrange(ctx, check.Service("encoded"))
 			const media = runtime.ContentTypeProtobuf
 			a := contentRequest(ctx, cp, http.MethodGet, objectCollection(cp), "", media, nil)
-			Expect(a.code).To(Equal(http.StatusOK))
+			Expect(a.status()).To(Equal(http.StatusOK))
 			list, err := runtime.Decode(contentProtobuf(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(list).To(HaveField("Items", HaveExactElements(HaveField("Name", "encoded"))))
 			a = contentRequest(ctx, cp, http.MethodGet, cp.Path("missing"), "", media, nil)
-			Expect(a.code).To(Equal(http.StatusNotFound))
+			Expect(a.status()).To(Equal(http.StatusNotFound))
 			status, err := runtime.Decode(contentProtobuf(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(status).To(HaveField("Reason", BeEquivalentTo("NotFound")))
@@ -145,7 +158,7 @@ var _ = ginkgo.Describe("the content type", func() {
 	check.It(spec.APIAcceptUnsupported, "returns 406 Not Acceptable for a request that accepts only unsupported media types",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, accept := range []string{"text/csv", "application/xml"} {
-				Expect(contentRequest(ctx, cp, http.MethodGet, objectCollection(cp), "", accept, nil).code).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)
+				Expect(contentRequest(ctx, cp, http.MethodGet, objectCollection(cp), "", accept, nil).status()).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)
 			}
 		})
 })

@@ -19,8 +19,8 @@ func dryRunUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1
 	ginkgo.GinkgoHelper()
 	stored := cp.Get(ctx, before.Name).Service
 	Expect(stored).NotTo(BeNil(), "%s must not delete the Service", what)
-	Expect(stored.ResourceVersion).To(Equal(before.ResourceVersion), "%s must not persist anything", what)
-	Expect(stored.Spec).To(Equal(before.Spec), "%s must not change the Service", what)
+	Expect(check.Field(stored, "metadata.resourceVersion")).To(Equal(before.ResourceVersion), "%s must not persist anything", what)
+	Expect(check.Field(stored, "spec")).To(Equal(before.Spec), "%s must not change the Service", what)
 }
 
 var _ = ginkgo.Describe("a dry run", func() {
@@ -28,9 +28,9 @@ var _ = ginkgo.Describe("a dry run", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("dry"), check.DryRun())
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Code).To(Equal(http.StatusCreated))
+			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
 			Expect(a.Service).To(HaveField("Spec.Type", corev1.ServiceTypeClusterIP), "the response must include the defaults")
-			Expect(a.Service.UID).NotTo(BeEmpty())
+			Expect(check.Field(a.Service, "metadata.uid")).NotTo(BeEmpty())
 			objectAbsent(ctx, cp, "dry")
 			Expect(cp.Create(ctx, check.Service("dry"))).To(check.BeAccepted(), "the name must still be free")
 		})
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			before := cp.Arrange(ctx, check.Service("dry"))
 			a := cp.PatchStatus(ctx, "dry", conditionPatch, check.DryRun())
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Status.Conditions).To(HaveLen(1), "status.conditions in the response")
+			Expect(check.Field(a.Service, "status.conditions")).To(HaveLen(1), "status.conditions in the response")
 			dryRunUnchanged(ctx, cp, before, "a dry run")
 		})
 

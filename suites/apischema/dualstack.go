@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 						after := typeStored(ctx, cp, name)
 						ipFamilyPolicyDemand(after, policy)
 						clusterIPsDemandFamilies(after, first, second)
-						Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
+						Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 					}
 				})
 		}
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
 		clusterIPsDemandFamilies(after, p, o)
-		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
+		Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 	})
 
 	check.It(spec.APIDualStackUpgrade, "assigns the requested secondary cluster IP on an upgrade to dual-stack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		Expect(a).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
 		clusterIPsDemandFamilies(after, cp.PrimaryFamily(), cp.OtherFamily())
-		Expect(after.Spec.ClusterIPs).To(Equal(ips))
+		Expect(check.Field(after, "spec.clusterIPs")).To(Equal(ips))
 	})
 
 	check.It(spec.APIDualStackUpgradeRefused, "rejects a dual-stack upgrade whose secondary cluster IP is in use or outside the Service CIDR", check.DualStack(),
@@ -103,13 +103,13 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 						name := cp.Name("a")
 						before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(policy), check.WithFamilies(first, second)))
-						Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+						Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 						object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(corev1.IPFamilyPolicySingleStack))).To(check.BeAccepted())
 						after := typeStored(ctx, cp, name)
 						ipFamilyPolicyDemand(after, corev1.IPFamilyPolicySingleStack)
 						clusterIPsDemandFamilies(after, first)
-						Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
+						Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 						clusterIPHeld(ctx, cp, before.Spec.ClusterIPs[0])
 						clusterIPFreed(ctx, cp, before.Spec.ClusterIPs[1], object)
 					}
@@ -119,13 +119,13 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 
 	check.It(spec.APIDualStackDowngrade, "downgrades a Service to SingleStack when the update also shortens ipFamilies and clusterIPs", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":%s,"clusterIPs":[%q]}}`, ipFamiliesJSON(cp.PrimaryFamily()), before.Spec.ClusterIP)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
 		clusterIPsDemandFamilies(after, cp.PrimaryFamily())
-		Expect(after.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
+		Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 		clusterIPFreed(ctx, cp, before.Spec.ClusterIPs[1], object)
 	})
 
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 		check.It(spec.APIIPFamiliesRemovalNeedsSingleStack, "rejects removing the secondary IP family or cluster IP while ipFamilyPolicy is "+string(policy), check.DualStack(),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(policy)))
-				Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+				Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 				for what, patch := range inOrder(map[string]string{
 					"without the second family":  ipFamiliesPatch(cp.PrimaryFamily()),
 					"without the second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q]}}`, before.Spec.ClusterIP),
@@ -154,12 +154,12 @@ var _ = ginkgo.Describe("a change of the dual-stack policy", func() {
 		}) {
 			name := cp.Name("a")
 			before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(from)))
-			Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+			Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 			Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(to))).To(check.BeAccepted(), "from %s", from)
 			after := typeStored(ctx, cp, name)
 			ipFamilyPolicyDemand(after, to)
-			Expect(after.Spec.IPFamilies).To(Equal(before.Spec.IPFamilies), "from %s", from)
-			Expect(after.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs), "from %s", from)
+			Expect(check.Field(after, "spec.ipFamilies")).To(Equal(before.Spec.IPFamilies), "from %s", from)
+			Expect(check.Field(after, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs), "from %s", from)
 		}
 	})
 })

@@ -32,9 +32,9 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			for _, old := range before {
 				a := cp.Get(ctx, old.Name)
 				Expect(a).To(check.BeAccepted(), old.Name)
-				Expect(a.Service.Spec.IPFamilyPolicy).To(Equal(old.Spec.IPFamilyPolicy), old.Name)
-				Expect(a.Service.Spec.ClusterIPs).To(Equal(old.Spec.ClusterIPs), old.Name)
-				Expect(a.Service.Spec.IPFamilies).To(Equal(old.Spec.IPFamilies), old.Name)
+				Expect(check.Field(a.Service, "spec.ipFamilyPolicy")).To(Equal(old.Spec.IPFamilyPolicy), old.Name)
+				Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(old.Spec.ClusterIPs), old.Name)
+				Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal(old.Spec.IPFamilies), old.Name)
 			}
 		})
 
@@ -44,8 +44,8 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			check.Converge(ctx, "allocation from the secondary Service CIDR", rangeUsed, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("new"), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 				g.Expect(a).To(check.BeAccepted())
-				g.Expect(a.Service.Spec.IPFamilies).To(Equal([]corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}))
-				g.Expect(a.Service.Spec.ClusterIPs).To(HaveLen(2))
+				g.Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal([]corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}))
+				g.Expect(check.Field(a.Service, "spec.clusterIPs")).To(HaveLen(2))
 			})
 		})
 })

@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("an EndpointSlice", func() {
 			var stored discoveryv1.EndpointSlice
 			Expect(a).To(check.BeAccepted())
 			Expect(json.Unmarshal(a.Body, &stored)).To(Succeed())
-			Expect(stored.Ports).To(Equal([]discoveryv1.EndpointPort{{Name: new(""), Protocol: new(corev1.ProtocolTCP), Port: new(int32(80))}}))
+			Expect(check.Field(&stored, "ports")).To(Equal([]discoveryv1.EndpointPort{{Name: new(""), Protocol: new(corev1.ProtocolTCP), Port: new(int32(80))}}))
 		}, spec.APISlicePorts)
 		check.Deciding(func() {
 			Expect(sendSlice(ctx, cp, http.MethodPut, name, `"addressType":"IPv6","endpoints":[]`)).To(check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid))

@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("external IPs", func() {
 		Expect(cp.Create(ctx, check.Service("one", trafficExternalIPs("192.0.2.10", "192.0.2.10")))).To(check.BeAccepted(), "a duplicate address")
 		a := cp.Create(ctx, check.Service("other", trafficExternalIPs("192.0.2.10")))
 		Expect(a).To(check.BeAccepted(), "an address of another Service")
-		Expect(a.Service.Spec.ExternalIPs).To(Equal([]string{"192.0.2.10"}))
+		Expect(check.Field(a.Service, "spec.externalIPs")).To(Equal([]string{"192.0.2.10"}))
 	})
 
 	check.It(spec.APIExternalIPsUnmanaged, "accepts the cluster IP of another Service in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("external IPs", func() {
 		ips := []string{"192.0.2.10", "2001:db8::10"}
 		a := cp.Create(ctx, check.Service("external", trafficExternalIPs(ips...)))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ExternalIPs).To(Equal(ips))
+		Expect(check.Field(a.Service, "spec.externalIPs")).To(Equal(ips))
 	})
 
 	check.It(spec.APIExternalIPsValues, "rejects externalIPs that are not IP addresses", func(ctx context.Context, cp *check.ControlPlane) {

@@ -63,18 +63,18 @@ var _ = ginkgo.Describe("externalName", func() {
 		for _, host := range []string{externalNameHost, "localhost", "a", "1.example.com", "xn--bcher-kva.example", "a-b.c-d", longest} {
 			a := cp.Create(ctx, check.Service(cp.Name("a"), check.ExternalName(host)))
 			Expect(a).To(check.BeAccepted(), "externalName %q", host)
-			Expect(a.Service.Spec.ExternalName).To(Equal(host))
+			Expect(check.Field(a.Service, "spec.externalName")).To(Equal(host))
 		}
 	})
 
 	check.It(spec.APIExternalNameTrailingDot, "accepts and preserves a trailing dot in externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("a", check.ExternalName(externalNameHost+".")))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ExternalName).To(Equal(externalNameHost + "."))
+		Expect(check.Field(a.Service, "spec.externalName")).To(Equal(externalNameHost + "."))
 		cp.Arrange(ctx, check.Service("b", check.ExternalName(externalNameHost)))
 		changed := cp.MergePatch(ctx, "b", `{"spec":{"externalName":"`+externalNameHost+`."}}`)
 		Expect(changed).To(check.BeAccepted())
-		Expect(changed.Service.Spec.ExternalName).To(Equal(externalNameHost + "."))
+		Expect(check.Field(changed.Service, "spec.externalName")).To(Equal(externalNameHost + "."))
 	})
 
 	check.It(spec.APIExternalNameSyntax, "rejects a new Service whose externalName is not a lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
@@ -192,8 +192,8 @@ var _ = ginkgo.Describe("an alias", func() {
 		object := cp.AddressObject(ctx, before.Spec.ClusterIP)
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
-		Expect(after.Spec.ClusterIP).To(BeEmpty(), "clusterIP")
-		Expect(after.Spec.ClusterIPs).To(BeEmpty(), "clusterIPs")
+		Expect(check.Field(after, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
+		Expect(check.Field(after, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
 		clusterIPFreed(ctx, cp, before.Spec.ClusterIP, object)
 	})
 
@@ -204,20 +204,20 @@ var _ = ginkgo.Describe("an alias", func() {
 		svc.Spec.Type, svc.Spec.ExternalName = corev1.ServiceTypeExternalName, externalNameHost
 		a := cp.Update(ctx, svc)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIP).To(BeEmpty(), "clusterIP")
-		Expect(a.Service.Spec.ClusterIPs).To(BeEmpty(), "clusterIPs")
+		Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
+		Expect(check.Field(a.Service, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
 		clusterIPFreed(ctx, cp, ip, object)
 	})
 
 	check.It(spec.APIClusterIPCleared, "clears and releases both cluster IPs of a dual-stack Service on a change to type ExternalName", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		var objects []types.UID
 		for _, ip := range before.Spec.ClusterIPs {
 			objects = append(objects, cp.AddressObject(ctx, ip))
 		}
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(BeEmpty())
+		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(BeEmpty())
 		for i, ip := range before.Spec.ClusterIPs {
 			clusterIPFreed(ctx, cp, ip, objects[i])
 		}
@@ -227,8 +227,8 @@ var _ = ginkgo.Describe("an alias", func() {
 		cp.Arrange(ctx, check.Service("a", check.WithFamilies(cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
-		Expect(after.Spec.IPFamilies).To(BeEmpty(), "ipFamilies")
-		Expect(after.Spec.IPFamilyPolicy).To(BeNil(), "ipFamilyPolicy")
+		Expect(check.Field(after, "spec.ipFamilies")).To(BeEmpty(), "ipFamilies")
+		Expect(check.Field(after, "spec.ipFamilyPolicy")).To(BeNil(), "ipFamilyPolicy")
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "assigns the requested clusterIP on a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
@@ -242,7 +242,7 @@ var _ = ginkgo.Describe("an alias", func() {
 			}
 		}
 		Expect(a).To(check.BeAccepted())
-		Expect(typeStored(ctx, cp, "a").Spec.ClusterIPs).To(Equal([]string{ip}))
+		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}))
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "allocates a cluster IP on a change from ExternalName to ClusterIP that requests none", func(ctx context.Context, cp *check.ControlPlane) {
@@ -256,8 +256,8 @@ var _ = ginkgo.Describe("an alias", func() {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))).To(check.BeAccepted())
 		after := typeStored(ctx, cp, "a")
-		Expect(after.Spec.ClusterIP).To(Equal(corev1.ClusterIPNone))
-		Expect(after.Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}))
+		Expect(check.Field(after, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone))
+		Expect(check.Field(after, "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a dual-stack ClusterIP Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {

@@ -25,7 +25,7 @@ func healthCheckAssigned(ctx context.Context, cp *check.ControlPlane, a check.Re
 	ginkgo.GinkgoHelper()
 	Expect(a).To(check.BeAccepted(), when)
 	first, last := cp.NodePorts()
-	Expect(a.Service.Spec.HealthCheckNodePort).To(And(BeNumerically(">=", first), BeNumerically("<=", last)), when)
+	Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(And(BeNumerically(">=", first), BeNumerically("<=", last)), when)
 	nodePortTaken(ctx, cp, a.Service.Spec.HealthCheckNodePort, "it is a health check node port: "+when)
 }
 
@@ -52,12 +52,12 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		for _, c := range casesOf(cp, healthCheckless) {
 			a := cp.Create(ctx, check.Service(cp.Name("unchecked"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(a.Service.Spec.HealthCheckNodePort).To(BeZero(), c.what)
+			Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(BeZero(), c.what)
 		}
 	})
 
 	check.It(spec.APIHealthCheckNodePortApplies, "sets healthCheckNodePort on a LoadBalancer Service with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(cp.Arrange(ctx, check.Service("checked", healthChecked(0))).Spec.HealthCheckNodePort).NotTo(BeZero())
+		Expect(check.Field(cp.Arrange(ctx, check.Service("checked", healthChecked(0))), "spec.healthCheckNodePort")).NotTo(BeZero())
 	})
 
 	check.It(spec.APIHealthCheckNodePortAssigned, "allocates a healthCheckNodePort from the node port range to a new Service that needs one", func(ctx context.Context, cp *check.ControlPlane) {
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		a := cp.Create(ctx, check.Service("checked", healthChecked(port)))
 		healthCheckAssigned(ctx, cp, a, "requested explicitly")
-		Expect(a.Service.Spec.HealthCheckNodePort).To(Equal(port))
+		Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(Equal(port))
 	})
 
 	check.It(spec.APIHealthCheckNodePortOutOfRange, "rejects a healthCheckNodePort outside the node port range", func(ctx context.Context, cp *check.ControlPlane) {
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
 			a := cp.MergePatch(ctx, "checked", change.patch)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.HealthCheckNodePort).To(BeZero())
+			Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(BeZero())
 		})
 
 		check.It(spec.APIHealthCheckNodePortCleared, "releases the healthCheckNodePort on a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		svc := cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
 		a := cp.Update(ctx, check.Service("checked", healthChecked(0)))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.HealthCheckNodePort).To(Equal(svc.Spec.HealthCheckNodePort))
+		Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(Equal(svc.Spec.HealthCheckNodePort))
 	})
 
 	check.It(spec.APIHealthCheckNodePortRefusedWhole, "leaves the requested healthCheckNodePort free when a create is rejected", func(ctx context.Context, cp *check.ControlPlane) {

@@ -143,7 +143,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects swapping the ipFamilies of a dual-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		for what, patch := range inOrder(map[string]string{
 			"ipFamilies only": ipFamiliesPatch(o, p),
@@ -203,7 +203,7 @@ var _ = ginkgo.Describe("the families of a headless Service", func() {
 		cp.Arrange(ctx, check.Service("a", check.Headless(), check.WithFamilies(cp.OtherFamily())))
 		a := cp.Update(ctx, check.Service("a", check.Headless()))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.IPFamilies).To(Equal([]corev1.IPFamily{cp.OtherFamily()}))
+		Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal([]corev1.IPFamily{cp.OtherFamily()}))
 	})
 })
 
@@ -214,7 +214,7 @@ func headlessSelectorless() check.ServiceOption {
 // headlessDemandFamilies demands policy and families of a Service without addresses.
 func headlessDemandFamilies(svc *corev1.Service, policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) {
 	ginkgo.GinkgoHelper()
-	Expect(svc.Spec.IPFamilies).To(Equal(families), "ipFamilies of %s", svc.Name)
-	Expect(svc.Spec.IPFamilyPolicy).To(HaveValue(Equal(policy)), "ipFamilyPolicy of %s", svc.Name)
-	Expect(svc.Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}), "clusterIPs of %s", svc.Name)
+	Expect(check.Field(svc, "spec.ipFamilies")).To(Equal(families), "ipFamilies of %s", svc.Name)
+	Expect(check.Field(svc, "spec.ipFamilyPolicy")).To(HaveValue(Equal(policy)), "ipFamilyPolicy of %s", svc.Name)
+	Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "clusterIPs of %s", svc.Name)
 }

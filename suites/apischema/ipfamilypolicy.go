@@ -18,7 +18,7 @@ func ipFamilyPolicyPatch(policy corev1.IPFamilyPolicy) string {
 
 func ipFamilyPolicyDemand(svc *corev1.Service, policy corev1.IPFamilyPolicy) {
 	ginkgo.GinkgoHelper()
-	Expect(svc.Spec.IPFamilyPolicy).To(HaveValue(Equal(policy)), "ipFamilyPolicy")
+	Expect(check.Field(svc, "spec.ipFamilyPolicy")).To(HaveValue(Equal(policy)), "ipFamilyPolicy")
 }
 
 var _ = ginkgo.Describe("ipFamilyPolicy", func() {
@@ -27,7 +27,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			cp.Arrange(ctx, check.Service("a"))
 			svc := typeStored(ctx, cp, "a")
 			ipFamilyPolicyDemand(svc, corev1.IPFamilyPolicySingleStack)
-			Expect(svc.Spec.ClusterIPs).To(HaveLen(1))
+			Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(1))
 		})
 	}
 
@@ -35,12 +35,12 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 			name := cp.Name("a")
 			before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(policy)))
-			Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+			Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 			a := cp.Update(ctx, check.Service(name))
 			Expect(a).To(check.BeAccepted())
 			ipFamilyPolicyDemand(a.Service, policy)
-			Expect(a.Service.Spec.IPFamilies).To(Equal(before.Spec.IPFamilies))
-			Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs))
+			Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal(before.Spec.IPFamilies))
+			Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 		}
 	})
 
@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		Expect(a).To(check.BeAccepted())
 		ipFamilyPolicyDemand(a.Service, corev1.IPFamilyPolicySingleStack)
 		clusterIPsDemandFamilies(a.Service, cp.OtherFamily())
-		Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs))
+		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 	})
 
 	check.It(spec.APIIPFamilyPolicyValues, "accepts ipFamilyPolicy SingleStack, PreferDualStack and RequireDualStack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			a := cp.MergePatch(ctx, "a", ipFamilyPolicyPatch(corev1.IPFamilyPolicyPreferDualStack))
 			Expect(a).To(check.BeAccepted())
 			ipFamilyPolicyDemand(a.Service, corev1.IPFamilyPolicyPreferDualStack)
-			Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs))
+			Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 		})
 
 	check.It(spec.APIRequireDualStack, "allocates a cluster IP of each family to a RequireDualStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {

@@ -47,10 +47,10 @@ var _ = ginkgo.Describe("a list", func() {
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
 			list := listPart(ctx, cp, objectCollection(cp))
-			Expect(list.Kind).To(Equal("ServiceList"))
-			Expect(list.ResourceVersion).NotTo(BeEmpty())
-			Expect(listNames(list.Items)).To(Equal([]string{"here"}))
-			Expect(listNames(listPart(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items)).To(Equal([]string{"there"}))
+			Expect(list.Kind, check.As("kind of the list of Services")).To(Equal("ServiceList"))
+			Expect(check.Field(list, "metadata.resourceVersion")).NotTo(BeEmpty())
+			Expect(listNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
+			Expect(listNames(listPart(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
 			// A cache serves these, and may be of any age. One name is a prefix of the other namespace, as its key would be.
 			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
 				for _, svc := range listPart(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("a list", func() {
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
 			of := slices.DeleteFunc(listPart(ctx, cp, "/api/v1/services").Items, func(s corev1.Service) bool { return s.Namespace != cp.Namespace() && s.Namespace != elsewhere })
-			Expect(listNames(of)).To(ConsistOf("here", "there"))
+			Expect(listNames(of), check.As("Services of both namespaces in the list of all namespaces")).To(ConsistOf("here", "there"))
 		})
 
 	check.It(spec.APIListLabels, "lists only the Services that match a labelSelector",
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("a list", func() {
 				"example.com/team=red": {"red"}, "example.com/team!=red": {"blue", "none"}, "example.com/team in (red,blue)": {"blue", "red"}, "example.com/team notin (red)": {"blue", "none"},
 				"example.com/team": {"blue", "red"}, "!example.com/team": {"none"}, "example.com/team=green": {},
 			}) {
-				Expect(listNames(cp.List(ctx, labels(selector)))).To(Equal(want), "selector %q", selector)
+				Expect(listNames(cp.List(ctx, labels(selector))), check.As("Services in the list").After("listed Services with labelSelector %q", selector)).To(Equal(want), "selector %q", selector)
 			}
 		})
 
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("a list", func() {
 				})
 			}
 			for selector, want := range selections {
-				Expect(listNames(cp.List(ctx, fields(selector)))).To(Equal(want), "selector %q", selector)
+				Expect(listNames(cp.List(ctx, fields(selector))), check.As("Services in the list").After("listed Services with fieldSelector %q", selector)).To(Equal(want), "selector %q", selector)
 			}
 		})
 
@@ -125,11 +125,11 @@ var _ = ginkgo.Describe("a list", func() {
 			first := listPart(ctx, cp, objectCollection(cp), check.Query("limit", "2"))
 			if first.Continue == "" && len(first.Items) == len(want) {
 				check.Record("limit", "not supported: the response contains all items")
-				Expect(listNames(first.Items)).To(Equal(want))
+				Expect(listNames(first.Items), check.As("Services in a list with limit=2 from a server that does not paginate").After("listed %d Services", len(want))).To(Equal(want))
 				return
 			}
-			Expect(listNames(first.Items)).To(HaveLen(2))
-			Expect(first.Continue).NotTo(BeEmpty())
+			Expect(listNames(first.Items), check.As("Services in the first page").After("listed %d Services with limit=2", len(want))).To(HaveLen(2))
+			Expect(first.Continue, check.As("metadata.continue of the first page").After("listed %d Services with limit=2", len(want))).NotTo(BeEmpty())
 			// A Service that comes and one that goes between two parts concern neither.
 			cp.Arrange(ctx, check.Service("svc-3a"))
 			Expect(cp.Delete(ctx, "svc-4")).To(check.BeAccepted())
@@ -139,12 +139,12 @@ var _ = ginkgo.Describe("a list", func() {
 					break
 				}
 				part := listPart(ctx, cp, objectCollection(cp), check.Query("limit", "2"), check.Query("continue", next))
-				Expect(len(part.Items)).To(BeNumerically("<=", 2))
-				Expect(part.ResourceVersion).To(Equal(first.ResourceVersion), "all pages must have the same resourceVersion")
+				Expect(len(part.Items), check.As("Services in a page").After("continued a list with limit=2")).To(BeNumerically("<=", 2))
+				Expect(check.Field(part, "metadata.resourceVersion")).To(Equal(first.ResourceVersion), "all pages must have the same resourceVersion")
 				got, next = append(got, listNames(part.Items)...), part.Continue
 			}
-			Expect(next).To(BeEmpty())
-			Expect(got).To(Equal(want))
+			Expect(next, check.As("metadata.continue of the last page").After("continued a list with limit=2")).To(BeEmpty())
+			Expect(got, check.As("Services in all pages").After("listed Services with limit=2, following metadata.continue")).To(Equal(want))
 		})
 
 	check.It(spec.APIListContinueInvalid, "rejects a list request with an invalid continue token",

@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 	check.It(spec.APILoadBalancerNodePortsDefault, "defaults allocateLoadBalancerNodePorts to true and allocates node ports", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer()))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.AllocateLoadBalancerNodePorts).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
+		Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
 		nodePortsAssigned(cp, a.Service)
 	})
 
@@ -68,14 +68,14 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		cp.Arrange(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer(), balancerAllocate(false)))
 		a := cp.MergePatch(ctx, "balanced", `{"spec":{"allocateLoadBalancerNodePorts":null}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.AllocateLoadBalancerNodePorts).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
+		Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
 		nodePortsAssigned(cp, a.Service)
 	})
 
 	check.It(spec.APILoadBalancerNodePortsDisabled, "allocates no node ports when allocateLoadBalancerNodePorts is false", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer(), balancerAllocate(false)))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.AllocateLoadBalancerNodePorts).To(HaveValue(BeFalse()), "allocateLoadBalancerNodePorts is true")
+		Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(HaveValue(BeFalse()), "allocateLoadBalancerNodePorts is true")
 		for _, p := range a.Service.Spec.Ports {
 			Expect(p.NodePort).To(BeZero(), "the node port of port %d", p.Port)
 		}
@@ -86,8 +86,8 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		for i, allocate := range []bool{false, true} {
 			a := cp.Create(ctx, check.Service(cp.Name("balanced"), nodePortsOf(0, ports[i]), typeLoadBalancer(), balancerAllocate(allocate)))
 			Expect(a).To(check.BeAccepted(), "allocateLoadBalancerNodePorts %t", allocate)
-			Expect(a.Service.Spec.Ports[1].NodePort).To(Equal(ports[i]), "allocateLoadBalancerNodePorts %t", allocate)
-			Expect(a.Service.Spec.Ports[0].NodePort != 0).To(Equal(allocate), "a node port in addition to the requested one, with allocateLoadBalancerNodePorts %t", allocate)
+			Expect(check.Field(a.Service, "spec.ports[1].nodePort")).To(Equal(ports[i]), "allocateLoadBalancerNodePorts %t", allocate)
+			Expect(a.Service.Spec.Ports[0].NodePort != 0, check.As("whether spec.ports[0].nodePort is allocated, with allocateLoadBalancerNodePorts %t", allocate).Got(a)).To(Equal(allocate), "a node port in addition to the requested one, with allocateLoadBalancerNodePorts %t", allocate)
 		}
 		nodePortTaken(ctx, cp, ports[0], "a LoadBalancer Service uses it")
 	})
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		a := cp.MergePatch(ctx, "balanced", `{"spec":{"allocateLoadBalancerNodePorts":false}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.Ports).To(Equal(svc.Spec.Ports))
+		Expect(check.Field(a.Service, "spec.ports")).To(Equal(svc.Spec.Ports))
 	})
 
 	check.It(spec.APILoadBalancerNodePortsType, "rejects allocateLoadBalancerNodePorts on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)
 			balancerClears(a, balancerAllocatePath, kind)
-			Expect(a.Service.Spec.AllocateLoadBalancerNodePorts).To(BeNil(), "to type %s", kind)
+			Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(BeNil(), "to type %s", kind)
 		}
 	})
 })
@@ -121,13 +121,13 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("classified", typeLoadBalancer()))
-		Expect(typeStored(ctx, cp, svc.Name).Spec.LoadBalancerClass).To(HaveValue(Equal(typeClass)))
+		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)))
 	})
 
 	check.It(spec.APILoadBalancerClassMeaning, "leaves loadBalancerClass unset by default", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("unclassified", check.OfType(corev1.ServiceTypeLoadBalancer)), check.DryRun())
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.LoadBalancerClass).To(BeNil())
+		Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil())
 	})
 
 	check.It(spec.APILoadBalancerClassSyntax, "accepts a loadBalancerClass that has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("becoming"), check.OfType(kind)))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+typeClass+`"}}`)
 			Expect(a).To(check.BeAccepted(), "from type %s", kind)
-			Expect(a.Service.Spec.LoadBalancerClass).To(HaveValue(Equal(typeClass)), "from type %s", kind)
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)), "from type %s", kind)
 		}
 	})
 
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
 		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+typeClass+`"}}`)
 		Expect(a).To(check.BeInvalid(balancerClassPath))
-		Expect(typeStored(ctx, cp, svc.Name).Spec.LoadBalancerClass).To(BeNil())
+		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(BeNil())
 	})
 
 	check.It(spec.APILoadBalancerClassImmutable, "rejects changing or removing the loadBalancerClass of a LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
@@ -181,7 +181,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)
 			balancerClears(a, balancerClassPath, kind)
-			Expect(a.Service.Spec.LoadBalancerClass).To(BeNil(), "to type %s", kind)
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil(), "to type %s", kind)
 		}
 	})
 })
@@ -191,13 +191,13 @@ var _ = ginkgo.Describe("other fields of a load balancer", func() {
 		svc := check.Service("balanced", typeLoadBalancer())
 		svc.Spec.LoadBalancerIP = "192.0.2.10"
 		Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
-		Expect(typeStored(ctx, cp, svc.Name).Spec.LoadBalancerIP).To(Equal("192.0.2.10"))
+		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerIP")).To(Equal("192.0.2.10"))
 	})
 
 	check.It(spec.APILoadBalancerSourceRanges, "accepts IPv4 and IPv6 CIDRs in loadBalancerSourceRanges", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("ranges", typeLoadBalancer(), balancerRanges("10.0.0.0/8", " 192.0.2.0/24 ", "2001:db8::/32", "0.0.0.0/0")))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.LoadBalancerSourceRanges).To(HaveLen(4))
+		Expect(check.Field(a.Service, "spec.loadBalancerSourceRanges")).To(HaveLen(4))
 	})
 
 	check.It(spec.APILoadBalancerSourceRanges, "rejects loadBalancerSourceRanges that are not CIDRs", func(ctx context.Context, cp *check.ControlPlane) {

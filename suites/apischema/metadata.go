@@ -37,11 +37,11 @@ var _ = ginkgo.Describe("the metadata", func() {
 			}))
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "metadata").Service
-			Expect(stored).NotTo(BeNil())
-			Expect(stored.Labels).To(Equal(svc.Labels))
-			Expect(stored.Annotations).To(Equal(svc.Annotations))
-			Expect(stored.Finalizers).To(Equal(svc.Finalizers))
-			Expect(stored.OwnerReferences).To(Equal(svc.OwnerReferences))
+			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(stored, "metadata.labels")).To(Equal(svc.Labels))
+			Expect(check.Field(stored, "metadata.annotations")).To(Equal(svc.Annotations))
+			Expect(check.Field(stored, "metadata.finalizers")).To(Equal(svc.Finalizers))
+			Expect(check.Field(stored, "metadata.ownerReferences")).To(Equal(svc.OwnerReferences))
 			Expect(cp.MergePatch(ctx, "metadata", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		})
 
@@ -53,11 +53,11 @@ var _ = ginkgo.Describe("the metadata", func() {
 			}
 			first, second := cp.Arrange(ctx, sent("first")), cp.Arrange(ctx, sent("second"))
 			for _, svc := range []*corev1.Service{first, second} {
-				Expect(svc.UID).NotTo(Or(BeEmpty(), Equal(types.UID("chosen-by-client"))))
-				Expect(svc.CreationTimestamp.Time).NotTo(Or(BeZero(), BeTemporally("==", long.Time)))
-				Expect(svc.ResourceVersion).NotTo(BeEmpty())
+				Expect(check.Field(svc, "metadata.uid")).NotTo(Or(BeEmpty(), Equal(types.UID("chosen-by-client"))))
+				Expect(svc.CreationTimestamp.Time, check.As("metadata.creationTimestamp of Service %s", svc.Name)).NotTo(Or(BeZero(), BeTemporally("==", long.Time)))
+				Expect(check.Field(svc, "metadata.resourceVersion")).NotTo(BeEmpty())
 			}
-			Expect(second.UID).NotTo(Equal(first.UID))
+			Expect(check.Field(second, "metadata.uid")).NotTo(Equal(first.UID))
 		})
 
 	check.It(spec.APIUidImmutable, "rejects a change of metadata.uid",
@@ -75,9 +75,9 @@ var _ = ginkgo.Describe("the metadata", func() {
 			seen := map[string]bool{}
 			for range 3 {
 				svc := cp.Arrange(ctx, check.Service("", check.With(func(s *corev1.Service) { s.GenerateName, s.Spec.Selector = "made-", nil })))
-				Expect(svc.Name).To(HavePrefix("made-"))
-				Expect(len(svc.Name)).To(BeNumerically(">", len("made-")), "name %q", svc.Name)
-				Expect(seen).NotTo(HaveKey(svc.Name))
+				Expect(check.Field(svc, "metadata.name")).To(HavePrefix("made-"))
+				Expect(len(svc.Name), check.As("the length of the generated name %q", svc.Name)).To(BeNumerically(">", len("made-")), "name %q", svc.Name)
+				Expect(seen, check.As("the generated name %s", svc.Name).Expected("a name that is not in use").Observed("an earlier Service has it")).NotTo(HaveKey(svc.Name))
 				Expect(cp.Get(ctx, svc.Name)).To(check.BeAccepted())
 				seen[svc.Name] = true
 			}
@@ -87,8 +87,8 @@ var _ = ginkgo.Describe("the metadata", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			long := strings.Repeat("m", 62) + "-"
 			svc := cp.Arrange(ctx, check.Service("", check.With(func(s *corev1.Service) { s.GenerateName, s.Spec.Selector = long, nil })))
-			Expect(svc.Name).To(HavePrefix(strings.Repeat("m", 50)))
-			Expect(len(svc.Name)).To(BeNumerically("<=", 63), "name %q", svc.Name)
+			Expect(check.Field(svc, "metadata.name")).To(HavePrefix(strings.Repeat("m", 50)))
+			Expect(len(svc.Name), check.As("the length of the generated name %q", svc.Name)).To(BeNumerically("<=", 63), "name %q", svc.Name)
 		})
 
 	check.It(spec.APINameRequired, "rejects an ExternalName Service without name or generateName",
@@ -212,7 +212,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Delete(ctx, "held")).To(check.BeAccepted())
 			held := cp.Get(ctx, "held")
 			Expect(held).To(check.BeAccepted(), "the finalizer must block deletion of the Service")
-			Expect(held.Service.DeletionTimestamp).NotTo(BeNil())
+			Expect(check.Field(held.Service, "metadata.deletionTimestamp")).NotTo(BeNil())
 			Expect(cp.Create(ctx, check.Service("held"))).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonAlreadyExists))
 			Expect(cp.MergePatch(ctx, "held", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 			objectAbsentAfter(ctx, cp, "held", "its last finalizer was removed")
@@ -259,12 +259,12 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"selector":{"app":"other"}}}`} {
 				a := cp.MergePatch(ctx, "version", body)
 				Expect(a).To(check.BeAccepted())
-				Expect(seen).NotTo(ContainElement(a.Service.ResourceVersion))
+				Expect(seen, check.As("metadata.resourceVersion after a change").Got(a).Expected("a new value").Observed("%s again", a.Service.ResourceVersion)).NotTo(ContainElement(a.Service.ResourceVersion))
 				seen = append(seen, a.Service.ResourceVersion)
 			}
 			a := cp.PatchStatus(ctx, "version", conditionPatch)
 			Expect(a).To(check.BeAccepted())
-			Expect(seen).NotTo(ContainElement(a.Service.ResourceVersion), "after a status change")
+			Expect(seen, check.As("metadata.resourceVersion after a status change").Got(a).Expected("a new value").Observed("%s again", a.Service.ResourceVersion)).NotTo(ContainElement(a.Service.ResourceVersion), "after a status change")
 			Expect(cp.Get(ctx, "version").Service).To(HaveField("ResourceVersion", a.Service.ResourceVersion))
 		})
 
@@ -310,9 +310,9 @@ var _ = ginkgo.Describe("concurrent change", func() {
 				Expect(cp.MergePatch(ctx, "shared", fmt.Sprintf(`{"metadata":{"labels":{"writer-%d":"here"}}}`, i))).To(check.BeAccepted())
 			})
 			stored := cp.Get(ctx, "shared").Service
-			Expect(stored).NotTo(BeNil())
+			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
 			for i := range patches {
-				Expect(stored.Labels).To(HaveKey(fmt.Sprintf("writer-%d", i)))
+				Expect(check.Field(stored, "metadata.labels")).To(HaveKey(fmt.Sprintf("writer-%d", i)))
 			}
 		})
 

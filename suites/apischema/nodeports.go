@@ -55,7 +55,7 @@ func nodePortsAssigned(cp *check.ControlPlane, svc *corev1.Service) {
 	seen := map[int32]bool{}
 	for _, p := range svc.Spec.Ports {
 		Expect(p.NodePort).To(And(BeNumerically(">=", first), BeNumerically("<=", last)), "the node port of port %d", p.Port)
-		Expect(seen[p.NodePort]).To(BeFalse(), "node port %d was allocated twice", p.NodePort)
+		Expect(seen[p.NodePort], check.As("ports with node port %d", p.NodePort).Expected("one").Observed("two")).To(BeFalse(), "node port %d was allocated twice", p.NodePort)
 		seen[p.NodePort] = true
 	}
 }
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a node port that nobody names", func() {
 		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer()} {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("new"), nodePortsOf(0, 0, 0), o))
 			nodePortsAssigned(cp, svc)
-			Expect(typeStored(ctx, cp, svc.Name).Spec.Ports).To(Equal(svc.Spec.Ports), "type %s: as stored", svc.Spec.Type)
+			Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.ports")).To(Equal(svc.Spec.Ports), "type %s: as stored", svc.Spec.Type)
 			nodePortTaken(ctx, cp, svc.Spec.Ports[0].NodePort, "it was assigned")
 		}
 	})
@@ -96,8 +96,8 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		ports := cp.FreeNodePorts(ctx, 2)
 		a := cp.Create(ctx, check.Service("chosen", nodePortsOf(ports[0], 0, ports[1])))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.Ports[0].NodePort).To(Equal(ports[0]))
-		Expect(a.Service.Spec.Ports[2].NodePort).To(Equal(ports[1]))
+		Expect(check.Field(a.Service, "spec.ports[0].nodePort")).To(Equal(ports[0]))
+		Expect(check.Field(a.Service, "spec.ports[2].nodePort")).To(Equal(ports[1]))
 		nodePortsAssigned(cp, a.Service)
 	})
 
@@ -202,8 +202,8 @@ var _ = ginkgo.Describe("node ports of several protocols", func() {
 	check.It(spec.APINodePortShared, "allocates the same node port to TCP and UDP on one port number", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("dns", nodePortOf(0),
 			check.WithPorts(check.Port("t", corev1.ProtocolTCP, 53, 0), check.Port("u", corev1.ProtocolUDP, 53, 0))))
-		Expect(svc.Spec.Ports[0].NodePort).NotTo(BeZero())
-		Expect(svc.Spec.Ports[1].NodePort).To(Equal(svc.Spec.Ports[0].NodePort))
+		Expect(check.Field(svc, "spec.ports[0].nodePort")).NotTo(BeZero())
+		Expect(check.Field(svc, "spec.ports[1].nodePort")).To(Equal(svc.Spec.Ports[0].NodePort))
 	})
 })
 
@@ -268,7 +268,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 			cp.Arrange(ctx, check.Service("changing", nodePortsOf(0, 0)))
 			a := cp.MergePatch(ctx, "changing", to.patch)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.Ports).To(HaveLen(2))
+			Expect(check.Field(a.Service, "spec.ports")).To(HaveLen(2))
 			for _, p := range a.Service.Spec.Ports {
 				Expect(p.NodePort).To(BeZero(), "the node port of port %d", p.Port)
 			}
@@ -286,19 +286,19 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		before := cp.Arrange(ctx, check.Service("applied", nodePortsOf(0, 0)))
 		again := cp.Update(ctx, check.Service("applied", nodePortsOf(0, 0)))
 		Expect(again).To(check.BeAccepted())
-		Expect(again.Service.Spec.Ports).To(Equal(before.Spec.Ports))
+		Expect(check.Field(again.Service, "spec.ports")).To(Equal(before.Spec.Ports))
 		grown := cp.Update(ctx, check.Service("applied", nodePortsOf(0, 0), typeLoadBalancer()))
 		Expect(grown).To(check.BeAccepted(), "a change to type LoadBalancer")
-		Expect(grown.Service.Spec.Ports).To(Equal(before.Spec.Ports), "after a change to type LoadBalancer")
+		Expect(check.Field(grown.Service, "spec.ports")).To(Equal(before.Spec.Ports), "after a change to type LoadBalancer")
 	})
 
 	check.It(spec.APINodePortKept, "keeps the allocated node ports when an update omits them and adds a port", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("applied", nodePortsOf(0, 0)))
 		grown := cp.Update(ctx, check.Service("applied", nodePortsOf(0, 0, 0)))
 		Expect(grown).To(check.BeAccepted())
-		Expect(grown.Service.Spec.Ports).To(HaveLen(3))
-		Expect(grown.Service.Spec.Ports[:2]).To(Equal(before.Spec.Ports))
-		Expect(grown.Service.Spec.Ports[2].NodePort).NotTo(BeZero(), "the node port of the port that was added")
+		Expect(check.Field(grown.Service, "spec.ports")).To(HaveLen(3))
+		Expect(grown.Service.Spec.Ports[:2], check.As("the first two of spec.ports, which existed before the update").Got(grown)).To(Equal(before.Spec.Ports))
+		Expect(check.Field(grown.Service, "spec.ports[2].nodePort")).NotTo(BeZero(), "the node port of the port that was added")
 	})
 
 	check.It(spec.APINodePortChanged, "assigns the new nodePort that an update requests", func(ctx context.Context, cp *check.ControlPlane) {
@@ -306,7 +306,7 @@ var _ = ginkgo.Describe("an update of a Service with node ports", func() {
 		cp.Arrange(ctx, check.Service("changing", nodePortOf(0)))
 		a := cp.Update(ctx, check.Service("changing", nodePortOf(wanted)))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.Ports[0].NodePort).To(Equal(wanted))
+		Expect(check.Field(a.Service, "spec.ports[0].nodePort")).To(Equal(wanted))
 		nodePortTaken(ctx, cp, wanted, "an update allocated it")
 	})
 

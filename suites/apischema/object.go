@@ -52,8 +52,8 @@ var _ = ginkgo.Describe("the type of the object", func() {
 			}) {
 				a := objectPost(ctx, cp, objectBody(typeMeta, name))
 				Expect(a).To(check.BeAccepted(), "apiVersion %s", name)
-				Expect(a.Service).NotTo(BeNil(), "apiVersion %s: the response must be a Service: %s", name, a.Body)
-				Expect(a.Service.APIVersion).To(Equal("v1"), "apiVersion %s", name)
+				Expect(a.Service, check.As("the object in the response").Got(a).Observed("%s", a.Body)).NotTo(BeNil(), "apiVersion %s: the response must be a Service: %s", name, a.Body)
+				Expect(check.Field(a.Service, "apiVersion")).To(Equal("v1"), "apiVersion %s", name)
 				Expect(cp.Get(ctx, name).Service).To(HaveField("TypeMeta.APIVersion", "v1"), "stored with apiVersion %s", name)
 			}
 		})
@@ -76,8 +76,8 @@ var _ = ginkgo.Describe("the type of the object", func() {
 				Expect(a).To(check.BeRefused())
 				return
 			}
-			Expect(a.Service).NotTo(BeNil(), "the response must be a Service: %s", a.Body)
-			Expect(cp.Get(ctx, "inferred").Service).NotTo(BeNil())
+			Expect(a.Service, check.As("the object in the response").Got(a).Observed("%s", a.Body)).NotTo(BeNil(), "the response must be a Service: %s", a.Body)
+			Expect(cp.Get(ctx, "inferred").Service, check.As("the stored Service")).NotTo(BeNil())
 		})
 
 	check.It(spec.APIKindMatchesEndpoint, "rejects a create at the services endpoint with a kind other than Service",
@@ -139,11 +139,11 @@ var _ = ginkgo.Describe("the spec", func() {
 			}))
 			Expect(cp.Create(ctx, sent)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "preserved").Service
-			Expect(stored).NotTo(BeNil())
+			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
 			want := sent.Spec
 			// What the client left to the server.
 			want.ClusterIP, want.ClusterIPs, want.IPFamilies, want.IPFamilyPolicy = stored.Spec.ClusterIP, stored.Spec.ClusterIPs, stored.Spec.IPFamilies, stored.Spec.IPFamilyPolicy
-			Expect(stored.Spec).To(Equal(want))
+			Expect(check.Field(stored, "spec")).To(Equal(want))
 		})
 
 	check.It(spec.APIUpdateReplaces, "removes the optional spec fields that an update omits",
@@ -158,20 +158,20 @@ var _ = ginkgo.Describe("the spec", func() {
 			svc.Spec.ExternalTrafficPolicy = "" // that the server clears it is a requirement of its own
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "replaced").Service
-			Expect(stored).NotTo(BeNil())
-			Expect(stored.Spec.Ports).To(HaveExactElements(HaveField("Name", "second")))
-			Expect(stored.Spec.ExternalIPs).To(BeEmpty())
-			Expect(stored.Spec.Selector).To(BeEmpty())
-			Expect(stored.Spec.PublishNotReadyAddresses).To(BeFalse(), "publishNotReadyAddresses is set")
+			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(stored, "spec.ports")).To(HaveExactElements(HaveField("Name", "second")))
+			Expect(check.Field(stored, "spec.externalIPs")).To(BeEmpty())
+			Expect(check.Field(stored, "spec.selector")).To(BeEmpty())
+			Expect(check.Field(stored, "spec.publishNotReadyAddresses")).To(BeFalse(), "publishNotReadyAddresses is set")
 		})
 
 	check.It(spec.APIUnknownFieldDropped, "drops fields that are not in the Service schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"unknown"},"spec":{"unheardOf":"value","ports":[{"port":80,"unheardOf":"value"}]}}`)
 			Expect(objectPost(ctx, cp, body, check.FieldValidation("Ignore"))).To(check.BeAccepted())
-			Expect(string(cp.Get(ctx, "unknown").Body)).NotTo(ContainSubstring("unheardOf"))
+			Expect(string(cp.Get(ctx, "unknown").Body), check.As("the stored Service").Expected("no unknown field").Observed("it has the field unheardOf")).NotTo(ContainSubstring("unheardOf"))
 			Expect(cp.MergePatch(ctx, "unknown", `{"spec":{"unheardOf":"value"}}`, check.FieldValidation("Ignore"))).To(check.BeAccepted())
-			Expect(string(cp.Get(ctx, "unknown").Body)).NotTo(ContainSubstring("unheardOf"))
+			Expect(string(cp.Get(ctx, "unknown").Body), check.As("the stored Service").Expected("no unknown field").Observed("it has the field unheardOf")).NotTo(ContainSubstring("unheardOf"))
 		})
 })
 
@@ -193,21 +193,21 @@ var _ = ginkgo.Describe("the status", func() {
 	ingressOf := func(ctx context.Context, cp *check.ControlPlane, name string) []corev1.LoadBalancerIngress {
 		ginkgo.GinkgoHelper()
 		svc := cp.Get(ctx, name).Service
-		Expect(svc).NotTo(BeNil())
+		Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 		return svc.Status.LoadBalancer.Ingress
 	}
 
 	check.It(spec.APIStatusIgnored, "ignores status when a Service is created",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Create(ctx, withIngress(balancer("status")))).To(check.BeAccepted())
-			Expect(ingressOf(ctx, cp, "status")).To(BeEmpty())
+			Expect(ingressOf(ctx, cp, "status"), check.As("status.loadBalancer.ingress of Service status")).To(BeEmpty())
 		})
 
 	check.It(spec.APIStatusIgnored, "ignores status in an update of the Service itself",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
 			Expect(cp.Update(ctx, withIngress(svc))).To(check.BeAccepted())
-			Expect(ingressOf(ctx, cp, "status")).To(BeEmpty())
+			Expect(ingressOf(ctx, cp, "status"), check.As("status.loadBalancer.ingress of Service status")).To(BeEmpty())
 		})
 
 	check.It(spec.APIStatusIgnored, "ignores status in a patch of the Service itself",
@@ -215,7 +215,7 @@ var _ = ginkgo.Describe("the status", func() {
 			cp.Arrange(ctx, balancer("status"))
 			for _, patch := range []types.PatchType{types.MergePatchType, types.StrategicMergePatchType} {
 				Expect(cp.Patch(ctx, "status", patch, statusPatch)).To(check.BeAccepted(), "%s", patch)
-				Expect(ingressOf(ctx, cp, "status")).To(BeEmpty(), "%s", patch)
+				Expect(ingressOf(ctx, cp, "status"), check.As("status.loadBalancer.ingress of Service status")).To(BeEmpty(), "%s", patch)
 			}
 		})
 
@@ -223,14 +223,14 @@ var _ = ginkgo.Describe("the status", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, balancer("status"))
 			Expect(cp.UpdateStatus(ctx, withIngress(svc))).To(check.BeAccepted())
-			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
+			Expect(ingressOf(ctx, cp, "status"), check.As("status.loadBalancer.ingress of Service status")).To(HaveExactElements(HaveField("IP", ingress)))
 		})
 
 	check.It(spec.APIStatusStored, "stores status from a patch of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, balancer("status"))
 			Expect(cp.PatchStatus(ctx, "status", statusPatch)).To(check.BeAccepted())
-			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
+			Expect(ingressOf(ctx, cp, "status"), check.As("status.loadBalancer.ingress of Service status")).To(HaveExactElements(HaveField("IP", ingress)))
 		})
 
 	check.It(spec.APIStatusKeepsSpec, "ignores spec in an update or patch of the status subresource",
@@ -252,7 +252,7 @@ var _ = ginkgo.Describe("the status", func() {
 			svc.ResourceVersion, svc.Spec.Selector = patched.Service.ResourceVersion, map[string]string{"app": "other"}
 			svc.Status = corev1.ServiceStatus{}
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
-			Expect(ingressOf(ctx, cp, "status")).To(HaveExactElements(HaveField("IP", ingress)))
+			Expect(ingressOf(ctx, cp, "status"), check.As("status.loadBalancer.ingress of Service status")).To(HaveExactElements(HaveField("IP", ingress)))
 		})
 
 	check.It(spec.APIStatusMetadata, "stores labels and annotations from a patch of the status subresource",
@@ -260,9 +260,9 @@ var _ = ginkgo.Describe("the status", func() {
 			cp.Arrange(ctx, check.Service("status"))
 			Expect(cp.PatchStatus(ctx, "status", `{"metadata":{"labels":{"a":"b"},"annotations":{"c":"d"}}}`)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "status").Service
-			Expect(stored).NotTo(BeNil())
-			Expect(stored.Labels).To(HaveKeyWithValue("a", "b"))
-			Expect(stored.Annotations).To(HaveKeyWithValue("c", "d"))
+			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(stored, "metadata.labels")).To(HaveKeyWithValue("a", "b"))
+			Expect(check.Field(stored, "metadata.annotations")).To(HaveKeyWithValue("c", "d"))
 		})
 })
 

@@ -64,7 +64,7 @@ func openAPI(ctx context.Context, cp *check.ControlPlane) map[string]openAPISche
 		Paths map[string]struct{ ServerRelativeURL string }
 	}
 	Expect(json.Unmarshal(a.Body, &index)).To(Succeed())
-	Expect(index.Paths).To(HaveKey("api/v1"))
+	Expect(index.Paths, check.As("paths in /openapi/v3")).To(HaveKey("api/v1"))
 	location, err := url.Parse(index.Paths["api/v1"].ServerRelativeURL)
 	Expect(err).NotTo(HaveOccurred())
 	a = cp.Do(ctx, http.MethodGet, path.Clean(location.Path), "", nil, check.Query("hash", location.Query().Get("hash")))
@@ -79,7 +79,7 @@ func openAPI(ctx context.Context, cp *check.ControlPlane) map[string]openAPISche
 // openAPIOf returns the schema of a type of the group core.
 func openAPIOf(schemas map[string]openAPISchema, name string) openAPISchema {
 	ginkgo.GinkgoHelper()
-	Expect(schemas).To(HaveKey("io.k8s.api.core.v1."+name), "the schema of %s", name)
+	Expect(schemas, check.As("the OpenAPI v3 document of api/v1").Observed("it has no such schema")).To(HaveKey("io.k8s.api.core.v1."+name), "the schema of %s", name)
 	return schemas["io.k8s.api.core.v1."+name]
 }
 
@@ -107,16 +107,16 @@ var openAPIFields = map[string]map[string]string{
 var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiPublished, "publishes the OpenAPI v3 schema of Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(openAPIOf(openAPI(ctx, cp), "Service").Kinds).To(ContainElement(And(
+			Expect(openAPIOf(openAPI(ctx, cp), "Service").Kinds, check.As("x-kubernetes-group-version-kind in the OpenAPI schema of Service")).To(ContainElement(And(
 				HaveField("Group", ""), HaveField("Version", "v1"), HaveField("Kind", "Service"))))
 		})
 
 	check.It(spec.APIOpenapiIPMode, "declares ipMode of LoadBalancerIngress as a string in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			properties := openAPIOf(openAPI(ctx, cp), "LoadBalancerIngress").Properties
-			Expect(properties).To(HaveKey("ipMode"))
+			Expect(properties, check.As("properties in the OpenAPI schema of LoadBalancerIngress").Observed("it is missing")).To(HaveKey("ipMode"))
 			mode := properties["ipMode"]
-			Expect(mode.kind()).To(Equal("string"))
+			Expect(mode.kind(), check.As("the type of LoadBalancerIngress.ipMode in the OpenAPI schema")).To(Equal("string"))
 		})
 
 	check.It(spec.APIOpenapiFields, "declares every Service field with its type in the OpenAPI schema",
@@ -125,9 +125,9 @@ var _ = ginkgo.Describe("the schema", func() {
 			for name, fields := range openAPIFields {
 				schema := openAPIOf(schemas, name)
 				for field, kind := range fields {
-					Expect(schema.Properties).To(HaveKey(field), "%s.%s", name, field)
+					Expect(schema.Properties, check.As("properties in the OpenAPI schema of %s", name).Observed("it is missing")).To(HaveKey(field), "%s.%s", name, field)
 					property := schema.Properties[field]
-					Expect(property.kind()).To(Equal(kind), "%s.%s", name, field)
+					Expect(property.kind(), check.As("the type of %s.%s in the OpenAPI schema", name, field)).To(Equal(kind), "%s.%s", name, field)
 				}
 			}
 		})
@@ -135,10 +135,10 @@ var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiRequired, "declares the required Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := openAPI(ctx, cp)
-			Expect(openAPIOf(schemas, "ServicePort").Required).To(ConsistOf("port"))
-			Expect(openAPIOf(schemas, "PortStatus").Required).To(ConsistOf("port", "protocol"))
+			Expect(openAPIOf(schemas, "ServicePort").Required, check.As("required fields in the OpenAPI schema of ServicePort")).To(ConsistOf("port"))
+			Expect(openAPIOf(schemas, "PortStatus").Required, check.As("required fields in the OpenAPI schema of PortStatus")).To(ConsistOf("port", "protocol"))
 			for _, name := range []string{"Service", "ServiceSpec", "ServiceStatus", "LoadBalancerIngress"} {
-				Expect(openAPIOf(schemas, name).Required).To(BeEmpty(), "%s", name)
+				Expect(openAPIOf(schemas, name).Required, check.As("required fields in the OpenAPI schema of %s", name)).To(BeEmpty(), "%s", name)
 			}
 		})
 

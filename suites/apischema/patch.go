@@ -33,7 +33,7 @@ func patchPort(name string, protocol corev1.Protocol, port, target int) patchedP
 func patchPorts(ctx context.Context, cp *check.ControlPlane, name string) (ports []patchedPort) {
 	ginkgo.GinkgoHelper()
 	svc := cp.Get(ctx, name).Service
-	Expect(svc).NotTo(BeNil())
+	Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 	for _, p := range svc.Spec.Ports {
 		ports = append(ports, patchedPort{p.Name, p.Protocol, p.Port, p.TargetPort})
 	}
@@ -69,10 +69,10 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 				{"op":"add","path":"/spec/selector/tier","value":"back"},
 				{"op":"replace","path":"/spec/selector/tier","value":"front"}]`)).To(check.BeAccepted())
 			svc := cp.Get(ctx, "patched").Service
-			Expect(svc).NotTo(BeNil())
-			Expect(svc.Labels).To(Equal(map[string]string{"kept": "yes", "target": "yes", "copied": "yes"}))
-			Expect(svc.Spec.Selector).To(Equal(map[string]string{"app": "patched", "tier": "front"}))
-			Expect(patchPorts(ctx, cp, "patched")).To(Equal([]patchedPort{patchPort("", corev1.ProtocolTCP, 80, 8080)}))
+			Expect(svc, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(svc, "metadata.labels")).To(Equal(map[string]string{"kept": "yes", "target": "yes", "copied": "yes"}))
+			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"app": "patched", "tier": "front"}))
+			Expect(patchPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(Equal([]patchedPort{patchPort("", corev1.ProtocolTCP, 80, 8080)}))
 		})
 
 	check.It(spec.APIJSONPatchAtomic, "applies no part of a JSON patch if one operation fails",
@@ -103,16 +103,16 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"replace","path":"/spec/ports/0/targetPort","value":5353}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(Equal([]patchedPort{patchPort("dns", corev1.ProtocolUDP, 53, 5353), patchDNSTCP, patchMetrics}))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{patchPort("dns", corev1.ProtocolUDP, 53, 5353), patchDNSTCP, patchMetrics}))
 		})
 
 	check.It(spec.APIJSONPatchSameNumber, "removes and adds one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"remove","path":"/spec/ports/0"}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(Equal([]patchedPort{patchDNSTCP, patchMetrics}))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{patchDNSTCP, patchMetrics}))
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"add","path":"/spec/ports/-","value":{"name":"dns","port":53,"protocol":"UDP"}}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNSTCP, patchMetrics, patchDNS))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNSTCP, patchMetrics, patchDNS))
 		})
 })
 
@@ -126,11 +126,11 @@ var _ = ginkgo.Describe("a JSON merge patch", func() {
 			})))
 			Expect(cp.MergePatch(ctx, "patched", `{"metadata":{"labels":{"removed":null,"set":"yes"},"annotations":null},"spec":{"selector":{"removed":null,"set":"yes"}}}`)).To(check.BeAccepted())
 			svc := cp.Get(ctx, "patched").Service
-			Expect(svc).NotTo(BeNil())
-			Expect(svc.Labels).To(Equal(map[string]string{"kept": "yes", "set": "yes"}))
-			Expect(svc.Annotations).To(BeEmpty())
-			Expect(svc.Spec.Selector).To(Equal(map[string]string{"app": "patched", "set": "yes"}))
-			Expect(patchPorts(ctx, cp, "patched")).To(HaveLen(1))
+			Expect(svc, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(svc, "metadata.labels")).To(Equal(map[string]string{"kept": "yes", "set": "yes"}))
+			Expect(check.Field(svc, "metadata.annotations")).To(BeEmpty())
+			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"app": "patched", "set": "yes"}))
+			Expect(patchPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(HaveLen(1))
 		})
 
 	check.It(spec.APIMergePatchSameNumber, "replaces the whole list of ports in a JSON merge patch",
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("a JSON merge patch", func() {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.MergePatch(ctx, "dns", `{"spec":{"ports":[
 				{"name":"dns-tcp","port":53,"protocol":"TCP","targetPort":5353},{"name":"dns","port":53,"protocol":"UDP","targetPort":5354}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(Equal([]patchedPort{patchPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), patchPort("dns", corev1.ProtocolUDP, 53, 5354)}))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{patchPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), patchPort("dns", corev1.ProtocolUDP, 53, 5354)}))
 		})
 })
 
@@ -147,28 +147,28 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"targetPort":1234}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchPort("metrics", corev1.ProtocolTCP, 9153, 1234)))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchPort("metrics", corev1.ProtocolTCP, 9153, 1234)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "adds a port with a new number in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchMetrics, patchPort("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchMetrics, patchPort("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "removes a port that has the delete directive in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"$patch":"delete"}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNS, patchDNSTCP))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "replaces all ports when a strategic merge patch has the replace directive",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			patchArrangeDNS(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"$patch":"replace"},{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(patchPort("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchPort("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergeMap, "merges labels and selector by key in a strategic merge patch",
@@ -177,9 +177,9 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 			Expect(cp.Patch(ctx, "patched", types.StrategicMergePatchType,
 				`{"metadata":{"labels":{"removed":null,"set":"yes"}},"spec":{"selector":{"tier":"back"}}}`)).To(check.BeAccepted())
 			svc := cp.Get(ctx, "patched").Service
-			Expect(svc).NotTo(BeNil())
-			Expect(svc.Labels).To(Equal(map[string]string{"kept": "yes", "set": "yes"}))
-			Expect(svc.Spec.Selector).To(Equal(map[string]string{"app": "patched", "tier": "back"}))
+			Expect(svc, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(svc, "metadata.labels")).To(Equal(map[string]string{"kept": "yes", "set": "yes"}))
+			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"app": "patched", "tier": "back"}))
 		})
 
 	check.It(spec.APIStrategicMergeSameNumber, "keeps both ports with the same number when a strategic merge patch targets one of them",
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 					Expect(a).To(check.BeRefused(), "%s", c.body)
 					want = []patchedPort{patchDNS, patchDNSTCP, patchMetrics}
 				}
-				Expect(patchPorts(ctx, cp, "dns")).To(ConsistOf(want), "%s", c.body)
+				Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(want), "%s", c.body)
 				Expect(cp.Delete(ctx, "dns")).To(check.BeAccepted())
 			}
 		})

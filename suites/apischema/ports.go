@@ -71,7 +71,7 @@ func portsKept(ctx context.Context, cp *check.ControlPlane, appProtocols ...stri
 	for _, p := range appProtocols {
 		a := portsOf(ctx, cp, portsFor(p))
 		Expect(a).To(check.BeAccepted(), "appProtocol %q", p)
-		Expect(a.Service.Spec.Ports[0].AppProtocol).To(HaveValue(Equal(p)), "appProtocol %q", p)
+		Expect(check.Field(a.Service, "spec.ports[0].appProtocol")).To(HaveValue(Equal(p)), "appProtocol %q", p)
 	}
 }
 
@@ -84,8 +84,8 @@ var _ = ginkgo.Describe("ports", func() {
 				sent = append(sent, check.Port(fmt.Sprintf("p%d", i), protocol, int32(1000+i/2), 2000+i))
 			}
 			created := cp.Arrange(ctx, check.Service(cp.Name("list"), check.WithPorts(sent...)))
-			Expect(created.Spec.Ports).To(Equal(sent), "%d ports in the response", n)
-			Expect(typeStored(ctx, cp, created.Name).Spec.Ports).To(Equal(sent), "%d ports as stored", n)
+			Expect(check.Field(created, "spec.ports")).To(Equal(sent), "%d ports in the response", n)
+			Expect(check.Field(typeStored(ctx, cp, created.Name), "spec.ports")).To(Equal(sent), "%d ports as stored", n)
 		}
 	})
 
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("ports", func() {
 		for _, port := range []int32{1, 65535} {
 			a := portsOf(ctx, cp, corev1.ServicePort{Port: port})
 			Expect(a).To(check.BeAccepted(), "port %d", port)
-			Expect(a.Service.Spec.Ports[0].Port).To(Equal(port))
+			Expect(check.Field(a.Service, "spec.ports[0].port")).To(Equal(port))
 		}
 	})
 
@@ -150,7 +150,7 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 		for _, p := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP} {
 			a := portsOf(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})
 			Expect(a).To(check.BeAccepted(), "protocol %s", p)
-			Expect(a.Service.Spec.Ports[0].Protocol).To(Equal(p))
+			Expect(check.Field(a.Service, "spec.ports[0].protocol")).To(Equal(p))
 		}
 	})
 
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 		for _, ports := range []string{`[{"port":80}]`, `[{"port":80,"protocol":""}]`} {
 			a := portsAsJSON(ctx, cp, ports)
 			Expect(a).To(check.BeAccepted(), "ports %s", ports)
-			Expect(a.Service.Spec.Ports[0].Protocol).To(Equal(corev1.ProtocolTCP), "ports %s", ports)
+			Expect(check.Field(a.Service, "spec.ports[0].protocol")).To(Equal(corev1.ProtocolTCP), "ports %s", ports)
 		}
 	})
 })
@@ -208,7 +208,7 @@ var _ = ginkgo.Describe("targetPort", func() {
 		for _, target := range []intstr.IntOrString{intstr.FromInt32(8080), intstr.FromString("http")} {
 			a := portsOf(ctx, cp, portsTarget(target))
 			Expect(a).To(check.BeAccepted(), "targetPort %v", target)
-			Expect(a.Service.Spec.Ports[0].TargetPort).To(Equal(target))
+			Expect(check.Field(a.Service, "spec.ports[0].targetPort")).To(Equal(target))
 		}
 	})
 
@@ -240,7 +240,7 @@ var _ = ginkgo.Describe("targetPort", func() {
 		for _, target := range []string{``, `,"targetPort":0`, `,"targetPort":""`} {
 			a := portsAsJSON(ctx, cp, `[{"name":"a","port":80,"targetPort":8080},{"name":"b","port":443`+target+`}]`)
 			Expect(a).To(check.BeAccepted(), "port 443%s", target)
-			Expect(a.Service.Spec.Ports[1].TargetPort).To(Equal(intstr.FromInt32(443)), "port 443%s", target)
+			Expect(check.Field(a.Service, "spec.ports[1].targetPort")).To(Equal(intstr.FromInt32(443)), "port 443%s", target)
 		}
 	})
 

@@ -77,7 +77,7 @@ func (q quota) expect(ctx context.Context, what string, admitted bool, request f
 			check.Must(err)
 			return ""
 		}
-	}).WithTimeout(bound).WithPolling(100*time.Millisecond).Should(Equal(want), what)
+	}).WithTimeout(bound).WithPolling(100*time.Millisecond).Should(check.As("admission of %s", what).Matching(Equal(want)), what)
 	check.Asserted()
 }
 

@@ -23,7 +23,7 @@ var _ = ginkgo.Describe("the selector", func() {
 		some := selectorOf(map[string]string{"app": "a"})
 		for _, selector := range []map[string]string{nil, {}} {
 			svc := acceptedUnlike(ctx, cp, selectorOf(selector), some, nil)
-			Expect(svc.Spec.Selector).To(BeEmpty())
+			Expect(check.Field(svc, "spec.selector")).To(BeEmpty())
 		}
 		a := cp.Create(ctx, check.Service("selecting", some))
 		if !a.Accepted() {
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("the selector", func() {
 		svc.Spec.Selector = nil
 		a = cp.Update(ctx, svc)
 		Expect(a).To(check.BeAccepted(), "an update that removes the selector")
-		Expect(a.Service.Spec.Selector).To(BeEmpty())
+		Expect(check.Field(a.Service, "spec.selector")).To(BeEmpty())
 	})
 
 	check.It(spec.APISelectorExternalName, "accepts a selector on an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("the selector", func() {
 		selector := map[string]string{"app": "", "example.com/tier": "Front_end.1", strings.Repeat("k", 63): strings.Repeat("v", 63)}
 		a := cp.Create(ctx, check.Service("labels", selectorOf(selector)))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.Selector).To(Equal(selector))
+		Expect(check.Field(a.Service, "spec.selector")).To(Equal(selector))
 	})
 
 	check.It(spec.APISelectorSyntax, "rejects a selector with an invalid label key or value", func(ctx context.Context, cp *check.ControlPlane) {

@@ -30,10 +30,9 @@ func affinityFor(seconds int32) check.ServiceOption {
 func affinityLasts(a check.Response, seconds int32, when string) {
 	ginkgo.GinkgoHelper()
 	Expect(a).To(check.BeAccepted(), when)
-	config := a.Service.Spec.SessionAffinityConfig
-	Expect(config).NotTo(BeNil(), when)
-	Expect(config.ClientIP).NotTo(BeNil(), when)
-	Expect(config.ClientIP.TimeoutSeconds).To(HaveValue(Equal(seconds)), when)
+	Expect(check.Field(a.Service, "spec.sessionAffinityConfig")).NotTo(BeNil(), when)
+	Expect(check.Field(a.Service, "spec.sessionAffinityConfig.clientIP")).NotTo(BeNil(), when)
+	Expect(check.Field(a.Service, "spec.sessionAffinityConfig.clientIP.timeoutSeconds")).To(HaveValue(Equal(seconds)), when)
 }
 
 var _ = ginkgo.Describe("session affinity", func() {
@@ -41,7 +40,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		for _, affinity := range []corev1.ServiceAffinity{corev1.ServiceAffinityClientIP, corev1.ServiceAffinityNone} {
 			a := cp.Create(ctx, check.Service(cp.Name("affinity"), affinityOf(affinity)))
 			Expect(a).To(check.BeAccepted(), "sessionAffinity %s", affinity)
-			Expect(a.Service.Spec.SessionAffinity).To(Equal(affinity))
+			Expect(check.Field(a.Service, "spec.sessionAffinity")).To(Equal(affinity))
 		}
 	})
 
@@ -56,7 +55,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		for _, fields := range []string{`"type":"ClusterIP"`, `"sessionAffinity":""`} {
 			a := typeCreate(ctx, cp, cp.Name("affinity"), fields)
 			Expect(a).To(check.BeAccepted(), fields)
-			Expect(a.Service.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityNone), fields)
+			Expect(check.Field(a.Service, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone), fields)
 		}
 	})
 
@@ -72,16 +71,16 @@ var _ = ginkgo.Describe("session affinity", func() {
 			Expect(a).To(check.BeInvalid("spec.sessionAffinityConfig"))
 			return
 		}
-		Expect(a.Service.Spec.SessionAffinityConfig).To(BeNil())
-		Expect(typeStored(ctx, cp, "none").Spec.SessionAffinityConfig).To(BeNil(), "as stored")
+		Expect(check.Field(a.Service, "spec.sessionAffinityConfig")).To(BeNil())
+		Expect(check.Field(typeStored(ctx, cp, "none"), "spec.sessionAffinityConfig")).To(BeNil(), "as stored")
 	})
 
 	check.It(spec.APISessionAffinityConfigCleared, "clears sessionAffinityConfig when sessionAffinity changes to None", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
 		a := cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinity":"None"}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.SessionAffinity).To(Equal(corev1.ServiceAffinityNone))
-		Expect(a.Service.Spec.SessionAffinityConfig).To(BeNil())
+		Expect(check.Field(a.Service, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
+		Expect(check.Field(a.Service, "spec.sessionAffinityConfig")).To(BeNil())
 	})
 })
 

@@ -41,7 +41,7 @@ func statusRefused(ctx context.Context, cp *check.ControlPlane, field string, in
 	for _, i := range ingress {
 		Expect(statusIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "status.loadBalancer.ingress entry %s", i)
 	}
-	Expect(statusStored(ctx, cp, "balanced")).To(BeEmpty())
+	Expect(statusStored(ctx, cp, "balanced"), check.As("status.loadBalancer.ingress of Service balanced")).To(BeEmpty())
 }
 
 // statusAccepted demands that each of the ingress points is accepted.
@@ -51,7 +51,7 @@ func statusAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...stri
 	for _, i := range ingress {
 		a := statusIngress(ctx, cp, "balanced", `[`+i+`]`)
 		Expect(a).To(check.BeAccepted(), "status.loadBalancer.ingress entry %s", i)
-		Expect(a.Service.Status.LoadBalancer.Ingress).To(HaveLen(1), "status.loadBalancer.ingress entry %s", i)
+		Expect(check.Field(a.Service, "status.loadBalancer.ingress")).To(HaveLen(1), "status.loadBalancer.ingress entry %s", i)
 	}
 }
 
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("conditions", func() {
 			}
 			Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted(), "type %s", svc.Spec.Type)
 			stored := typeStored(ctx, cp, svc.Name)
-			Expect(statusText(stored.Status.Conditions)).To(Equal(statusText(svc.Status.Conditions)), "type %s", svc.Spec.Type)
+			Expect(statusText(stored.Status.Conditions), check.As("status.conditions of Service %s", svc.Name)).To(Equal(statusText(svc.Status.Conditions)), "type %s", svc.Spec.Type)
 		}
 	})
 
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("conditions", func() {
 		} {
 			Expect(statusConditions(ctx, cp, svc.Name, `[`+condition+`]`)).To(check.BeInvalid(), "condition %s", condition)
 		}
-		Expect(typeStored(ctx, cp, svc.Name).Status.Conditions).To(BeEmpty())
+		Expect(check.Field(typeStored(ctx, cp, svc.Name), "status.conditions")).To(BeEmpty())
 	})
 
 	check.It(spec.APIStatusConditionTypes, "rejects or deduplicates status conditions of the same type", func(ctx context.Context, cp *check.ControlPlane) {
@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("conditions", func() {
 			Expect(a).To(check.BeRefused())
 			return
 		}
-		Expect(typeStored(ctx, cp, svc.Name).Status.Conditions).To(HaveLen(1))
+		Expect(check.Field(typeStored(ctx, cp, svc.Name), "status.conditions")).To(HaveLen(1))
 	})
 })
 
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 		} {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("other"), o))
 			Expect(statusIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeInvalid(statusIngressPath), "type %s", svc.Spec.Type)
-			Expect(statusStored(ctx, cp, svc.Name)).To(BeEmpty(), "type %s", svc.Spec.Type)
+			Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "type %s", svc.Spec.Type)
 		}
 	})
 
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 			}
 		}
 		Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted())
-		Expect(statusStored(ctx, cp, svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
+		Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})
 
 	check.It(spec.APIStatusLoadBalancerCleared, "clears status.loadBalancer.ingress on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
@@ -141,7 +141,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
 			Expect(statusIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)).To(check.BeAccepted(), "to type %s", kind)
-			Expect(statusStored(ctx, cp, svc.Name)).To(BeEmpty(), "to type %s", kind)
+			Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "to type %s", kind)
 		}
 	})
 
@@ -184,9 +184,9 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 		cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		Expect(statusIngress(ctx, cp, "balanced", `[{"ip":"192.0.2.10"},{"hostname":"lb.example.com"}]`)).To(check.BeAccepted())
 		stored := statusStored(ctx, cp, "balanced")
-		Expect(stored).To(HaveLen(2))
-		Expect(stored[0].IPMode).To(HaveValue(Equal(corev1.LoadBalancerIPModeVIP)), "with an IP")
-		Expect(stored[1].IPMode).To(BeNil(), "with a hostname only")
+		Expect(stored, check.As("status.loadBalancer.ingress")).To(HaveLen(2))
+		Expect(stored[0].IPMode, check.As("status.loadBalancer.ingress[0].ipMode, of an entry with an ip")).To(HaveValue(Equal(corev1.LoadBalancerIPModeVIP)), "with an IP")
+		Expect(stored[1].IPMode, check.As("status.loadBalancer.ingress[1].ipMode, of an entry with only a hostname")).To(BeNil(), "with a hostname only")
 	})
 })
 
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 			{Port: 80, Protocol: corev1.ProtocolUDP, Error: new("MixedProtocolNotSupported")},
 		}}}
 		Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted())
-		Expect(statusStored(ctx, cp, svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
+		Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})
 
 	check.It(spec.APIStatusIngressPortRequired, "rejects a load balancer port status without a port number", func(ctx context.Context, cp *check.ControlPlane) {
@@ -222,7 +222,7 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 			name := cp.Name("balanced")
 			cp.Arrange(ctx, check.Service(name, typeLoadBalancer()))
 			Expect(statusIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)).To(check.BeAccepted(), "error %q", e)
-			Expect(statusStored(ctx, cp, name)).To(HaveExactElements(HaveField("Ports", HaveExactElements(HaveField("Error", HaveValue(Equal(e)))))))
+			Expect(statusStored(ctx, cp, name), check.As("status.loadBalancer.ingress of Service %s", name)).To(HaveExactElements(HaveField("Ports", HaveExactElements(HaveField("Error", HaveValue(Equal(e)))))))
 		}
 	})
 

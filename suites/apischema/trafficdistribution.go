@@ -22,7 +22,7 @@ func distributionKept(ctx context.Context, cp *check.ControlPlane, preferences .
 	for _, p := range preferences {
 		a := cp.Create(ctx, check.Service(cp.Name("near"), distributionOf(p)))
 		Expect(a).To(check.BeAccepted(), "trafficDistribution %s", p)
-		Expect(a.Service.Spec.TrafficDistribution).To(HaveValue(Equal(p)))
+		Expect(check.Field(a.Service, "spec.trafficDistribution")).To(HaveValue(Equal(p)))
 	}
 }
 
@@ -41,11 +41,11 @@ func topologyAnnotated(mode, hints string) check.ServiceOption {
 
 var _ = ginkgo.Describe("trafficDistribution", func() {
 	check.It(spec.APITrafficDistributionOptional, "leaves trafficDistribution unset by default and lets an update remove it", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(cp.Arrange(ctx, check.Service("anywhere")).Spec.TrafficDistribution).To(BeNil())
+		Expect(check.Field(cp.Arrange(ctx, check.Service("anywhere")), "spec.trafficDistribution")).To(BeNil())
 		cp.Arrange(ctx, check.Service("near", distributionOf(corev1.ServiceTrafficDistributionPreferClose)))
 		a := cp.MergePatch(ctx, "near", `{"spec":{"trafficDistribution":null}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.TrafficDistribution).To(BeNil())
+		Expect(check.Field(a.Service, "spec.trafficDistribution")).To(BeNil())
 	})
 
 	check.It(spec.APITrafficDistributionPreferClose, "accepts trafficDistribution PreferClose", func(ctx context.Context, cp *check.ControlPlane) {
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("the topology annotation", func() {
 			sent := check.Service(cp.Name("topology"), topologyAnnotated(form[0], form[1]))
 			a := cp.Create(ctx, sent)
 			Expect(a).To(check.BeAccepted(), "annotations %v", sent.Annotations)
-			Expect(a.Service.Annotations).To(Equal(sent.Annotations))
+			Expect(check.Field(a.Service, "metadata.annotations")).To(Equal(sent.Annotations))
 		}
 	})
 

@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		for _, policy := range []corev1.ServiceExternalTrafficPolicy{trafficCluster, trafficLocal} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), trafficExternal(policy)))
 			Expect(a).To(check.BeAccepted(), "externalTrafficPolicy %s", policy)
-			Expect(a.Service.Spec.ExternalTrafficPolicy).To(Equal(policy))
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policy))
 		}
 	})
 
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		for _, c := range casesOf(cp, trafficReceivers) {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(a.Service.Spec.ExternalTrafficPolicy).To(Equal(trafficCluster), c.what)
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(trafficCluster), c.what)
 		}
 	})
 
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 				cp.Create(ctx, check.Service("created", check.OfType(corev1.ServiceTypeNodePort))), cp.MergePatch(ctx, "changed", `{"spec":{"type":"NodePort"}}`),
 			} {
 				Expect(a).To(check.BeAccepted())
-				Expect(a.Service.Spec.ExternalTrafficPolicy).To(Equal(trafficCluster), "spec.externalTrafficPolicy")
+				Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(trafficCluster), "spec.externalTrafficPolicy")
 			}
 		})
 
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		for _, c := range trafficInsiders {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(a.Service.Spec.ExternalTrafficPolicy).To(BeEmpty(), c.what)
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty(), c.what)
 		}
 	})
 
@@ -124,14 +124,14 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		cp.Arrange(ctx, check.Service("policy", check.OfType(corev1.ServiceTypeNodePort), trafficExternal(trafficLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"type":"ClusterIP"}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ExternalTrafficPolicy).To(BeEmpty())
+		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty())
 	})
 
 	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy when the externalIPs of a ClusterIP Service are removed", check.Versions(sincePolicyOfExternalIPs), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("policy", trafficExternalIPs("192.0.2.10"), trafficExternal(trafficLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"externalIPs":null}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ExternalTrafficPolicy).To(BeEmpty())
+		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty())
 	})
 })
 
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		for _, policy := range []corev1.ServiceInternalTrafficPolicy{corev1.ServiceInternalTrafficPolicyCluster, corev1.ServiceInternalTrafficPolicyLocal} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), trafficInternal(policy)))
 			Expect(a).To(check.BeAccepted(), "internalTrafficPolicy %s", policy)
-			Expect(a.Service.Spec.InternalTrafficPolicy).To(HaveValue(Equal(policy)))
+			Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(policy)))
 		}
 	})
 
@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 			svc := check.Service(cp.Name("policy"), o)
 			a := cp.Create(ctx, svc)
 			Expect(a).To(check.BeAccepted(), "type %s", svc.Spec.Type)
-			Expect(a.Service.Spec.InternalTrafficPolicy).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)), "type %s", svc.Spec.Type)
+			Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)), "type %s", svc.Spec.Type)
 		}
 	})
 
@@ -164,16 +164,16 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		cp.Arrange(ctx, check.Service("policy", trafficInternal(corev1.ServiceInternalTrafficPolicyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"internalTrafficPolicy":null}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.InternalTrafficPolicy).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
+		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
 	})
 
 	check.It(spec.APIInternalTrafficPolicyExternalName, "omits internalTrafficPolicy from an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		a := cp.Create(ctx, check.Service("alias", check.ExternalName("example.com")))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.InternalTrafficPolicy).To(BeNil(), "on create")
+		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "on create")
 		cp.Arrange(ctx, check.Service("changed"))
 		Expect(cp.MergePatch(ctx, "changed", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
-		Expect(typeStored(ctx, cp, "changed").Spec.InternalTrafficPolicy).To(BeNil(), "after a type change")
+		Expect(check.Field(typeStored(ctx, cp, "changed"), "spec.internalTrafficPolicy")).To(BeNil(), "after a type change")
 	})
 
 	check.It(spec.APIInternalTrafficPolicyExternalName, "omits internalTrafficPolicy from the response to a status write after a change to ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
@@ -182,21 +182,21 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		alias := typeStored(ctx, cp, "alias")
 		a := cp.PatchStatus(ctx, "alias", `{"metadata":{"labels":{"a":"b"}}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.InternalTrafficPolicy).To(BeNil(), "after a patch")
+		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "after a patch")
 		alias.ResourceVersion, alias.Labels = a.Service.ResourceVersion, map[string]string{"a": "c"}
 		a = cp.UpdateStatus(ctx, alias)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.InternalTrafficPolicy).To(BeNil(), "after an update")
+		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "after an update")
 	})
 })
 
 var _ = ginkgo.Describe("the traffic policies", func() {
 	check.It(spec.APITrafficPoliciesIndependent, "stores internalTrafficPolicy and externalTrafficPolicy independently", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("policies", check.OfType(corev1.ServiceTypeNodePort), trafficExternal(trafficLocal)))
-		Expect(svc.Spec.InternalTrafficPolicy).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
+		Expect(check.Field(svc, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
 		a := cp.MergePatch(ctx, "policies", `{"spec":{"internalTrafficPolicy":"Local","externalTrafficPolicy":"Cluster"}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ExternalTrafficPolicy).To(Equal(trafficCluster))
-		Expect(a.Service.Spec.InternalTrafficPolicy).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyLocal)))
+		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(trafficCluster))
+		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyLocal)))
 	})
 })

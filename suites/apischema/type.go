@@ -45,8 +45,8 @@ func typeStored(ctx context.Context, cp *check.ControlPlane, name string) *corev
 func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	after := typeStored(ctx, cp, before.Name)
-	Expect(after.Spec).To(Equal(before.Spec), "a rejected update must not change the Service")
-	Expect(after.ResourceVersion).To(Equal(before.ResourceVersion), "a rejected update must not persist anything")
+	Expect(check.Field(after, "spec")).To(Equal(before.Spec), "a rejected update must not change the Service")
+	Expect(check.Field(after, "metadata.resourceVersion")).To(Equal(before.ResourceVersion), "a rejected update must not persist anything")
 }
 
 var _ = ginkgo.Describe("the type", func() {
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("the type", func() {
 		for name, typ := range inOrder(map[string]string{"absent": `"type":null`, "empty": `"type":""`}) {
 			a := typeCreate(ctx, cp, name, typ)
 			Expect(a).To(check.BeAccepted(), "type %s", name)
-			Expect(typeStored(ctx, cp, name).Spec.Type).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)
+			Expect(check.Field(typeStored(ctx, cp, name), "spec.type")).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)
 		}
 	})
 
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("the type", func() {
 		check.It(spec.APITypeValues, "accepts a Service of type "+string(svc.Spec.Type), func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, svc)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Service.Spec.Type).To(Equal(svc.Spec.Type))
+			Expect(check.Field(a.Service, "spec.type")).To(Equal(svc.Spec.Type))
 		})
 	}
 
@@ -86,9 +86,9 @@ var _ = ginkgo.Describe("the type", func() {
 	check.It(spec.APITypeClusterIP, "allocates a cluster IP and no node port to a ClusterIP Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.OfType(corev1.ServiceTypeClusterIP)))
 		clusterIPDemandAddress(svc.Spec.ClusterIP)
-		Expect(svc.Spec.Ports).To(HaveLen(1))
-		Expect(svc.Spec.Ports[0].NodePort).To(BeZero(), "nodePort")
-		Expect(svc.Spec.HealthCheckNodePort).To(BeZero(), "healthCheckNodePort")
+		Expect(check.Field(svc, "spec.ports")).To(HaveLen(1))
+		Expect(check.Field(svc, "spec.ports[0].nodePort")).To(BeZero(), "nodePort")
+		Expect(check.Field(svc, "spec.healthCheckNodePort")).To(BeZero(), "healthCheckNodePort")
 	})
 
 	check.It(spec.APITypeNodePort, "allocates a cluster IP and one node port per port to a NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
@@ -107,10 +107,10 @@ var _ = ginkgo.Describe("the type", func() {
 
 	check.It(spec.APITypeExternalName, "sets no cluster IP, ipFamilies or ipFamilyPolicy on an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.ExternalName("db.example.com")))
-		Expect(svc.Spec.ClusterIP).To(BeEmpty(), "clusterIP")
-		Expect(svc.Spec.ClusterIPs).To(BeEmpty(), "clusterIPs")
-		Expect(svc.Spec.IPFamilies).To(BeEmpty(), "ipFamilies")
-		Expect(svc.Spec.IPFamilyPolicy).To(BeNil(), "ipFamilyPolicy")
+		Expect(check.Field(svc, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
+		Expect(check.Field(svc, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
+		Expect(check.Field(svc, "spec.ipFamilies")).To(BeEmpty(), "ipFamilies")
+		Expect(check.Field(svc, "spec.ipFamilyPolicy")).To(BeNil(), "ipFamilyPolicy")
 	})
 })
 
@@ -124,7 +124,7 @@ func typeDemandNodePorts(svc *corev1.Service) {
 	seen := map[int32]bool{}
 	for _, p := range svc.Spec.Ports {
 		Expect(p.NodePort).NotTo(BeZero(), "node port of port %d", p.Port)
-		Expect(seen[p.NodePort]).To(BeFalse(), "node port %d was allocated to two ports", p.NodePort)
+		Expect(seen[p.NodePort], check.As("ports with node port %d", p.NodePort).Expected("one").Observed("two")).To(BeFalse(), "node port %d was allocated to two ports", p.NodePort)
 		seen[p.NodePort] = true
 	}
 }

@@ -126,7 +126,7 @@ func typeChangeNodePortFree(ctx context.Context, cp *check.ControlPlane, nodePor
 		}
 		all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		check.Must(err)
-		g.Expect(slices.ContainsFunc(all.Items, func(svc corev1.Service) bool { return holdsNodePort(&svc, nodePort) })).To(BeTrue(),
+		g.Expect(slices.ContainsFunc(all.Items, func(svc corev1.Service) bool { return holdsNodePort(&svc, nodePort) }), check.As("a request for node port %d, which no Service has any more", nodePort).Expected("the request to be accepted").Got(a).Observed("%s", a)).To(BeTrue(),
 			"node port %d is free again because no Service uses it; response: %s", nodePort, a)
 	})
 }
@@ -162,7 +162,7 @@ func typeChangeDemandFields(cp *check.ControlPlane, svc *corev1.Service, typ cor
 	lb := typ == corev1.ServiceTypeLoadBalancer
 	external := lb || typ == corev1.ServiceTypeNodePort
 	addressed := typ != corev1.ServiceTypeExternalName
-	Expect(s.Type).To(Equal(typ), "type")
+	Expect(check.Field(svc, "spec.type")).To(Equal(typ), "type")
 	fields := map[string]struct{ is, should bool }{
 		"clusterIP":                     {s.ClusterIP != "", addressed},
 		"clusterIPs":                    {len(s.ClusterIPs) > 0, addressed},
@@ -182,7 +182,7 @@ func typeChangeDemandFields(cp *check.ControlPlane, svc *corev1.Service, typ cor
 		fields["healthCheckNodePort"] = whether{s.HealthCheckNodePort != 0, lb}
 	}
 	for field, there := range fields {
-		Expect(there.is).To(Equal(there.should), "whether %s is set for type %s", field, typ)
+		Expect(there.is, check.As("whether %s is set for type %s", field, typ)).To(Equal(there.should), "whether %s is set for type %s", field, typ)
 	}
 }
 
@@ -294,7 +294,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 			}
 			a := cp.MergePatch(ctx, "a", typeChangePatch(was, typ, ""))
 			Expect(a).To(check.BeAccepted(), "from %s to %s", was, typ)
-			Expect(a.Service.Spec.ClusterIP).To(Equal(before.Spec.ClusterIP), "from %s to %s", was, typ)
+			Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "from %s to %s", was, typ)
 			was = typ
 		}
 		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
@@ -302,13 +302,13 @@ var _ = ginkgo.Describe("a change of the type", func() {
 
 	check.It(spec.APITypeChangeKeepsClusterIP, "keeps both cluster IPs of a dual-stack Service across changes of type", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		Expect(before.Spec.ClusterIPs).To(HaveLen(2))
+		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		was := corev1.ServiceTypeClusterIP
 		for _, typ := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeClusterIP} {
 			a := cp.MergePatch(ctx, "a", typeChangePatch(was, typ, ""))
 			Expect(a).To(check.BeAccepted(), "from %s to %s", was, typ)
-			Expect(a.Service.Spec.ClusterIPs).To(Equal(before.Spec.ClusterIPs), "from %s to %s", was, typ)
-			Expect(a.Service.Spec.IPFamilies).To(Equal(before.Spec.IPFamilies), "from %s to %s", was, typ)
+			Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs), "from %s to %s", was, typ)
+			Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal(before.Spec.IPFamilies), "from %s to %s", was, typ)
 			was = typ
 		}
 	})
@@ -317,11 +317,11 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
 		a := cp.MergePatch(ctx, "a", externalNamePatch)
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIP).To(BeEmpty(), "clusterIP")
-		Expect(a.Service.Spec.ClusterIPs).To(BeEmpty(), "clusterIPs")
+		Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
+		Expect(check.Field(a.Service, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
 		a = cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))
 		Expect(a).To(check.BeAccepted())
-		Expect(a.Service.Spec.ClusterIPs).To(Equal([]string{corev1.ClusterIPNone}))
+		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 })
 

@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			for field, body := range validationBodies {
 				a := objectPost(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
 				Expect(a).To(check.BeAccepted(), "%s", field)
-				Expect(a.Warnings).To(BeEmpty(), "%s", field)
+				Expect(check.Warnings(a)).To(BeEmpty(), "%s", field)
 				Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())
 			}
 		})

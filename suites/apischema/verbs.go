@@ -23,11 +23,11 @@ var _ = ginkgo.Describe("a verb", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Update(ctx, check.Service("new"))
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Code).To(Equal(http.StatusCreated))
+			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
 			stored := cp.Get(ctx, "new").Service
-			Expect(stored).NotTo(BeNil())
-			Expect(stored.Spec.ClusterIP).NotTo(BeEmpty(), "a cluster IP must be allocated, as on create")
-			Expect(stored.UID).NotTo(BeEmpty())
+			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
+			Expect(check.Field(stored, "spec.clusterIP")).NotTo(BeEmpty(), "a cluster IP must be allocated, as on create")
+			Expect(check.Field(stored, "metadata.uid")).NotTo(BeEmpty())
 		})
 
 	check.It(spec.APIStatusNotCreated, "creates no Service on an update or server-side apply of the status subresource",
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(cp.MergePatch(ctx, "missing", `{"metadata":{"labels":{"a":"b"}}}`)).To(notFound)
 			Expect(cp.Delete(ctx, "missing")).To(notFound)
 			Expect(cp.PatchStatus(ctx, "missing", `{"metadata":{"labels":{"a":"b"}}}`)).To(notFound, "a status patch")
-			Expect(cp.List(ctx)).To(BeEmpty())
+			Expect(cp.List(ctx), check.As("Services in the namespace, after requests for one that does not exist")).To(BeEmpty())
 		})
 
 	check.It(spec.APIDeleteRemoves, "removes only the named Service on delete and lets its name be reused",
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			Expect(cp.Delete(ctx, "deleted")).To(notFound, "a second delete")
 			Expect(cp.Get(ctx, "other")).To(check.BeAccepted())
 			again := cp.Arrange(ctx, check.Service("deleted"))
-			Expect(again.UID).NotTo(Equal(first.UID))
+			Expect(check.Field(again, "metadata.uid")).NotTo(Equal(first.UID))
 		})
 
 	check.It(spec.APIDeleteCollection, "removes only the matching Services of the namespace on deletecollection",
@@ -69,10 +69,10 @@ var _ = ginkgo.Describe("a verb", func() {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("red", check.InNamespace(elsewhere), metadataLabelled("team", "red")))
 			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil, check.Query("labelSelector", "team=red"))).To(check.BeAccepted())
-			Expect(cp.List(ctx)).To(HaveExactElements(HaveField("Name", "blue")))
+			Expect(cp.List(ctx), check.As("Services that remain after a deletecollection with a label selector")).To(HaveExactElements(HaveField("Name", "blue")))
 			Expect(cp.Do(ctx, http.MethodGet, "/api/v1/namespaces/"+elsewhere+"/services/red", "", nil)).To(check.BeAccepted(), "in another namespace")
 			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil)).To(check.BeAccepted())
-			Expect(cp.List(ctx)).To(BeEmpty())
+			Expect(cp.List(ctx), check.As("Services that remain after a deletecollection")).To(BeEmpty())
 		})
 
 	check.It(spec.APIDeleteCollection, "releases the cluster IP of a Service removed by deletecollection",
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			} {
 				Expect(objectPost(ctx, cp, []byte(body))).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "%s", body)
 			}
-			Expect(cp.List(ctx)).To(BeEmpty())
+			Expect(cp.List(ctx), check.As("Services that remain in the namespace")).To(BeEmpty())
 		})
 })
 
@@ -138,10 +138,10 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 		var a check.Response
 		check.Converge(ctx, "the API server proxy finds the Service", verbsProxyTimeout, func(g Gomega) {
 			a = cp.Do(ctx, http.MethodGet, cp.Path(name)+"/proxy/", "", nil)
-			g.Expect(a.Code).NotTo(Equal(http.StatusNotFound), "%s", a)
+			g.Expect(check.StatusCode(a)).NotTo(Equal(http.StatusNotFound), "%s", a)
 		})
-		Expect(a.Code).To(Equal(http.StatusServiceUnavailable), "%s", a)
-		Expect(a.Status).To(HaveField("Reason", metav1.StatusReasonServiceUnavailable))
+		Expect(check.StatusCode(a)).To(Equal(http.StatusServiceUnavailable), "%s", a)
+		Expect(a.Status, check.As("the response").Got(a)).To(HaveField("Reason", metav1.StatusReasonServiceUnavailable))
 	}
 
 	check.It(spec.APIProxyNoEndpoints, "returns 503 from the proxy subresource of a Service without endpoints",
@@ -179,20 +179,20 @@ func verbsDiscover(ctx context.Context, cp *check.ControlPlane) map[string]metav
 var _ = ginkgo.Describe("discovery", func() {
 	check.It(spec.APIDiscoveryVerbs, "lists the verbs of the services resource in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(verbsDiscover(ctx, cp)).To(HaveKeyWithValue("services",
+			Expect(verbsDiscover(ctx, cp), check.As("resources in the discovery document /api/v1")).To(HaveKeyWithValue("services",
 				HaveField("Verbs", ContainElements("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"))))
 		})
 
 	check.It(spec.APIDiscoveryNames, "lists the kind, names, scope and category of the services resource in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(verbsDiscover(ctx, cp)).To(HaveKeyWithValue("services", And(
+			Expect(verbsDiscover(ctx, cp), check.As("resources in the discovery document /api/v1")).To(HaveKeyWithValue("services", And(
 				HaveField("Kind", "Service"), HaveField("SingularName", "service"), HaveField("Namespaced", true),
 				HaveField("ShortNames", ContainElement("svc")), HaveField("Categories", ContainElement("all")))))
 		})
 
 	check.It(spec.APIDiscoverySubresources, "lists the status and proxy subresources and their verbs in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(verbsDiscover(ctx, cp)).To(And(
+			Expect(verbsDiscover(ctx, cp), check.As("resources in the discovery document /api/v1")).To(And(
 				HaveKeyWithValue("services/status", And(HaveField("Kind", "Service"), HaveField("Verbs", ContainElements("get", "patch", "update")))),
 				HaveKeyWithValue("services/proxy", HaveField("Verbs", ContainElements("create", "delete", "get", "patch", "update")))))
 		})

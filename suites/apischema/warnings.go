@@ -40,17 +40,17 @@ var _ = ginkgo.Describe("a warning", func() {
 			ignored := cp.Create(ctx, check.Service("ignored", warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
 			headers := append(unheardOf.Header.Values("Warning"), ignored.Header.Values("Warning")...)
 			Expect(headers).NotTo(BeEmpty(), "Warning headers for an unknown or ignored field")
-			Expect(headers).To(HaveEach(MatchRegexp(`^299 \S+ ".*"$`)))
+			Expect(headers, check.As("Warning headers")).To(HaveEach(MatchRegexp(`^299 \S+ ".*"$`)))
 		})
 
 	check.It(spec.APIWarningForm, "sends no warning when a plain Service is created or patched",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("plain"))
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Warnings).To(BeEmpty())
+			Expect(check.Warnings(a)).To(BeEmpty())
 			a = cp.MergePatch(ctx, "plain", `{"spec":{"selector":{"app":"other"}}}`)
 			Expect(a).To(check.BeAccepted())
-			Expect(a.Warnings).To(BeEmpty())
+			Expect(check.Warnings(a)).To(BeEmpty())
 		})
 
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			canonical := warningsSpec(func(s *corev1.ServiceSpec) {
 				s.Type, s.LoadBalancerIP, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, "2001:db8::1", []string{"2001:db8::/64"}
 			})
-			Expect(warningsOf(ctx, cp, canonical).Warnings).To(BeEmpty(), "in canonical form")
+			Expect(check.Warnings(warningsOf(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningClusterIPNotCanonical, "warns about an IPv6 cluster IP that is not in canonical form", check.DualStack(),
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("a warning", func() {
 				return warningsSpec(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
 			}
 			Expect(warningsOf(ctx, cp, in(strings.ToUpper(address.String())))).To(check.Warn("spec.clusterIPs[0]"))
-			Expect(warningsOf(ctx, cp, in(address.String())).Warnings).To(BeEmpty(), "in canonical form")
+			Expect(check.Warnings(warningsOf(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningExternalIPs, "warns that externalIPs is deprecated",
@@ -94,7 +94,7 @@ var _ = ginkgo.Describe("a warning", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := warningsOf(ctx, cp, warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
-			Expect(warningsOf(ctx, cp, check.ExternalName("example.com")).Warnings).To(BeEmpty(), "warnings for an ExternalName Service")
+			Expect(check.Warnings(warningsOf(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
 
 	check.It(spec.APIWarningExternalIPsIgnored, "warns that externalIPs is ignored on an ExternalName Service",
@@ -111,9 +111,9 @@ var _ = ginkgo.Describe("a warning", func() {
 			}) {
 				a := warningsOf(ctx, cp, check.Headless(), option)
 				// The spelling of the field is not that of the schema everywhere.
-				Expect(strings.ToLower(strings.Join(a.Warnings, "\n"))).To(And(ContainSubstring(field), ContainSubstring("ignored")), "%s", field)
+				Expect(strings.ToLower(strings.Join(a.Warnings, "\n")), check.As("Warning headers, in lower case").Got(a)).To(And(ContainSubstring(field), ContainSubstring("ignored")), "%s", field)
 			}
-			Expect(warningsOf(ctx, cp, check.Headless()).Warnings).To(BeEmpty(), "a plain headless Service")
+			Expect(check.Warnings(warningsOf(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
 		})
 
 	check.It(spec.APIWarningPreferClose, "warns that trafficDistribution PreferClose is deprecated",

@@ -41,10 +41,11 @@ func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
 		Expect(open).To(BeTrue(), "the watch stays open until %s %s", kind, name)
 		svc, ok := e.Object.(*corev1.Service)
 		Expect(ok).To(BeTrue(), "the next event is %s %s, not %s with %v", kind, name, e.Type, e.Object)
-		Expect(string(e.Type)+" "+svc.Name).To(Equal(string(kind)+" "+name), "the next event")
+		Expect(string(e.Type)+" "+svc.Name, check.As("the next event of a watch on Services")).To(Equal(string(kind)+" "+name), "the next event")
 		return svc
 	case <-time.After(watchDelay):
-		ginkgo.Fail(fmt.Sprintf("the watch did not deliver %s %s within %s", kind, name, watchDelay))
+		check.As("the next event of a watch on Services").Expected("%s %s", kind, name).Observed("none within %s", watchDelay).
+			Fail(fmt.Sprintf("the watch did not deliver %s %s within %s", kind, name, watchDelay))
 	case <-w.ctx.Done():
 		check.Abort("%v", context.Cause(w.ctx))
 	}
@@ -64,17 +65,17 @@ var _ = ginkgo.Describe("a watch", func() {
 			Expect(cp.Delete(ctx, "watched")).To(check.BeAccepted())
 
 			seen := w.next(watch.Added, "watched")
-			Expect(seen.Spec).To(Equal(created.Spec))
-			Expect(seen.ResourceVersion).To(Equal(created.ResourceVersion))
+			Expect(check.Field(seen, "spec")).To(Equal(created.Spec))
+			Expect(check.Field(seen, "metadata.resourceVersion")).To(Equal(created.ResourceVersion))
 			seen = w.next(watch.Modified, "watched")
-			Expect(seen.Spec.Selector).To(HaveKeyWithValue("app", "changed"))
-			Expect(seen.ResourceVersion).To(Equal(changed.Service.ResourceVersion))
-			Expect(seen.Status.Conditions).To(BeEmpty(), "the event must contain the object as it was at that resourceVersion")
-			Expect(w.next(watch.Modified, "watched").Status.Conditions).To(HaveLen(1), "status.conditions")
+			Expect(check.Field(seen, "spec.selector")).To(HaveKeyWithValue("app", "changed"))
+			Expect(check.Field(seen, "metadata.resourceVersion")).To(Equal(changed.Service.ResourceVersion))
+			Expect(check.Field(seen, "status.conditions")).To(BeEmpty(), "the event must contain the object as it was at that resourceVersion")
+			Expect(check.Field(w.next(watch.Modified, "watched"), "status.conditions")).To(HaveLen(1), "status.conditions")
 			w.next(watch.Deleted, "before")
 			seen = w.next(watch.Deleted, "watched")
-			Expect(seen.UID).To(Equal(created.UID))
-			Expect(seen.Status.Conditions).To(HaveLen(1), "the event must contain the last state of the deleted Service")
+			Expect(check.Field(seen, "metadata.uid")).To(Equal(created.UID))
+			Expect(check.Field(seen, "status.conditions")).To(HaveLen(1), "the event must contain the last state of the deleted Service")
 		})
 
 	check.It(spec.APIWatchFromVersion, "sends exactly the changes after the resourceVersion that a watch starts from",
@@ -95,7 +96,7 @@ var _ = ginkgo.Describe("a watch", func() {
 			svc := cp.Arrange(ctx, check.Service("there"))
 			w := watchFrom(ctx, cp, metav1.ListOptions{})
 			Expect(cp.Delete(ctx, "there")).To(check.BeAccepted())
-			Expect(w.next(watch.Added, "there").Spec).To(Equal(svc.Spec))
+			Expect(check.Field(w.next(watch.Added, "there"), "spec")).To(Equal(svc.Spec))
 			w.next(watch.Deleted, "there")
 		})
 

@@ -127,6 +127,9 @@ func (v *visitors) keep(ctx context.Context, idle, sticky time.Duration) {
 	}
 }
 
+// idleClients is what keep and lose do.
+const idleClients = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
+
 // keepIfInTime is keep that reports whether there were any.
 func (v *visitors) keepIfInTime(ctx context.Context, idle, sticky time.Duration) bool {
 	ginkgo.GinkgoHelper()
@@ -146,7 +149,7 @@ func (v *visitors) keepIfInTime(ctx context.Context, idle, sticky time.Duration)
 		return false
 	}
 	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
-	Expect(moved).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Expected("none").Observed("%d of %d", moved, decided)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
 	return true
 }
 
@@ -176,7 +179,7 @@ func (v *visitors) lose(ctx context.Context, idle, sticky time.Duration) {
 		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", decided, sticky, needed)
 	}
 	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
-	Expect(moved).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Observed("%d of %d", moved, decided)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
 }
 
 // together reports whether all clients have one pod.

@@ -29,7 +29,7 @@ func everyShot(ctx context.Context, net *check.Network, change func(), cases ...
 		change()
 		return
 	}
-	Expect(losses(ctx, net, change, cases...)).To(BeEmpty(), "traffic during the change")
+	Expect(losses(ctx, net, change, cases...), check.As("failed traffic while the backends changed")).To(BeEmpty(), "traffic during the change")
 }
 
 // lossless is everyShot for a check in which a loss counts against another requirement than the change itself.
@@ -37,7 +37,7 @@ func lossless(ctx context.Context, net *check.Network, id spec.ID, change func()
 	ginkgo.GinkgoHelper()
 	cases = net.WithinClaims(check.About(id, cases...)...)
 	if lost := losses(ctx, net, change, cases...); len(cases) > 0 {
-		check.AssertAbout(id, strings.Join(lost, "\n"))
+		check.As("failed traffic while the backends changed").Expected("none").AssertAbout(id, strings.Join(lost, "\n"))
 	}
 }
 

@@ -68,13 +68,13 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 				g.Expect(hints(found)).To(Equal(1), "zone hints")
 			})
 			generated(ctx, net, alone, "a Service with only the topology annotation is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(addressesIn(found)).To(HaveLen(1))
+				g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
 				if hints(found) > 0 {
 					check.Abort("the annotation alone adds a hint to a single endpoint, so its hints cannot be distinguished from those of trafficDistribution")
 				}
 			})
 			generated(ctx, net, both, "a Service with both trafficDistribution and the annotation is created, with too few endpoints for CPU-proportional hints", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(addressesIn(found)).To(HaveLen(1))
+				g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
 				g.Expect(hints(found)).To(BeZero(), "zone hints")
 			})
 		})

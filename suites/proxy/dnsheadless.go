@@ -161,7 +161,8 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			}
 			for _, p := range pods {
 				if a := check.AddressOf(p.Addresses, net.PrimaryFamily()); !found[a] {
-					ginkgo.Fail("no target of the SRV records of " + portOf(svc, "tcp", "tcp") + " resolves to " + a.String())
+					check.As("addresses of the targets of the SRV records of Service %s", svc.Name).Expected("one is %s, of pod %s", a, p.Name).Observed("none is").
+						Fail("no target of the SRV records of " + portOf(svc, "tcp", "tcp") + " resolves to " + a.String())
 				}
 			}
 		})

@@ -51,7 +51,8 @@ func addressesOfObject(ctx context.Context, net *check.Network, svc *corev1.Serv
 func hasNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	if endpointsObject(ctx, net, svc) != nil {
-		ginkgo.Fail(fmt.Sprintf("an Endpoints object exists for Service %s", svc.Name))
+		check.As("the Endpoints object of Service %s", svc.Name).Expected("none").Observed("it exists").
+			Fail(fmt.Sprintf("an Endpoints object exists for Service %s", svc.Name))
 	}
 }
 

@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 p
 					g.Expect(addressesOfObject(ctx, net, svc)).To(HaveLen(n), "addresses of the Endpoints object")
 					object, err := net.Client().CoreV1().Endpoints(svc.Namespace).Get(ctx, svc.Name, metav1.GetOptions{})
 					check.Must(err)
-					g.Expect(object.Annotations[corev1.EndpointsOverCapacity] == "truncated").To(Equal(truncated), "whether the annotation %s is set to truncated: %v", corev1.EndpointsOverCapacity, object.Annotations)
+					g.Expect(object.Annotations[corev1.EndpointsOverCapacity] == "truncated", check.As("whether the Endpoints object %s has the annotation %s: truncated", svc.Name, corev1.EndpointsOverCapacity)).To(Equal(truncated), "whether the annotation %s is set to truncated: %v", corev1.EndpointsOverCapacity, object.Annotations)
 				})
 				lists(ctx, net, svc, what, pods...)
 			}

@@ -53,7 +53,7 @@ func mirrors(ctx context.Context, net *check.Network, svc *corev1.Service, what 
 				got = append(got, e.Addresses[0]+" ready "+state(e.Conditions.Ready, true))
 			}
 		}
-		g.Expect(differences(got, want)).To(BeEmpty(), "mirrored endpoints")
+		g.Expect(compared(got, want, "mirrored endpoints")).To(BeEmpty(), "mirrored endpoints")
 		g.Expect(portsOf(found)).To(ConsistOf(ports), "mirrored ports")
 	})
 }
@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		object := createEndpoints(ctx, net, svc, nil, subsets...)
 		generated(ctx, net, svc, "an Endpoints object with two subsets is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(portsOf(found)).To(ConsistOf("a 8080/TCP", "b 9090/TCP"), "mirrored ports") // in one slice or in two
-			g.Expect(differences(slices.Compact(addressesIn(found)), addressesOf(net.PrimaryFamily(), pod))).To(BeEmpty(), "mirrored addresses of Endpoints object %s", object.Name)
+			g.Expect(compared(slices.Compact(addressesIn(found)), addressesOf(net.PrimaryFamily(), pod), "mirrored addresses of Endpoints object "+object.Name)).To(BeEmpty(), "mirrored addresses of Endpoints object %s", object.Name)
 		})
 		var cases []check.Case
 		for i, number := range numbers {

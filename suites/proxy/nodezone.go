@@ -64,7 +64,7 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 			ginkgo.GinkgoHelper()
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := endpointOf(found, pod)
-				g.Expect(e).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
+				g.Expect(e, check.As("the pod's entry in the EndpointSlices of Service %s", svc.Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
 				said, hints := "", []string{}
 				if e.Zone != nil {
 					said = *e.Zone

@@ -107,7 +107,8 @@ func arrivedOf(ctx context.Context, net *check.Network, changes []*watched) []*a
 			continue
 		}
 		if late := at.Sub(w.start); late > w.within {
-			ginkgo.Fail(fmt.Sprintf(
+			check.As("connections from node %s to Service %s", w.node, w.svc.Name).After("the endpoint was replaced").
+				Expected("the new endpoint answers within %s", w.within).Observed("it does not after %s", late).Fail(fmt.Sprintf(
 				"the endpoint of Service %s was replaced, but %s later connections from node %s still do not reach the new endpoint (%s)", w.svc.Name, late, w.node, now.Result))
 		}
 		if now.Result == candidate.Answered { // else it has not shown that the change had not arrived

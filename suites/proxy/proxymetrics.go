@@ -46,7 +46,8 @@ func metricsOf(ctx context.Context, net *check.Network, node string) *metrics {
 		From: check.Host(node), To: onLoopback(candidate.ProxyMetricsPort), Protocol: corev1.ProtocolTCP, Path: "/metrics", Timeout: metricsTimeout,
 	})[0][0]
 	if o.HTTP == nil || o.HTTP.Code != http.StatusOK {
-		ginkgo.Fail(fmt.Sprintf("the proxy on %s does not serve its metrics: %s", node, o.Result))
+		check.As("GET /metrics of the proxy on %s", node).Expected("200 OK").
+			Fail(fmt.Sprintf("the proxy on %s does not serve its metrics: %s", node, o.Result))
 	}
 	samples, err := parseMetrics(o.HTTP.Body)
 	Expect(err).NotTo(HaveOccurred(), "parsing the metrics of the proxy on %s", node)

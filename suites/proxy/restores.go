@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 				one := func(name string, id spec.ID) {
 					ginkgo.GinkgoHelper()
 					check.Deciding(func() {
-						Expect(failures(now, name)).To(BeNumerically(operator, failures(then, name)), "%s %s", name, when)
+						Expect(failures(now, name), check.As("the metric %s %s", name, when)).To(BeNumerically(operator, failures(then, name)), "%s %s", name, when)
 					}, id)
 				}
 				one(restoreFailures, spec.ProxyRestoreFailuresMetric)

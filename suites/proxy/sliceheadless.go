@@ -20,15 +20,15 @@ var _ = ginkgo.Describe("the label for headless Services", func() {
 			s.Labels = map[string]string{corev1.IsHeadlessService: "", "mark": "1"}
 		})))
 		generated(ctx, net, headless, "a headless Service is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(addressesIn(found)).To(HaveLen(1))
+			g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
 			for _, s := range found {
-				g.Expect(s.Labels).To(HaveKeyWithValue(corev1.IsHeadlessService, ""), "labels of the EndpointSlice")
+				g.Expect(check.Field(s, "metadata.labels")).To(HaveKeyWithValue(corev1.IsHeadlessService, ""), "labels of the EndpointSlice")
 			}
 		})
 		generated(ctx, net, plain, "a Service that has both a cluster IP and the headless label is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(addressesIn(found)).To(HaveLen(1))
+			g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
 			for _, s := range found {
-				g.Expect(s.Labels).NotTo(HaveKey(corev1.IsHeadlessService), "labels of the EndpointSlice")
+				g.Expect(check.Field(s, "metadata.labels")).NotTo(HaveKey(corev1.IsHeadlessService), "labels of the EndpointSlice")
 			}
 		})
 	})

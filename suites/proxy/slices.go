@@ -45,7 +45,7 @@ func slicesNaming(ctx context.Context, net *check.Network, svc *corev1.Service) 
 func lists(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-		g.Expect(differences(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...))).To(BeEmpty(), "endpoints of Service %s", svc.Name)
+		g.Expect(compared(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...), "endpoints in the EndpointSlices of Service "+svc.Name)).To(BeEmpty(), "endpoints of Service %s", svc.Name)
 	})
 }
 
@@ -96,6 +96,12 @@ func differences(got, want []string) string {
 	const some = 5
 	return fmt.Sprintf("%d missing, such as %v; %d unexpected, such as %v",
 		len(missing), missing[:min(some, len(missing))], len(extra), extra[:min(some, len(extra))])
+}
+
+// compared is differences with a subject.
+func compared(got, want []string, subject string) (string, *check.Subject) {
+	text := differences(got, want)
+	return text, check.As("%s", subject).Expected("%d, such as %v", len(want), want[:min(len(want), 5)]).Observed("%d: %s", len(got), text)
 }
 
 // endpointOf is the endpoint that a pod is, and the slice that it stands in; nil if it is none.
@@ -164,7 +170,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		}
 		net.Change(ctx, "one", `{"spec":{"ports":[{"name":"renamed","port":80,"targetPort":"tcp"}]}}`)
 		generated(ctx, net, one, "a port is renamed", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(portsOf(found)).To(ConsistOf("renamed 8080/TCP"))
+			g.Expect(portsOf(found), check.As("ports of the EndpointSlices")).To(ConsistOf("renamed 8080/TCP"))
 		})
 	})
 
@@ -183,12 +189,12 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 			return all
 		}
 		generated(ctx, net, svc, "a Service is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(protocols(found)).To(Equal(map[string]string{"custom": "example.com/custom", "plain": "none"}))
+			g.Expect(protocols(found), check.As("appProtocol of each port of the EndpointSlices")).To(Equal(map[string]string{"custom": "example.com/custom", "plain": "none"}))
 		})
 		net.Change(ctx, svc.Name, `{"spec":{"ports":[{"name":"custom","port":80,"targetPort":8080,"appProtocol":"kubernetes.io/h2c"},
 			{"name":"plain","port":81,"targetPort":8080}]}}`)
 		generated(ctx, net, svc, "the appProtocol changes", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(protocols(found)).To(Equal(map[string]string{"custom": "kubernetes.io/h2c", "plain": "none"}))
+			g.Expect(protocols(found), check.As("appProtocol of each port of the EndpointSlices")).To(Equal(map[string]string{"custom": "kubernetes.io/h2c", "plain": "none"}))
 		})
 	})
 
@@ -206,7 +212,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(pods...)})
 		for i, number := range []string{"http 8080/TCP", "http 9090/TCP"} {
 			e, slice := endpointOf(slicesNaming(ctx, net, svc), pods[i])
-			Expect(e).NotTo(BeNil(), "pod %s is not an endpoint", pods[i].Name)
+			Expect(e, check.As("the entry of pod %s in the EndpointSlices", pods[i].Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "pod %s is not an endpoint", pods[i].Name)
 			Expect(portsOf([]discoveryv1.EndpointSlice{*slice})).To(ConsistOf(number), "EndpointSlice ports for pod %s", pods[i].Name)
 		}
 	})
@@ -317,7 +323,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 			ginkgo.GinkgoHelper()
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := endpointOf(found, pod)
-				g.Expect(e).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
+				g.Expect(e, check.As("the pod's entry in the EndpointSlices of Service %s", svc.Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
 				g.Expect(state(e.Conditions.Ready, true)).To(Equal(condition), "conditions.ready of the endpoint of Service %s", svc.Name)
 			})
 			converge(ctx, net, what+" (Endpoints object)", func(g Gomega) {
@@ -371,7 +377,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 		// A headless Service has as many endpoints, and no proxy has to do with them.
 		svc := net.Expose(ctx, exposed("app", selecting("app"), check.Headless()))
 		generated(ctx, net, svc, "a Service with 101 pods is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(differences(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...))).To(BeEmpty(), "endpoints")
+			g.Expect(compared(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...), "endpoints in the EndpointSlices")).To(BeEmpty(), "endpoints")
 			for _, s := range found {
 				g.Expect(len(s.Endpoints)).To(BeNumerically("<=", 100), "number of endpoints in EndpointSlice %s", s.Name)
 			}
@@ -385,9 +391,9 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 			list, err := net.Client().DiscoveryV1().EndpointSlices(svc.Namespace).List(ctx, metav1.ListOptions{})
 			check.Must(err)
 			_, slice := endpointOf(list.Items, pod)
-			g.Expect(slice).NotTo(BeNil(), "no EndpointSlice lists the pod")
-			g.Expect(slice.Labels).To(HaveKeyWithValue(discoveryv1.LabelServiceName, svc.Name), "labels of the EndpointSlice")
-			g.Expect(slice.Labels).To(HaveKeyWithValue(discoveryv1.LabelManagedBy, Not(BeEmpty())), "labels of the EndpointSlice")
+			g.Expect(slice, check.As("the EndpointSlice that lists the pod")).NotTo(BeNil(), "no EndpointSlice lists the pod")
+			g.Expect(check.Field(slice, "metadata.labels")).To(HaveKeyWithValue(discoveryv1.LabelServiceName, svc.Name), "labels of the EndpointSlice")
+			g.Expect(check.Field(slice, "metadata.labels")).To(HaveKeyWithValue(discoveryv1.LabelManagedBy, Not(BeEmpty())), "labels of the EndpointSlice")
 			owners := []string{}
 			for _, o := range slice.OwnerReferences {
 				owners = append(owners, fmt.Sprintf("%s %s %s %s", o.APIVersion, o.Kind, o.Name, o.UID))

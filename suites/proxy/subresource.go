@@ -52,10 +52,10 @@ var _ = ginkgo.Describe("the proxy subresource of a Service with endpoints", fun
 						unreachable = &a
 						return
 					}
-					g.Expect(a.Code).To(Equal(http.StatusOK), "%s", a)
+					g.Expect(check.StatusCode(a)).To(Equal(http.StatusOK), "%s", a)
 					var got proxied
 					g.Expect(json.Unmarshal(a.Body, &got)).To(Succeed(), "%s: %.200q", a, a.Body)
-					g.Expect(got).To(Equal(proxied{Request: target, Pod: pod.Name, Port: c.port}), "%s", a)
+					g.Expect(got, check.As("what the backend received through the proxy subresource").Got(a)).To(Equal(proxied{Request: target, Pod: pod.Name, Port: c.port}), "%s", a)
 				}
 			})
 			if unreachable != nil {

@@ -141,7 +141,7 @@ func hintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
 func hintedForEach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, zones []string) {
 	ginkgo.GinkgoHelper()
 	generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-		g.Expect(addressesIn(found)).To(HaveLen(enoughForZones))
+		g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(enoughForZones))
 		g.Expect(slices.Sorted(maps.Keys(hintsByZone(found)))).To(Equal(slices.Sorted(slices.Values(zones))), "zone hints of the endpoints")
 	})
 }
@@ -177,7 +177,7 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			}
 			later := net.Expose(ctx, exposed("later", selecting("many"), check.Headless()))
 			generated(ctx, net, later, "a node has no zone", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(addressesIn(found)).To(HaveLen(enoughForZones)) // what the controllers had begun is done
+				g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(enoughForZones)) // what the controllers had begun is done
 			})
 			toTheZone(ctx, net, node.Name, zones[0])
 			hintedForEach(ctx, net, many, "a zone label is added to the node", zones)

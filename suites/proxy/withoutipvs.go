@@ -78,7 +78,8 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 				}
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
 				if o.Result == candidate.Answered {
-					ginkgo.Fail("a proxy in ipvs mode serves traffic on a node without IPVS instead of exiting with an error")
+					check.As("a proxy in ipvs mode on a node without IPVS").Expected("it exits with an error").Observed("it serves traffic").
+						Fail("a proxy in ipvs mode serves traffic on a node without IPVS instead of exiting with an error")
 				}
 				g.Expect(state.Running).To(BeFalse(), "the proxy on %s is still running; %s", node.Name, logTail(state.Log))
 			})

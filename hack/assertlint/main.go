@@ -1,0 +1,142 @@
+// Command assertlint refuses assertions whose failure would not say what they looked at, and paths of check.Field that
+// lead to no field. Its arguments are package patterns.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/constant"
+	"go/types"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/go/types/typeutil"
+)
+
+const (
+	check  = "github.com/service-conformance/conformance/framework/check."
+	gomega = "github.com/onsi/gomega"
+)
+
+func main() {
+	problems, err := lint(os.Args[1:]...)
+	if err != nil {
+		problems = append(problems, "assertlint: "+err.Error())
+	}
+	if len(problems) > 0 {
+		fmt.Fprintln(os.Stderr, strings.Join(problems, "\n"))
+		os.Exit(1)
+	}
+}
+
+func lint(patterns ...string) (problems []string, _ error) {
+	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax}, patterns...)
+	if err != nil {
+		return nil, err
+	}
+	if packages.PrintErrors(loaded) > 0 || len(loaded) == 0 {
+		return nil, errors.New("the packages are missing or do not compile")
+	}
+	for _, p := range loaded {
+		for _, file := range p.Syntax {
+			for node := range ast.Preorder(file) {
+				if call, ok := node.(*ast.CallExpr); ok {
+					if problem := problemOf(p.TypesInfo, call); problem != "" {
+						problems = append(problems, fmt.Sprintf("%s: %s", p.Fset.Position(call.Pos()), problem))
+					}
+				}
+			}
+		}
+	}
+	return problems, nil
+}
+
+// callee is the full name of the function or method that an expression calls, or "".
+func callee(info *types.Info, e ast.Expr) string {
+	if call, ok := e.(*ast.CallExpr); ok {
+		if f, ok := typeutil.Callee(info, call).(*types.Func); ok {
+			return f.FullName()
+		}
+	}
+	return ""
+}
+
+func problemOf(info *types.Info, call *ast.CallExpr) string {
+	switch name := callee(info, call); {
+	case name == "github.com/onsi/ginkgo/v2.Fail", name == check+"AssertAbout":
+		return "this failure has no subject: call the method of check.As(...) instead"
+	case name == check+"Field":
+		if path, ok := text(info, call.Args[1]); !ok || !hasField(info.TypeOf(call.Args[0]), path) || strings.Count(path, "%d") != len(call.Args)-2 {
+			return "the path must be a constant that names a field as the API does, with one argument for each [%d]"
+		}
+	case strings.HasPrefix(name, "("+gomega+"/types.AsyncAssertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
+		if callee(info, call.Args[0]) != "(*"+check+"Subject).Matching" {
+			return "this assertion has no subject: use check.Converge, or wrap the matcher in check.As(...).Matching"
+		}
+	case strings.HasPrefix(name, "("+gomega+"/types.Assertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
+		if expect, ok := call.Fun.(*ast.SelectorExpr).X.(*ast.CallExpr); (!ok || !hasSubject(info, expect, call.Args[0])) && !described(info, call.Args[1:]) {
+			return "this assertion has no subject: read the value with check.Field, or pass check.As(...) after it"
+		}
+	}
+	return ""
+}
+
+// hasSubject reports whether a call of Expect has a subject, or a value or matcher that provides one.
+func hasSubject(info *types.Info, expect *ast.CallExpr, matcher ast.Expr) bool {
+	return callee(info, matcher) == gomega+".HaveField" || slices.ContainsFunc(expect.Args, func(arg ast.Expr) bool {
+		t := info.TypeOf(arg)
+		if results, ok := t.(*types.Tuple); ok {
+			t = results.At(1).Type()
+		}
+		return slices.Contains([]string{"*" + check + "Subject", check + "Response"}, t.String()) || info.TypeOf(arg).String() == "error"
+	})
+}
+
+// word matches text that is more than formatting verbs.
+var word = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2}`)
+
+// described reports whether a description has words of its own.
+func described(info *types.Info, description []ast.Expr) bool {
+	if len(description) == 0 {
+		return false
+	}
+	format, _ := text(info, description[0])
+	return word.MatchString(format)
+}
+
+func text(info *types.Info, e ast.Expr) (string, bool) {
+	if value := info.Types[e].Value; value != nil && value.Kind() == constant.String {
+		return constant.StringVal(value), true
+	}
+	return "", false
+}
+
+// hasField reports whether a path such as "spec.ports[0].port" leads to a field of a type.
+func hasField(t types.Type, path string) bool {
+	if path = strings.TrimPrefix(path, "."); path == "" {
+		return true
+	}
+	switch t := t.Underlying().(type) {
+	case *types.Pointer:
+		return hasField(t.Elem(), path)
+	case *types.Slice:
+		rest := index.ReplaceAllString(path, "")
+		return rest != path && hasField(t.Elem(), rest)
+	case *types.Struct:
+		end := strings.IndexAny(path+".", ".[")
+		for i := range t.NumFields() {
+			name, _, _ := strings.Cut(reflect.StructTag(t.Tag(i)).Get("json"), ",")
+			if f := t.Field(i); name == path[:end] && hasField(f.Type(), path[end:]) || name == "" && f.Embedded() && hasField(f.Type(), path) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+var index = regexp.MustCompile(`^\[(\d+|%d)\]`)
