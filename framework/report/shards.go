@@ -63,7 +63,6 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		for _, p := range s.Parts[:min(1, len(s.Parts))] {
 			clusters = append(clusters, p.Cluster)
 		}
-		run.RequireComplete = run.RequireComplete || s.RequireComplete
 		part := *s.Report
 		part.Ended = slices.Clone(part.Ended)
 		for k := range part.Ended {

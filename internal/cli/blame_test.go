@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"flag"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// withFaults runs the hand-written checks of some requirements on the reference with faults.
+func withFaults(t *testing.T, ids []spec.ID, faults ...string) *report.Report {
+	t.Helper()
+	args := []string{"--parallel", "1", "--skip", "*generated:*", "--fault", strings.Join(faults, ",")}
+	for _, id := range ids {
+		args = append(args, "--focus", string(id))
+	}
+	r, _ := verdictsOf(t, args...)
+	return r
+}
+
+func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
+	t.Parallel()
+	r := withFaults(t, []spec.ID{spec.ProxyInternalLocalNodeEndpoints, spec.ProxyAffinityTimeout}, "internal-local-ignored", "affinity-never-expires")
+	if len(r.Roots) != 2 || r.Summary.Requirements.Blocked > 0 {
+		t.Errorf("two unrelated bugs have the roots %v, and block %d requirements", r.Roots, r.Summary.Requirements.Blocked)
+	}
+
+	// In each sampled pair, what the first fault breaks builds on what the second breaks.
+	random, all := rand.New(rand.NewPCG(1, 0)), slices.DeleteFunc(slices.Clone(fault.All()), func(f *fault.Fault) bool { return f.Slow })
+	for tried := 0; tried < *faultPairs; {
+		first, second := all[random.IntN(len(all))], all[random.IntN(len(all))]
+		id, base := first.Breaks[0], second.Breaks[0]
+		if spec.Default().Get(id).Level != spec.Must || !slices.Contains(spec.Default().Foundations(id), base) {
+			continue
+		}
+		tried++
+		t.Run(first.Name+","+second.Name, func(t *testing.T) {
+			t.Parallel()
+			both, other := withFaults(t, []spec.ID{id, base}, first.Name, second.Name), withFaults(t, []spec.ID{id}, second.Name)
+			for _, c := range withFaults(t, []spec.ID{id}, first.Name).Checks {
+				same := func(d report.CheckVerdict) bool { return d.DisplayName() == c.DisplayName() }
+				if !c.Violates(id) || other.Checks[slices.IndexFunc(other.Checks, same)].Verdict != check.Conformant {
+					continue // it does not show the first bug, or it uses what the second one breaks
+				}
+				if d := both.Checks[slices.IndexFunc(both.Checks, same)]; d.Effect != check.NonConformant || d.Result.VerdictOn(id) != check.NonConformant {
+					t.Errorf("%s is %s beside the second bug", d.Titled(), d.Verdict)
+				}
+			}
+		})
+	}
+}
+
+var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample")
+
+func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
+	t.Parallel()
+	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "load-balancer-not-served": spec.FeatureLoadBalancer} {
+		for _, c := range withFaults(t, []spec.ID{"proxy-external-local-*"}, name).Checks {
+			for _, id := range c.Requirements {
+				if c.Result.VerdictOn(id) == check.NonConformant && spec.Default().Get(id).Feature != feature {
+					t.Errorf("with %s, %s fails %s", name, c.Titled(), id)
+				}
+			}
+		}
+	}
+}
+
+func TestFocusSelectsTheChecksThatDiagnoseARequirement(t *testing.T) {
+	t.Parallel()
+	_, got := verdictsOf(t, "--fault", "affinity-not-with-named-target", "--focus", string(spec.ProxyAffinityClientIP), "--fail-fast")
+	if got[spec.ProxyAffinityClientIP] != check.NonConformant {
+		t.Errorf("the requirement is %s", got[spec.ProxyAffinityClientIP])
+	}
+}
