@@ -98,29 +98,39 @@ func answeredByPod(o candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod.Name != ""
 }
 
-// suspect reports whether a plain Service could explain the failure of a case. Its path uses an optional feature, has
-// not worked in this check, and is served by a proxy that the check leaves alone.
+// suspect reports whether a plain Service could explain the failure of a case. Its path uses an optional feature, and has
+// not worked in this check.
 func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.known(c)
-	switch {
-	case known, c.From.Balanced, n.isPod(c.To), (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod):
+	if current == nil || known || c.From.Balanced || n.isPod(c.To) || (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod) {
 		return false
-	case current == nil, n.ownNodes > 0, familyOf(c.To.Addr()) != n.PrimaryFamily(), p.protocol == corev1.ProtocolSCTP:
-		return false
-	case p.feature == spec.FeatureNodePort:
-		return n.nodeWith(c.To.Addr()) != ""
 	}
 	return p.feature != "" || p.protocol == corev1.ProtocolUDP
+}
+
+// ordinary returns the case that stands for c in the trial with a plain Service. It has the primary family and no SCTP, and
+// avoids the nodes whose proxy the check controls.
+func (n *Network) ordinary(c Case, pod candidate.Client) Case {
+	if c.Protocol == corev1.ProtocolSCTP {
+		c.Protocol = corev1.ProtocolTCP
+	}
+	onNode := n.isNodePort(&c)
+	if n.ownNodes == 0 && familyOf(c.To.Addr()) == n.PrimaryFamily() && (!onNode || n.nodeWith(c.To.Addr()) != "") {
+		return c
+	}
+	c.From = map[string]candidate.Client{"pod": pod, "host": Host(n.Node(0)), "external": Outside(n.Node(0))}[n.pathOf(&c).client]
+	if onNode {
+		c.To = netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, n.PrimaryFamily()), c.To.Port())
+	}
+	return c
 }
 
 // blamePaths tries the paths of the failed cases with a plain Service. It records a finding for each that is broken, and
 // returns the indexes of the cases that remain unexplained.
 func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
 	ginkgo.GinkgoHelper()
-	// A case that expects silence fails on a broken path only together with its positive control.
-	controlFailed := slices.ContainsFunc(failed, func(i int) bool { return !cases[i].Want.Silent })
-	if !controlFailed || slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
+	if slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
 		return failed // the check ends in any case
 	}
 	defer n.journal.aside()()
@@ -139,9 +149,8 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 	base := []Case{toClusterIP(path{protocol: corev1.ProtocolTCP})}
 	var plain []Case
 	for _, i := range failed {
-		c := &cases[i]
-		p := n.pathOf(c)
-		if p.protocol == corev1.ProtocolTCP {
+		c, p := new(n.ordinary(cases[i], client)), n.pathOf(&cases[i])
+		if p.protocol = c.probe().Protocol; p.protocol == corev1.ProtocolTCP {
 			base = append(base, toClusterIP(p))
 		}
 		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).like(c, p), Protocol: p.protocol, Want: AnsweredBy(pod)})

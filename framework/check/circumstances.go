@@ -42,6 +42,9 @@ func (j *journal) settings() (settings []string, many bool) {
 			collectSettings("", body, found)
 		}
 	}
+	if found["type=LoadBalancer"] { // which has node ports too
+		found["type=NodePort"] = true
+	}
 	return slices.Sorted(maps.Keys(found)), many || created > fewCreates && current.declared.Suite == "allocation"
 }
 

@@ -143,8 +143,10 @@ func newScripted() *scripted {
 		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			var ip string
-			ip, s.virtualIPs = s.virtualIPs[0], s.virtualIPs[1:]
+			ip := "10.96.0.99" // of a plain Service that tries a path
+			if len(s.virtualIPs) > 0 {
+				ip, s.virtualIPs = s.virtualIPs[0], s.virtualIPs[1:]
+			}
 			_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Service", "apiVersion": "v1", "spec": map[string]any{"clusterIP": ip}})
 			return
 		}

@@ -60,8 +60,10 @@ var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample"
 
 func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	t.Parallel()
-	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "load-balancer-not-served": spec.FeatureLoadBalancer} {
-		for _, c := range withFaults(t, []spec.ID{"proxy-external-local-*"}, name).Checks {
+	// They have cases that expect silence, nodes of their own, SCTP and a second IP family.
+	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies}
+	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
+		for _, c := range withFaults(t, checks, name).Checks {
 			for _, id := range c.Requirements {
 				if c.Result.VerdictOn(id) == check.NonConformant && spec.Default().Get(id).Feature != feature {
 					t.Errorf("with %s, %s fails %s", name, c.Titled(), id)

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"strings"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -68,7 +69,19 @@ func (f *failures) add(o *Outcome, cidr string, v Verdict) {
 	if e.failed++; e.failed == 1 {
 		e.settings = slices.Clone(o.Settings)
 	}
-	e.settings = slices.DeleteFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) })
+	e.settings = slices.DeleteFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) || o.failsWithout(s) })
+}
+
+// addedBy has the settings that only add a kind of address to a Service.
+var addedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
+
+// failsWithout reports whether a case of traffic failed without using the protocol or the address that a setting adds.
+func (o *Outcome) failsWithout(setting string) bool {
+	protocol, isProtocol := strings.CutPrefix(setting, "protocol=")
+	return slices.ContainsFunc(o.Observations, func(c Case) bool {
+		to := c.Destination
+		return !c.Met && to.Kind != "" && (isProtocol && to.Protocol != protocol || addedBy[setting] != "" && to.Kind != addedBy[setting])
+	})
 }
 
 // explains reports whether a failed check used what is broken about another requirement. It must have had every setting that the
