@@ -7,6 +7,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -181,6 +182,17 @@ func lose(why *Omission) {
 	default:
 		LeaveUnjudged(why.TestedBy, "%s", why.Reason)
 	}
+}
+
+// NeedSent returns the outcomes of an assertion that the rest of the check builds on. If none of its cases could be sent, it ends
+// the check, and all its requirements are not tested for that reason.
+func NeedSent(outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+	ginkgo.GinkgoHelper()
+	if r := current; r != nil && len(r.gaps) > 0 && len(slices.Concat(outcomes...)) == 0 {
+		r.deciding = r.declared.Requirements
+		lose(&Omission{Reason: r.gaps[0].Reason, TestedBy: r.gaps[0].TestedBy})
+	}
+	return outcomes
 }
 
 // omit records that the running check leaves out a path.

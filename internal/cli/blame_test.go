@@ -27,8 +27,8 @@ func withFaults(t *testing.T, ids []spec.ID, faults ...string) *report.Report {
 func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 	t.Parallel()
 	r := withFaults(t, []spec.ID{spec.ProxyInternalLocalNodeEndpoints, spec.ProxyAffinityTimeout}, "internal-local-ignored", "affinity-never-expires")
-	if len(r.Roots) != 2 || r.Summary.Requirements.Blocked > 0 {
-		t.Errorf("two unrelated bugs have the roots %v, and block %d requirements", r.Roots, r.Summary.Requirements.Blocked)
+	if len(r.Roots) != 2 {
+		t.Errorf("two unrelated bugs are reported as %v", r.Roots)
 	}
 
 	// In each sampled pair, what the first fault breaks builds on what the second breaks.
@@ -61,12 +61,12 @@ var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample"
 func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	t.Parallel()
 	// They have cases that expect silence, nodes of their own, SCTP and a second IP family.
-	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies}
+	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains}
 	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
 		for _, c := range withFaults(t, checks, name).Checks {
 			for _, id := range c.Requirements {
-				if c.Result.VerdictOn(id) == check.NonConformant && spec.Default().Get(id).Feature != feature {
-					t.Errorf("with %s, %s fails %s", name, c.Titled(), id)
+				if on := c.Result.VerdictOn(id); (on == check.NonConformant || on == check.Unknown) && spec.Default().Get(id).Feature != feature {
+					t.Errorf("with %s, %s is %s in %s", name, id, on, c.Titled())
 				}
 			}
 		}

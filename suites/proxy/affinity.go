@@ -63,7 +63,7 @@ func settle(ctx context.Context, net *check.Network, what string, cases []check.
 	for i := range cases {
 		cases[i].Want, cases[i].Shots = check.AlwaysBySame(pods...), stickyShots
 	}
-	outcomes := net.Expect(ctx, what, cases...)
+	outcomes := check.NeedSent(net.Expect(ctx, what, cases...))
 	settled(ctx, net, pods[0], hosts(net)...)
 	chosen := make([]candidate.PodName, len(cases))
 	for i := range cases {

@@ -31,7 +31,7 @@ func roll(ctx context.Context, net *check.Network, svc *corev1.Service, pods []c
 		c.Connection = "held"
 		r.held = append(r.held, c)
 	}
-	for k, outcomes := range net.ExpectNow(ctx, "connections are opened", r.held...) {
+	for k, outcomes := range check.NeedSent(net.ExpectNow(ctx, "connections are opened", r.held...)) {
 		i := slices.IndexFunc(pods, func(p candidate.Pod) bool { return p.PodName == outcomes[0].Pod })
 		r.held[k].Want = check.AnsweredBy(pods[i])
 	}
