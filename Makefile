@@ -4,7 +4,7 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: escapes escapes-sample disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick quick-checks selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: escapes escapes-sample disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -134,10 +134,6 @@ replay: build
 ## replay-sample: the same for a sample of faults
 replay-sample: build
 	go run ./hack/replay -conformance $(BIN) -sample 20
-
-## quick-checks: select the checks for --quick from the results of "make selftest-quick kind"
-quick-checks:
-	go run ./hack/quickchecks -selftest $(REPORT_DIR)/selftest-quick/selftest.json -kind $(REPORT_DIR)/kind
 
 ## selftest-complete: run every check against every fault
 # It names each check that a fault changed without having seemed to reach it.

@@ -19,7 +19,7 @@ inputs:
     description: Space-separated Service CIDRs. The kind tier creates one cluster for each.
     default: ""
   quick:
-    description: Set it to true to run only the checks that catch the most faults per second, on one kind cluster.
+    description: Set it to true to run only the checks of the six behaviors and the API schema, on one kind cluster.
     default: "false"
   shard:
     description: Run one part of the checks, such as 2/4. The name of its artifact then ends in -shard-2-of-4, and on a re-run in -shard-2-of-4-attempt-2.

@@ -50,6 +50,7 @@ type Declaration struct {
 	aside       []spec.ID // of the requirements, those that Aside has bound
 	mayFail     []spec.ID
 	versions    []string
+	deepens     []spec.ID
 	exclusive   bool
 	withoutDNS  bool
 	dualStack   bool
@@ -157,8 +158,21 @@ func MayFail(ids ...spec.ID) Option {
 // CanFail returns the requirements that the check tests, and those of MayFail.
 func (d *Declaration) CanFail() []spec.ID { return slices.Concat(d.Requirements, d.mayFail) }
 
-// Slow leaves the check undecided, as not applicable, unless the run asks for slow checks.
+// Slow leaves the check out unless the run asks for slow checks. That is missing evidence, unless the check also has Deepens.
 func Slow() Option { return func(d *Declaration) { d.Slow = true } }
+
+// Deepens says that the check adds depth to requirements that other checks decide. A run may leave it out to save time, and
+// lacks no evidence if it has decided all of them. Without arguments, they are those that the check is bound to so far.
+func Deepens(ids ...spec.ID) Option {
+	return func(d *Declaration) {
+		if d.deepens = slices.Clone(ids); len(ids) == 0 {
+			d.deepens = slices.Clone(d.Requirements)
+		}
+	}
+}
+
+// Deepened returns the requirements that Deepens names.
+func (d *Declaration) Deepened() []spec.ID { return slices.Clone(d.deepens) }
 
 // Alone runs the check while no other one runs. A busy machine cannot tell a second of waiting from a second of work.
 // Such checks come last; let them be short.

@@ -89,6 +89,18 @@ func NeedOtherServiceCIDR(which, format string, args ...any) {
 	LeaveUnjudged(strings.TrimSpace(ByAnotherRange+" "+which), format, args...)
 }
 
+// NeedSlow ends the check as not tested, unless the run asks for slow checks. See also Deepens.
+func NeedSlow(format string, args ...any) {
+	ginkgo.GinkgoHelper()
+	if setup.Slow {
+		return
+	}
+	if current != nil {
+		current.reason = verdict.NeedsSlow
+	}
+	LeaveUnjudged(BySlow, format, args...)
+}
+
 // LeaveUnjudged ends the check as not judged: the requirement binds the candidate, and this run cannot decide it. by names what would, or is empty.
 func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.GinkgoHelper()

@@ -85,7 +85,7 @@ func (p Plan) Selected() []Declaration {
 func (p Plan) Index() (all []definition.Check) {
 	for i := range p {
 		d := &p[i]
-		c := definition.Check{Name: d.Name, Stable: spec.DefaultCheckNames().Stable(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs}
+		c := definition.Check{Name: d.Name, Stable: spec.DefaultCheckNames().Stable(d.Name), Suite: d.Suite, Requirements: d.Requirements, ServiceCIDRs: d.ServiceCIDRs, Deepens: d.deepens}
 		c.Versions, c.Needs = d.Conditions()
 		c.FixedCIDRs, c.NodePorts = d.Ranges()
 		all = append(all, c)

@@ -136,8 +136,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	}
 	needClaimed(d.claiming)
 	needed(&what, d)
-	if d.Slow && !setup.Slow {
-		LeaveUnjudged(BySlow, "it takes minutes on a real server")
+	if d.Slow {
+		NeedSlow("it takes minutes on a real server")
 	}
 	if d.disruptive != "" && inUse(&what) {
 		LeaveUnjudged(byDisposable, "%s", withheldBecause(d.disruptive))

@@ -72,6 +72,11 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	return claim
 }
 
+// PassesEveryBehavior reports whether all six behaviors passed in full.
+func (r *Report) PassesEveryBehavior() bool {
+	return !slices.ContainsFunc(r.decide(r.catalogue()).Behaviors, func(g verdict.Group) bool { return g.Verdict != verdict.Passed })
+}
+
 // Deviations returns the known deviations that cover failures of the check.
 func (c *CheckVerdict) Deviations() []*Expectation {
 	if len(c.Excused) == 0 && c.KnownDeviation != nil {

@@ -54,7 +54,8 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 		delete(left, r.Checks[i].Check)
 	}
 	for _, d := range left {
-		if len(s.ClaimedSuites) == 0 || slices.Contains(s.ClaimedSuites, d[0].Suite) {
+		dispensable := s.Quick && r.decidedWithout(&d[0])
+		if !dispensable && (len(s.ClaimedSuites) == 0 || slices.Contains(s.ClaimedSuites, d[0].Suite)) {
 			r.Missing = append(r.Missing, d[0].Requirements...)
 		}
 	}

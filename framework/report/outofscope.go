@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Exemption says why a check is out of scope: one ordinary cluster cannot run it, so leaving it untested neither makes a
-// verdict "in part" nor withholds a certificate. A check that does run always counts.
+// Exemption says why a check is out of scope: one ordinary cluster cannot run it, or it only adds depth. Leaving it untested
+// does not make a verdict "in part". A check that does run always counts.
 type Exemption string
 
 // The exemptions.
@@ -22,6 +22,8 @@ const (
 	RoutedClient        Exemption = "routed-client"   // an external client with routes through the nodes
 	ComponentControl    Exemption = "control"         // of API servers, controllers, nodes, Pod status or the proxy's process
 	AfterKnownDeviation Exemption = "known-deviation" // it stopped where it also stops on Kubernetes
+	SCTPTraffic         Exemption = "sctp"            // it sends SCTP traffic, and the claim does not name SCTP
+	MoreDepth           Exemption = "depth"           // it is slow, and other checks have decided what it deepens; never in a certificate
 )
 
 // exemptWithout are the capabilities that a cluster need not have.
@@ -37,9 +39,48 @@ var exemptWithout = map[spec.Capability]Exemption{
 }
 
 // Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition
-// of the check, the candidate and the claim. The result's own word counts only where it asks for another Service CIDR, and the
-// check has passed on one or depends on added ServiceCIDRs, which no cluster has to allocate from.
+// of the check, the candidate, the claim and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
+	if x := r.beyondOneCluster(c, d); x != "" || r.Revision < typedRecord || c.Verdict != check.NotJudged {
+		return x
+	}
+	switch what := &r.Candidate; {
+	case slices.Contains(d.Needs, spec.SCTP) && what.Has(spec.DataPlane) && !what.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
+		return SCTPTraffic
+	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.decidedWithout(d):
+		return MoreDepth
+	}
+	return ""
+}
+
+// decidedWithout reports whether other checks have decided every requirement that a check deepens. Bounds from a sample do
+// not count. A requirement outside the claim need not be decided, but one at least must be.
+func (r *Report) decidedWithout(d *catalogues.Check) bool {
+	open := slices.Clone(d.Deepens)
+	if r.Selection != nil {
+		claim := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}
+		open = slices.DeleteFunc(open, func(id spec.ID) bool { q := r.catalogue().Get(id); return q != nil && !claim.Includes(q) })
+	}
+	if len(open) == 0 {
+		return false
+	}
+	for i := range r.Checks {
+		if !slices.ContainsFunc(r.Checks[i].Requirements, func(id spec.ID) bool { return slices.Contains(open, id) }) {
+			continue
+		}
+		for _, o := range r.Checks[i].found().Recorded() {
+			if o.State == verdict.Held || o.State == verdict.Violated {
+				open = slices.DeleteFunc(open, func(id spec.ID) bool { return id == o.Requirement })
+			}
+		}
+	}
+	return len(open) == 0
+}
+
+// beyondOneCluster returns why one ordinary cluster cannot show what a result left untested, or "". The result's own word counts only
+// where it asks for another Service CIDR, and the check has passed on one or depends on added ServiceCIDRs, which no cluster has
+// to allocate from.
+func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch {
 	case r.Revision < scoped || !c.leftUntested():
 		return ""

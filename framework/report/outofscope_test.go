@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 const ownCIDR = "10.96.0.0/16"
@@ -61,6 +63,49 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		}
 		if r.Revision = countsNotApplicable; r.Exemption(v, &c.check) != "" {
 			t.Errorf("%s: exempt in a report of an earlier revision", name)
+		}
+	}
+}
+
+func TestASlowCheckIsNoGapOnlyIfWhatItDeepensWasDecided(t *testing.T) {
+	const id, other = spec.AllocUnique, spec.AllocExhaustedRefused
+	with := func(state verdict.State) []CheckVerdict {
+		return []CheckVerdict{{Result: check.Result{Check: "another"}.WithOutcomes([]check.Outcome{{Requirement: id, State: state}})}}
+	}
+	for name, c := range map[string]struct {
+		deepens   []spec.ID
+		others    []CheckVerdict
+		reason    verdict.Reason
+		selection Selection
+		want      Exemption
+	}{
+		"held":                   {deepens: []spec.ID{id}, others: with(verdict.Held), want: MoreDepth},
+		"failed":                 {deepens: []spec.ID{id}, others: with(verdict.Violated), want: MoreDepth},
+		"only sampled":           {deepens: []spec.ID{id}, others: with(verdict.Bounded)},
+		"inconclusive":           {deepens: []spec.ID{id}, others: with(verdict.Inconclusive)},
+		"left out as well":       {deepens: []spec.ID{id}, others: with(verdict.LeftOut)},
+		"no other check":         {deepens: []spec.ID{id}},
+		"one of two":             {deepens: []spec.ID{id, other}, others: with(verdict.Held)},
+		"not declared":           {others: with(verdict.Held)},
+		"for another reason":     {deepens: []spec.ID{id}, others: with(verdict.Held), reason: verdict.OtherServiceCIDR},
+		"in a run with --slow":   {deepens: []spec.ID{id}, others: with(verdict.Held), selection: Selection{Slow: true}},
+		"none of them claimed":   {deepens: []spec.ID{id}, others: with(verdict.Held), selection: Selection{Features: []string{spec.FeatureUDP}}},
+		"the open one unclaimed": {deepens: []spec.ID{id, spec.ProxyUDPForwarded}, others: with(verdict.Held), selection: Selection{Profiles: []spec.Profile{spec.ProfileCore}}, want: MoreDepth},
+	} {
+		r := &Report{Revision: typedRecord, Candidate: plainCluster(), Selection: &c.selection, Checks: c.others}
+		slow := &CheckVerdict{Result: check.Result{Check: "slow"}.WithOutcomes([]check.Outcome{{Requirement: id, State: verdict.LeftOut, Reason: cmp.Or(c.reason, verdict.NeedsSlow)}})}
+		if got := r.Exemption(slow, &catalogues.Check{Deepens: c.deepens}); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestSCTPTrafficIsOwedOnlyIfItIsClaimedByName(t *testing.T) {
+	for want, claimed := range map[Exemption][]spec.Profile{SCTPTraffic: nil, "": {spec.FeatureSCTP}} {
+		r := &Report{Revision: typedRecord, Candidate: plainCluster(), Selection: &Selection{Profiles: claimed}}
+		r.Candidate.Lacks = []spec.Capability{spec.SCTP}
+		if got := r.Exemption(&CheckVerdict{Result: unjudged(spec.ProxySCTPForwarded, "a")}, &catalogues.Check{Needs: []spec.Capability{spec.SCTP}}); got != want {
+			t.Errorf("claiming %v: %q, want %q", claimed, got, want)
 		}
 	}
 }

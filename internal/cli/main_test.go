@@ -128,7 +128,7 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]int{"--seed=1": report.ExitConformant, "--slow=false": report.ExitUnknown} {
-		stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-node-port-band-offset: has no bands*", flag)
+		stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-repair-unused: is removed a minute*", flag)
 		if code != want {
 			t.Errorf("%s: exit code %d, want %d\n%s%s", flag, code, want, stdout, stderr)
 		}

@@ -2,14 +2,16 @@ package cli
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/quick"
+	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 )
 
 func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
@@ -18,29 +20,51 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var selected []string
-	var tested []spec.ID
-	for _, d := range p.Declarations {
-		if d.Runs == 0 {
-			continue
-		}
-		selected, tested = append(selected, d.Name), append(tested, d.Requirements...)
+	if n := len(p.Declarations.Selected()); n != len(quick.Checks()) {
+		t.Errorf("%d checks are selected, want %d", n, len(quick.Checks()))
 	}
-	for _, name := range quick.Checks() {
-		if !slices.Contains(selected, name) {
-			t.Errorf("no check is named %q; run make quick-checks", name)
-		}
-	}
-	if len(selected) != len(quick.Checks()) {
-		t.Errorf("%d checks are selected, want %d", len(selected), len(quick.Checks()))
-	}
-	for _, id := range quick.Required() {
-		if !slices.Contains(tested, id) {
-			t.Errorf("%s is not tested; run make quick-checks", id)
-		}
-	}
-	if clusters, err := f.kind.planned(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers == 0 {
+	if clusters, err := f.kind.planned(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 0 {
 		t.Errorf("clusters %+v, error %v", clusters, err)
+	}
+}
+
+func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	stdout, stderr, _ := conformance(t, dir, "run", "--quick", "--slow=false")
+	if r, err := report.Open(filepath.Join(dir, "conformance-report")); err != nil || !r.PassesEveryBehavior() {
+		t.Errorf("error %v\n%s%s", err, stdout, stderr)
+	}
+}
+
+// Without --slow, a run on kind must pass in full, and refuse each fault of the six behaviors that --slow refuses.
+// The list of escapes names the faults to try; `make escapes` shows that it is complete.
+func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
+	t.Setenv(asProgram, "1")
+	known, err := selftest.KnownEscapes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}
+	for _, f := range fault.All() {
+		if slices.ContainsFunc(f.Breaks, quick.OfBehavior) && known["kind"][f.Name] != "" {
+			o.Faults = append(o.Faults, f)
+		}
+	}
+	kind := selftest.Setups[0]
+	byDefault, err := selftest.FindEscapes(t.Context(), o, &kind)
+	if err != nil {
+		t.Fatal(err)
+	}
+	kind.Slow = true
+	withSlow, err := selftest.FindEscapes(t.Context(), o, &kind)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, why := range byDefault {
+		if withSlow[name] == "" {
+			t.Errorf("only --slow refuses %s: %s", name, why)
+		}
 	}
 }
 

@@ -69,7 +69,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "focus", Value: &f.Focus, Traits: common | once | uncertified | repeated, Help: "run only these requirement `IDs`, or checks as 'ID: title'; globs such as 'alloc-*' are allowed"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these requirement `IDs`, or checks as 'ID: title'; globs are allowed"},
 			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, stayed undecided or did not run in this `report`"},
-			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks that catch the most faults per second, on one kind cluster in place of the default matrix"},
+			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on one kind cluster in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
 		}.About(aboutSelection),

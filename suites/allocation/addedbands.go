@@ -42,10 +42,10 @@ var _ = ginkgo.Describe("bands of added ServiceCIDRs", func() {
 	check.It(spec.AllocBandOffsetFormula, "divides added ServiceCIDRs exactly at the band offset, and allocates each address once, the upper band first",
 		check.Also(spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetMaximum,
 			spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocDynamicFree, spec.AllocDynamicNotNetworkOrBroadcast),
-		check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.Timeout(fillTimeout),
+		check.Deepens(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			if cp.Has(spec.ChosenServiceCIDR) && !cp.Has(spec.VirtualClock) && !check.SlowAsked() {
-				check.LeaveUnjudged(check.BySlow, "other checks fill Service CIDRs of their own, which is faster")
+			if cp.Has(spec.ChosenServiceCIDR) && !cp.Has(spec.VirtualClock) {
+				check.NeedSlow("other checks fill Service CIDRs of their own, which is faster")
 			}
 			sizes := slices.Sorted(maps.Keys(addedSizes))
 			for attempt := 1; len(sizes) > 0; attempt++ {

@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("bands", func() {
 		declareStatedFill(cidr, check.Timeout(fillTimeout))
 	}
 	check.It(spec.AllocUpperBandFirst, "allocates the whole upper band, then the whole lower band, then rejects further Services", check.Exclusive(), decidedByFill, decidedByAny,
-		check.Also(spec.AllocDynamicSkipsStatic), check.Needs(spec.SmallServiceCIDR), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),
+		check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			if len(cp.CIDRs()) == 1 && statedOf(cp.CIDR().String()) != nil { // --service-cidr has put it in the place of the others
 				check.DoesNotBind("another check fills %s, to test its documented band sizes", cp.CIDR())
@@ -37,7 +37,10 @@ var _ = ginkgo.Describe("bands", func() {
 			f.beRefused(ctx, cp)
 		})
 	for _, cidr := range check.ServiceCIDRMatrix(check.FillSlow) {
-		declareStatedFill(cidr, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(slowFillTimeout))
+		// The numbers of the worked example follow from the formula and its maximum.
+		deepens := check.Deepens(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper,
+			spec.AllocUnique, spec.AllocExhaustedRefused, spec.AllocExample16Size, spec.AllocExample16RangeEnd)
+		declareStatedFill(cidr, check.Slow(), deepens, check.Needs(spec.SmallServiceCIDR), check.Timeout(slowFillTimeout))
 	}
 
 	check.It(spec.AllocBandOffsetMaximum, "allocates IPv6 cluster IPs dynamically only above the first 256 addresses of a /112", check.PreferExclusive(), check.OnServiceCIDR("fd00:10:96::/112"),
@@ -58,7 +61,7 @@ var _ = ginkgo.Describe("bands", func() {
 			also = append(also, large.band)
 		}
 		check.It(large.id, "assigns the last address of "+large.cidr+" on request and allocates across its upper band", check.PreferExclusive(), check.OnServiceCIDR(large.cidr),
-			check.Also(also...),
+			check.Also(also...), check.Deepens(spec.AllocUpperBandFirst, spec.AllocDynamicRandom),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				check.Deciding(func() { beAllocatable(ctx, cp, check.BandsOf(cp.CIDR()).Last) }, large.id)
 				spread := spec.AllocDynamicRandom
@@ -116,7 +119,7 @@ var (
 // declareUndividedFill declares the check that fills a range which is too small for bands: it tells nothing of these.
 func declareUndividedFill(stated *stated, options ...check.Option) {
 	ginkgo.GinkgoHelper()
-	args := []any{check.Exclusive(), decidedByAny, check.OnServiceCIDR(stated.cidr)}
+	args := []any{check.Exclusive(), decidedByAny, check.Deepens(spec.AllocUnique, spec.AllocDynamicFree, spec.AllocExhaustedRefused), check.OnServiceCIDR(stated.cidr)}
 	for _, o := range options {
 		args = append(args, o)
 	}

@@ -75,6 +75,7 @@ var derived = []stated{
 	{"10.96.0.0/23", numbers{510, 32, "10.96.0.32", "10.96.1.254", 478}, nil, nil, []spec.ID{spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize}},
 	{"10.96.0.0/22", numbers{1022, 64, "10.96.0.64", "10.96.3.254", 958}, nil, nil, []spec.ID{spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize}},
 	{"10.96.0.0/21", numbers{2046, 128, "10.96.0.128", "10.96.7.254", 1918}, nil, nil, []spec.ID{spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize}},
+	{"10.96.0.0/19", numbers{8190, 256, "10.96.1.0", "10.96.31.254", 7934}, nil, nil, []spec.ID{spec.AllocBandOffsetMaximum}},
 	{"fd00:10:96::/124", numbers{usable: 15, rangeEnd: "fd00:10:96::f", dynamic: 15}, []spec.ID{spec.AllocRangeIPv6124}, nil, nil},
 	{"fd00:10:96::/123", numbers{31, 16, "fd00:10:96::10", "fd00:10:96::1f", 15}, []spec.ID{spec.AllocRangeIPv6123}, nil, []spec.ID{spec.AllocBandOffsetMinimum, spec.AllocRangeIPv6123}},
 }

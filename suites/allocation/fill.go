@@ -35,6 +35,8 @@ const (
 	largestFill = 1 << 16
 	// quickFill is what a check fills unless the run asks for slow checks: a /20.
 	quickFill = 1 << 12
+	// quickReserved is the same where most addresses can be reserved: a /19, the smallest range whose band offset is capped.
+	quickReserved = 1 << 13
 	// plainFill is the largest range of which a run without slow checks gives every address to a Service, if it can reserve
 	// addresses instead: a /23, which has addresses that end in .0 and .255.
 	plainFill   = 1 << 9
@@ -42,6 +44,14 @@ const (
 	// orderedTail is how many addresses of the upper band are left for the one client whose order is observed.
 	orderedTail = 16
 )
+
+// largestPlain is the largest range of which this run gives every address to a Service, if it can reserve addresses instead.
+func largestPlain() int64 {
+	if check.SlowAsked() {
+		return quickFill
+	}
+	return plainFill
+}
 
 // fillRange creates Services, each with a dynamic address, until the range is exhausted. Up to the last addresses of
 // the upper band several clients do so at a time. As long as addresses of the upper band are left, the order does not
@@ -52,10 +62,10 @@ func fillRange(ctx context.Context, cp *check.ControlPlane) *fill {
 	switch {
 	case f.bands.Usable.Cmp(big.NewInt(largestFill)) > 0:
 		check.NeedOtherServiceCIDR("of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
-	case f.bands.Usable.Cmp(big.NewInt(quickFill)) > 0 && !check.SlowAsked():
-		check.LeaveUnjudged(check.BySlow+", or "+check.ByAnotherRange+" of at most a /20", "filling Service CIDR %s takes minutes on a real server", f.cidr)
+	case f.bands.Usable.Int64() > quickReserved, f.bands.Usable.Int64() > quickFill && !cp.Has(spec.ManageServiceCIDRs):
+		check.NeedSlow("filling Service CIDR %s takes minutes on a real server, unlike a /20", f.cidr)
 	}
-	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > quickFill || usable > plainFill && !check.SlowAsked() && f.canReserve(ctx, cp)) {
+	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > largestPlain() && usable <= quickReserved && f.canReserve(ctx, cp) || usable > quickReserved) {
 		f.reserveInside(ctx, cp)
 	}
 	f.fillConcurrently(ctx, cp, f.freeIn(check.Upper)-orderedTail)

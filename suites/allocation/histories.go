@@ -30,15 +30,18 @@ const (
 // freesWhenStored binds a history to the requirement that it decides beside its own.
 var freesWhenStored = check.Also(spec.AllocUpdateFreesWhenStored)
 
+// anotherHistory marks all histories but one, which decides that requirement alone in a quick run.
+var anotherHistory = check.Deepens(spec.AllocUpdateFreesWhenStored)
+
 var _ = ginkgo.Describe("the history of several clients", func() {
-	check.It(spec.AllocHistoryExplained, "allocates cluster IPs linearizably for concurrent clients of one API server", freesWhenStored, check.Exclusive(), check.OnServiceCIDR(storied),
+	check.It(spec.AllocHistoryExplained, "allocates cluster IPs linearizably for concurrent clients of one API server", freesWhenStored, anotherHistory, check.Exclusive(), check.OnServiceCIDR(storied),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			s := newStory(ctx, oneAddress, cp)
 			s.tell(ctx, func() {})
 			s.beExplained(ctx, spec.AllocHistoryExplained)
 		})
 
-	check.It(spec.AllocHistoryExplained, "allocates cluster IPs linearizably across two API servers that share storage", freesWhenStored, check.Exclusive(), check.OnServiceCIDR(storied),
+	check.It(spec.AllocHistoryExplained, "allocates cluster IPs linearizably across two API servers that share storage", freesWhenStored, anotherHistory, check.Exclusive(), check.OnServiceCIDR(storied),
 		check.Needs(spec.SeveralAPIServers),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			s := newStory(ctx, oneAddress, cp, cp.Another(ctx, nil))
@@ -54,7 +57,7 @@ var _ = ginkgo.Describe("the history of several clients", func() {
 			s.beExplained(ctx, spec.AllocHistoryExplained)
 		})
 
-	check.It(spec.AllocHistoryExplained, "allocates cluster IPs linearizably during dual-stack upgrades and downgrades on two API servers", freesWhenStored, check.Exclusive(),
+	check.It(spec.AllocHistoryExplained, "allocates cluster IPs linearizably during dual-stack upgrades and downgrades on two API servers", freesWhenStored, anotherHistory, check.Exclusive(),
 		check.Needs(spec.DualStack, spec.SeveralAPIServers), check.OnServiceCIDR(storiedFamilies),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			s := newStory(ctx, twoFamilies, cp, cp.Another(ctx, nil))
@@ -62,14 +65,14 @@ var _ = ginkgo.Describe("the history of several clients", func() {
 			s.beExplained(ctx, spec.AllocHistoryExplained)
 		})
 
-	check.It(spec.AllocNodePortHistoryExplained, "allocates node ports linearizably for concurrent clients of one API server", freesWhenStored, check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortHistoryExplained, "allocates node ports linearizably for concurrent clients of one API server", freesWhenStored, anotherHistory, check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			s := newStory(ctx, oneNodePort, cp)
 			s.tell(ctx, func() {})
 			s.beExplained(ctx, spec.AllocNodePortHistoryExplained)
 		})
 
-	check.It(spec.AllocNodePortHistoryExplained, "allocates node ports linearizably while one of two API servers is killed and restarted", freesWhenStored, check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortHistoryExplained, "allocates node ports linearizably while one of two API servers is killed and restarted", freesWhenStored, anotherHistory, check.NodePorts(fewPorts),
 		check.Needs(spec.SeveralAPIServers, spec.RestartControlPlane), check.Timeout(2*time.Minute),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			s := newStory(ctx, oneNodePort, cp, cp.Another(ctx, nil))

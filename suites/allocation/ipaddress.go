@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			referTo(ctx, cp, svc, svc.Spec.ClusterIP)
 		})
 
-	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not exist, and releases the address", check.Slow(), check.Timeout(3*time.Minute),
+	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not exist, and releases the address", check.Slow(), check.Deepens(), check.Timeout(3*time.Minute),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := freeAddress(ctx, cp)
 			manager := managerOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))

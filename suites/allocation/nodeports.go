@@ -96,9 +96,9 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 
 	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
 		check.Aside(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused, spec.AllocNodePortExhaustedOthersUnaffected, spec.AllocNodePortRefusedCreateLeaksNothing),
-		check.Slow(), check.Timeout(slowFillTimeout), fillDefaultPorts)
+		check.Timeout(slowFillTimeout), fillDefaultPorts)
 
-	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"), check.Slow(),
+	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := nodePorts(cp.Arrange(ctx, check.Service("all", manyPorts(16))))
 			Expect(slices.Sorted(slices.Values(ports)), check.As("node ports allocated from 30000-30015")).To(Equal(portsFrom(30000, 16)))

@@ -41,15 +41,15 @@ const (
 var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocUpperBandFirst, "allocates cluster IPs only from the upper band while Services are repeatedly created and deleted", check.OnEachServiceCIDR("10.96.0.0/24"),
 		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom),
-		check.Aside(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic), check.Long(), check.Timeout(fillTimeout),
+		check.Aside(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic), check.Deepens(), check.Long(), check.Timeout(fillTimeout),
 		check.AloneUnless(spec.SmallServiceCIDR), // only there are samples large, and other checks would prolong the churn
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidr := primaryRange(cp)
 			b := check.BandsOf(cidr)
 			free := freeAddresses(ctx, cp, cidr)
 			n := free.sampleSize()
-			if n > quickSample && cp.Has(spec.SmallServiceCIDR) && !check.SlowAsked() {
-				check.LeaveUnjudged(check.BySlow, "it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
+			if n > quickSample && cp.Has(spec.SmallServiceCIDR) {
+				check.NeedSlow("it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 			}
 			held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.upper/8))
 			taken := cp.AddressesInUse(ctx, cidr)

@@ -302,7 +302,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			shortened.lose(ctx, between, short)
 		})
 
-	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Slow(), check.Long(), check.Timeout(6*time.Minute),
+	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			settableTimeout(net)
 			newVisitors(ctx, net, "app").keep(ctx, 200*time.Second, 3*time.Hour)

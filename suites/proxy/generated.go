@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			name = "generated: routes traffic correctly for pairs of field values, group " + group.Subject
 		case coverage.Triples:
 			name = "generated: routes traffic correctly for triples of field values, group " + group.Subject
-			options = append(options, check.Slow())
+			options = append(options, check.Slow(), check.Deepens())
 		}
 		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{func(ctx context.Context, net *check.Network) {
 			st := newStage(net)

@@ -135,7 +135,7 @@ func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, p
 
 var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
-		check.Slow(), check.Alone(), check.Timeout(10*time.Minute),
+		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, thousand)
 			pods, clients := podsOfMany(ctx, net), clientPods(ctx, net)
@@ -152,7 +152,7 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		})
 
 	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
-		check.Slow(), check.Alone(), check.Timeout(10*time.Minute), check.Aside(spec.ProxyManyServices),
+		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute), check.Aside(spec.ProxyManyServices),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, thousand)
 			pods, clients := podsOfMany(ctx, net), clientPods(ctx, net)

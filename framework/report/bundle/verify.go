@@ -134,6 +134,9 @@ func ofSelection(r *report.Report) (findings []string) {
 	case s.Partial() || len(s.Unasked) > 0:
 		find("only part of the claim was tested")
 	}
+	if slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return c.OutOfScope == report.MoreDepth }) {
+		find("the checks of --slow did not run")
+	}
 	if s.MaxWaitSeconds != 0 {
 		find("timeouts were changed (--max-wait)")
 	}

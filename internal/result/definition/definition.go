@@ -16,4 +16,6 @@ type Check struct {
 	FixedCIDRs bool `json:"fixedCIDRs,omitempty"`
 	// NodePorts is the node port range that the check needs, if any.
 	NodePorts string `json:"nodePorts,omitempty"`
+	// Deepens are the requirements that other checks must decide before a run may leave this one out to save time.
+	Deepens []spec.ID `json:"deepens,omitempty"`
 }

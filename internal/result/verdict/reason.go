@@ -21,6 +21,7 @@ const (
 // Reasons for LeftOut.
 const (
 	OtherServiceCIDR Reason = "other-service-cidr" // only a Service CIDR of another size or family would test it
+	NeedsSlow        Reason = "needs-slow"         // it takes minutes, and the run has not asked for slow checks
 )
 
 // Reasons for Inapplicable.

@@ -1,39 +1,36 @@
-// Package quick holds the checks that `run --quick` selects, and the code that
-// derives them from measurements. hack/quickchecks writes them to checks.yaml.
+// Package quick says what `run --quick` selects.
 package quick
 
 import (
-	_ "embed" // for checks.yaml
-	"fmt"
 	"slices"
-	"sync"
 
-	"sigs.k8s.io/yaml"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// File is the content of checks.yaml.
-type File struct {
-	// ServiceCIDR names the cluster of the default matrix that a quick run creates.
-	ServiceCIDR string `json:"serviceCIDR"`
-	// Checks are the names of the selected checks, sorted.
-	Checks []string `json:"checks"`
+// ServiceCIDR returns the Service CIDRs of the cluster of the default matrix that a quick run creates, joined by a comma.
+func ServiceCIDR() string { return "10.96.0.0/16,fd00:10:96::/112" }
+
+// Checks returns the names of the checks of a quick run, among those of the suites that the program imports.
+func Checks() (names []string) {
+	for _, d := range check.All() {
+		if selects(&d) {
+			names = append(names, d.Name)
+		}
+	}
+	return names
 }
 
-//go:embed checks.yaml
-var embedded []byte
-
-var file = sync.OnceValue(func() (f File) {
-	if err := yaml.UnmarshalStrict(embedded, &f); err != nil {
-		panic(fmt.Sprintf("embedded checks.yaml: %v", err))
+// selects is true of the API schema checks, which take little time, and of the checks of the six behaviors. Of those that
+// only add depth, it leaves out the ones that are mainly about something else or need a spare node.
+func selects(d *check.Declaration) bool {
+	if len(d.Deepened()) > 0 {
+		return OfBehavior(d.Requirements[0]) && d.OwnNodes() == 0
 	}
-	return f
-})
+	return d.Suite == string(spec.APISchema) || slices.ContainsFunc(d.Requirements, OfBehavior)
+}
 
-// Checks returns the names of the checks of a quick run.
-func Checks() []string { return slices.Clone(file().Checks) }
-
-// ServiceCIDR returns the Service CIDRs of the cluster of a quick run, joined by a comma.
-func ServiceCIDR() string { return file().ServiceCIDR }
-
-// overlap is how many checks run at once on kind, on average: the sum of their times over the time of the run.
-const overlap = 7
+// OfBehavior reports whether a requirement belongs to one of the six behaviors.
+func OfBehavior(id spec.ID) bool {
+	return slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(id) })
+}

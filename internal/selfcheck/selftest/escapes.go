@@ -13,10 +13,12 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
 //go:embed escapes.yaml
@@ -52,7 +54,7 @@ func FindEscapes(ctx context.Context, o Options, setup *Setup) (map[string]strin
 	if e.err != nil {
 		return nil, e.err
 	}
-	if sound.ExitCode() != report.ExitConformant || setup.Certificate && sound.Verdict != check.Conformant {
+	if !setup.passedBy(sound) {
 		var summary strings.Builder
 		sound.WriteSummary(&summary, report.Palette{})
 		return nil, fmt.Errorf("the reference without a fault does not pass in the setup %s:\n%s", setup.Name, &summary)
@@ -71,6 +73,17 @@ func FindEscapes(ctx context.Context, o Options, setup *Setup) (map[string]strin
 		escapes[f.Name] = whyEscaped(f, reports[f], ideal)
 	}
 	return escapes, e.err
+}
+
+// passedBy reports whether a report has the verdict that a correct cluster gets in the setup.
+func (s *Setup) passedBy(r *report.Report) bool {
+	switch {
+	case s.Quick:
+		return r.ExitCode() == report.ExitConformant && r.PassesEveryBehavior()
+	case s.Existing && !s.Certificate:
+		return r.ExitCode() == report.ExitConformant
+	}
+	return r.Verdict == check.Conformant
 }
 
 func isRed(c report.CheckVerdict) bool { return c.Red() }
@@ -115,8 +128,13 @@ func (e *escapeSearch) run(ctx context.Context, faults []*fault.Fault, setup *Se
 			if found.problem != "" {
 				err = errors.New(found.problem)
 			}
+			if !e.setup.Existing { // as on kind, where the API servers that checks start have no nodes
+				found.candidate.Shared = &candidate.SharedRanges{ServiceCIDRs: quick.ServiceCIDR(), NodePorts: spec.DefaultNodePorts.String()}
+			}
 			selection := e.setup.selection()
-			run := report.Run{Candidate: found.candidate, Expectations: expectations, Selection: &report.Selection{Profiles: selection.Profiles, ServiceCIDRs: selection.ServiceCIDRs}}
+			run := report.Run{Candidate: found.candidate, Expectations: expectations, Selection: &report.Selection{
+				Profiles: selection.Profiles, ServiceCIDRs: selection.ServiceCIDRs, Slow: selection.Slow, Quick: e.setup.Quick,
+			}}
 			reports[f], e.err = report.Build(run, found.results), cmp.Or(e.err, err)
 		}
 		jobs = append(jobs, j)
@@ -180,6 +198,10 @@ others with their reasons. `+"`make escapes`"+` measures them, and CI fails on a
 						refused++
 					}
 				}
+			}
+			if s.Quick && b.DefinedBy == nil {
+				fmt.Fprint(w, " not measured |")
+				continue
 			}
 			fmt.Fprintf(w, " %d of %d |", refused, all)
 		}

@@ -26,7 +26,8 @@ type Setup struct {
 	Without []spec.Capability
 	// Existing is set for a cluster that the run has not created, and Certificate if it is disposable and claims distribution.
 	Existing, Certificate bool
-	Quick                 bool
+	// Quick and Slow are the flags of those names. A certificate implies Slow.
+	Quick, Slow bool
 }
 
 var (
@@ -49,7 +50,7 @@ var Setups = []Setup{
 }
 
 func (s *Setup) selection() runner.Selection {
-	selection := runner.Selection{Slow: s.Certificate, OtherRanges: true}
+	selection := runner.Selection{Slow: s.Slow || s.Certificate, OtherRanges: true}
 	if s.ServiceCIDR != "" {
 		selection.ServiceCIDRs = []string{s.ServiceCIDR}
 	}
@@ -62,8 +63,11 @@ func (s *Setup) selection() runner.Selection {
 	return selection
 }
 
-// concerns reports whether a fault breaks a MUST that the setup claims.
+// concerns reports whether a fault breaks a MUST that the setup claims. A quick run answers only for the six behaviors.
 func (s *Setup) concerns(f *fault.Fault) bool {
+	if s.Quick && !slices.ContainsFunc(f.Breaks, quick.OfBehavior) {
+		return false
+	}
 	claim := verdict.Claim{Profiles: s.selection().Profiles}
 	return slices.ContainsFunc(f.Breaks, func(id spec.ID) bool {
 		q := spec.Default().Get(id)
