@@ -124,7 +124,7 @@ durations:
 	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz
 
 ## picture: take the README's screenshot of the published kind report (needs Chromium)
-picture:
+picture: build
 	hack/picture.sh
 
 ## replay: prove the reproducer script of every API and allocation fault (needs kubectl)

@@ -1,9 +1,9 @@
 package candidate
 
 import (
-	"time"
 	"context"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"

@@ -95,9 +95,9 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	}
 	for _, want := range []string{
 		"Processing Feature: All ports of a Service have different names.",
-		"not met (MUST)", "FAILED  api-port-names-unique (MUST)", "create Service ",
+		"failed (MUST)", "FAILED  api-port-names-unique (MUST)", "create Service ",
 		"did not occur",
-		"not judged: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
+		"not tested: kubernetes does not offer the capability data-plane (needs a cluster with nodes, and --agent-image)",
 		"results for all features:",
 	} {
 		if !strings.Contains(printed, want) {

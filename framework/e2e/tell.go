@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -32,7 +33,7 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 		results++
 		switch on := c.VerdictOn(id); on {
 		case check.NotJudged, check.NotApplicable:
-			if why := fmt.Sprintf("%s: %s", on, c.Line()); !slices.Contains(skipped, why) {
+			if why := fmt.Sprintf("%s: %s", words.Result(on), c.Line()); !slices.Contains(skipped, why) {
 				skipped = append(skipped, why)
 			}
 		case check.Conformant:
@@ -49,9 +50,9 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 	}
 	switch {
 	case results == 0 && r.Interrupted:
-		t.Errorf("unknown: the run was interrupted before this check")
+		t.Errorf("inconclusive: the run was interrupted before this check")
 	case results == 0:
-		t.Errorf("unknown: the run has no result for this check")
+		t.Errorf("inconclusive: the run has no result for this check")
 	case len(skipped) > 0 && judged:
 		t.Logf("on another Service CIDR %s", strings.Join(skipped, "\n"))
 	case len(skipped) > 0:
@@ -73,14 +74,14 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 	case on == check.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
-		fail("not met (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
+		fail("failed (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
 	case on == check.Blocked:
-		fail("blocked (%s): %s: it depends on a failed requirement: %s", level, c.Titled(), plaintext.List(c.BlockedBy[id]))
+		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(c.ResultOn(id)), level, c.Titled(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
-		fail("not verified (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())
+		fail("inconclusive (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())
 	case c.Interrupted():
-		t.Errorf("unknown: %s: the run was interrupted", c.Titled())
+		t.Errorf("inconclusive: %s: the run was interrupted", c.Titled())
 	default:
-		t.Errorf("unknown: %s: inconclusive because of a problem in the test environment: %s", c.Titled(), c.Reason)
+		t.Errorf("inconclusive: %s: there is a problem in the test environment: %s", c.Titled(), c.Reason)
 	}
 }

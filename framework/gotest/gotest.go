@@ -46,7 +46,6 @@ func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 	})
 	if r != nil {
 		var end strings.Builder
-		r.WriteReasons(&end, report.Palette{})
 		r.WriteFailures(&end, report.Palette{}, nil)
 		r.WriteSummary(&end, report.Palette{})
 		t.Log(strings.TrimRight(end.String(), "\n"))

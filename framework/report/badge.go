@@ -35,9 +35,9 @@ func (r *Report) ShortPhrase() words.Phrase {
 	case o.Verdict == check.Conformant && n.KnownDeviations > 0:
 		return words.Count("short-known", n.KnownDeviations)
 	case o.Verdict == check.NonConformant:
-		return words.Count("short-not-met", o.Musts.Unexcused())
-	case o.Verdict == check.Unknown && o.Musts.Unknown > 0:
-		return words.Count("short-unknown", o.Musts.Unknown)
+		return words.Count("short-not-met", r.mustCounts().Unexcused())
+	case o.Verdict == check.Unknown && r.mustCounts().Unknown > 0:
+		return words.Count("short-unknown", r.mustCounts().Unknown)
 	}
 	return words.Named(string(o.Verdict))
 }

@@ -2,45 +2,74 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// behaviorResult is what a run found of a behavior. Name and Result are keys of words.
-type behaviorResult struct {
-	Name, Result, Class string
-	Counts
+// BehaviorResult is what a run found of one of the six behaviors.
+type BehaviorResult struct {
+	// Name is the key of a word, and Class a style class.
+	Name, Class string
+	Result      words.Phrase
+	// Details say what is missing from a pass, and Failed are the MUST requirements that fail it.
+	Details []words.Phrase
+	Failed  []spec.ID
 }
 
-// behaviorWords has the word and the style class for each verdict on a behavior.
-var behaviorWords = map[verdict.Verdict][2]string{
-	verdict.Passed: {"passed", "good"}, verdict.InPart: {"passed-in-part", "unjudged"}, verdict.AsExpected: {"known-deviation", "known"}, verdict.Failed: {"failed", "bad"},
-	verdict.Unknown: {"inconclusive", "unknown"}, verdict.Blocked: {"inconclusive", "unknown"},
-	verdict.NotTested: {"not-judged", "unjudged"}, verdict.NotApplicable: {"not-applicable", "na"},
+// String is the result with its details, in English.
+func (b BehaviorResult) String() string {
+	item := summaryItem{Text: b.Result, IDs: b.Failed}
+	if len(b.Details) > 0 {
+		item.Text = words.Say("aside", b.Result, listOf(b.Details))
+	}
+	return item.String()
 }
 
-// behaviorResults returns the result of each behavior. Reports do not store them, so older ones get today's rules too.
-func (r *Report) behaviorResults() (all []behaviorResult) {
-	for _, g := range r.decide(r.catalogue()).Behaviors {
-		all = append(all, behaviorResult{g.Name, behaviorWords[g.Verdict][0], behaviorWords[g.Verdict][1], countsOf(g.Members)})
+// Behaviors returns the result of each behavior. Reports do not store them, so older ones get today's rules too.
+func (r *Report) Behaviors() (all []BehaviorResult) {
+	stored := r.ByID()
+	for i, g := range r.decide(r.catalogue()).Behaviors {
+		v := check.Verdict(g.Verdict)
+		b := BehaviorResult{Name: g.Name, Class: classes[v], Result: qualified(v)}
+		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
+		for _, id := range spec.Behaviors()[i].DefinedBy {
+			incomplete[id] = true
+		}
+		for _, q := range g.Members {
+			if q.Level != spec.Must || q.Verdict == verdict.NotApplicable {
+				continue
+			}
+			if q.Incomplete {
+				incomplete[q.ID] = true
+			} else if q.Verdict != verdict.NotTested {
+				delete(incomplete, q.ID)
+			}
+			if q.Broken {
+				b.Failed = append(b.Failed, q.ID)
+			}
+			for _, id := range stored[q.ID].BlockedBy {
+				causes[id] = true
+			}
+		}
+		switch {
+		case b.Result.Key == "inconclusive" && len(causes) > 0:
+			b.Details = append(b.Details, words.Say("because-of", namesOf(slices.Sorted(maps.Keys(causes)))))
+		case v == InPart && len(incomplete) > 0:
+			b.Details = append(b.Details, words.Count("musts-incomplete", len(incomplete)))
+		case v == InPart:
+			b.Details = append(b.Details, words.Say("grounds-incomplete"))
+		}
+		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == check.Conformant) {
+			b.Details = append(b.Details, words.Count("n-known", n))
+		}
+		all = append(all, b)
 	}
 	return all
-}
-
-// behaviorsRow groups the behaviors by result, for the terminal.
-func (r *Report) behaviorsRow() summaryRow {
-	var g grouping
-	for _, b := range r.behaviorResults() {
-		name := words.Say(b.Name).String()
-		if b.KnownDeviations > 0 && b.Conformant > 0 {
-			name += " (" + counted(b.KnownDeviations, "known deviation") + ")"
-		}
-		g.add(words.Say(b.Result).String(), name)
-	}
-	return summaryRow{Label: "behaviors", Items: g.items()}
 }
 
 // BehaviorSoFar describes a behavior by the results of a run that is still going on. It is empty if they do not test it.
@@ -53,7 +82,7 @@ func BehaviorSoFar(run Run, results []check.Result, name string) string {
 		case g.Verdict == verdict.Passed, g.Verdict == verdict.InPart:
 			return fmt.Sprintf("%s: no failure so far", words.Say(name))
 		default:
-			return fmt.Sprintf("%s: %s", words.Say(name), words.Say(behaviorWords[g.Verdict][0]))
+			return fmt.Sprintf("%s: %s", words.Say(name), words.Result(g.Verdict))
 		}
 	}
 	return ""

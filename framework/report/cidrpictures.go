@@ -16,11 +16,17 @@ import (
 // cidrPicture shows the bands of a Service CIDR side by side, with the addresses that one check was allocated. Each band
 // has its own scale, or the lower band of a /16 would be too narrow to see.
 type cidrPicture struct {
+	check.Bands
 	CIDR netip.Prefix
-	// Requirement is the one under which the check is shown.
+	// Requirement is the one under which the check is shown, and Class and Result are what the check found of it.
 	Requirement spec.ID
+	Class       string
+	Result      words.Phrase
+	// Check is the title of the check, and Note what it says about the addresses.
+	Check, Note string
 	// Lower has Size 0 if the CIDR is too small to have bands.
 	Lower, Upper bandPanel
+	Notes        []words.Phrase
 }
 
 // bandPanel is one band. Start and Size count addresses from the network address.
@@ -28,67 +34,89 @@ type bandPanel struct {
 	Start, Size int
 	// Allocated are the distinct allocated addresses, as sorted offsets from Start.
 	Allocated []int
-	// Marks is an SVG path with a stroke for each allocation. The first one is at the top.
-	Marks string
+	// Marks and Wrong are SVG paths with a dot for each allocation, the first one at the top.
+	Marks, Wrong string
 }
+
+// The grid on which dots are placed. The template has the same numbers.
+const gridWidth, gridHeight = 400, 100
 
 // picturedCIDRs bounds the pictures of a report.
 const picturedCIDRs = 24
 
-// cidrPictures returns a picture for each Service CIDR of which a check recorded addresses, the largest CIDR of each
-// family first. It shows a failed check if there is one, and otherwise the one with the most addresses.
+// cidrPictures returns a picture for each Service CIDR of which a check recorded addresses, failures first and
+// then the largest CIDR of each family. It shows a failed check if there is one, and otherwise the one with the most addresses.
 func (r *Report) cidrPictures() (all []cidrPicture) {
-	type sample struct {
-		by        *CheckVerdict
-		addresses *check.Addresses
+	best := map[netip.Prefix]*cidrPicture{}
+	weight := func(p *cidrPicture) []int {
+		return []int{severity(p.Class), min(1, len(p.Lower.Wrong)), len(p.Lower.Allocated) + len(p.Upper.Allocated)}
 	}
-	best := map[netip.Prefix]sample{}
 	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, e := range c.Evidence {
-			if e.Addresses == nil {
-				continue
-			}
-			cidr, err := netip.ParsePrefix(e.Addresses.ServiceCIDR)
-			if err != nil || cidr.Addr().BitLen()-cidr.Bits() > 30 {
-				continue
-			}
-			old, seen := best[cidr]
-			switch failed := c.Failure != nil; {
-			case !seen, failed && old.by.Failure == nil, failed == (old.by.Failure != nil) && len(e.Addresses.Offsets) > len(old.addresses.Offsets):
-				best[cidr] = sample{c, e.Addresses}
+		for _, p := range picturesOf(&r.Checks[i]) {
+			if old := best[p.CIDR]; old == nil || slices.Compare(weight(&p), weight(old)) > 0 {
+				best[p.CIDR] = &p
 			}
 		}
 	}
 	cidrs := slices.SortedFunc(maps.Keys(best), func(a, b netip.Prefix) int {
 		return cmp.Or(a.Addr().BitLen()-b.Addr().BitLen(), a.Bits()-b.Bits(), a.Addr().Compare(b.Addr()))
 	})
-	for _, cidr := range cidrs[:min(len(cidrs), picturedCIDRs)] {
-		bands, s := check.BandsOf(cidr), best[cidr]
-		all = append(all, cidrPicture{
-			CIDR: cidr, Requirement: s.by.home(),
-			Lower: panelOf(1, bands.Offset, s.addresses.Offsets), Upper: panelOf(1+bands.Offset, int(bands.Usable.Int64())-bands.Offset, s.addresses.Offsets),
-		})
+	for _, cidr := range cidrs {
+		all = append(all, *best[cidr])
+	}
+	slices.SortStableFunc(all, func(a, b cidrPicture) int { return slices.Compare(weight(&b)[:2], weight(&a)[:2]) })
+	return all[:min(len(all), picturedCIDRs)]
+}
+
+// picturesOf draws the addresses that a check recorded.
+func picturesOf(c *CheckVerdict) (all []cidrPicture) {
+	for _, e := range c.Evidence {
+		if e.Addresses == nil {
+			continue
+		}
+		cidr, err := netip.ParsePrefix(e.Addresses.ServiceCIDR)
+		if bits := cidr.Addr().BitLen() - cidr.Bits(); err != nil || bits > 30 || bits < 2 {
+			continue
+		}
+		p := cidrPicture{Bands: check.BandsOf(cidr), CIDR: cidr, Requirement: c.home(), Check: spec.CheckTitle(c.Check), Note: e.Value}
+		class, stored := c.shownOn(p.Requirement)
+		p.Class, p.Result = class, words.Result(stored)
+		offsets, early := e.Addresses.Offsets, 0
+		for i, offset := range offsets {
+			if offset > p.Offset && i >= e.Addresses.Concurrent && c.Failure != nil {
+				early = i // the upper band still had room after each earlier allocation
+			}
+		}
+		p.Lower, p.Upper = panelOf(1, p.Offset, offsets, early), panelOf(1+p.Offset, int(p.Usable.Int64())-p.Offset, offsets, 0)
+		if p.Lower.Wrong != "" {
+			p.Notes = append(p.Notes, words.Say("bands-early"))
+		}
+		if n := e.Addresses.Concurrent; n > 0 {
+			p.Notes = append(p.Notes, words.Say("bands-concurrent", n))
+		}
+		all = append(all, p)
 	}
 	return all
 }
 
-func panelOf(start, size int, offsets []int) bandPanel {
+// panelOf draws the offsets that are in a band. Those at an index below wrong are marked.
+func panelOf(start, size int, offsets []int, wrong int) bandPanel {
 	p := bandPanel{Start: start, Size: max(0, size)}
-	var marks strings.Builder
+	var marks, wrongMarks strings.Builder
 	for i, offset := range offsets {
 		if at := offset - start; at >= 0 && at < size {
+			path := &marks
+			if i < wrong {
+				path = &wrongMarks
+			}
 			p.Allocated = append(p.Allocated, at)
-			fmt.Fprintf(&marks, "M%d %dh%d", at, (2*i+1)*turns/(2*len(offsets)), max(1, size/128))
+			fmt.Fprintf(path, "M%d %dh.1", (2*int64(at)+1)*gridWidth/(2*int64(size)), (2*i+1)*gridHeight/(2*len(offsets)))
 		}
 	}
 	slices.Sort(p.Allocated)
-	p.Allocated, p.Marks = slices.Compact(p.Allocated), marks.String()
+	p.Allocated, p.Marks, p.Wrong = slices.Compact(p.Allocated), marks.String(), wrongMarks.String()
 	return p
 }
-
-// Height is that of the panel in the units of Marks.
-func (bandPanel) Height() int { return turns }
 
 // Words say how many addresses of each band were allocated.
 func (p cidrPicture) Words() words.Phrase {

@@ -39,6 +39,13 @@ type Change struct {
 	New string `json:"new"`
 	// Why is what the new report says of it.
 	Why string `json:"why,omitempty"`
+
+	oldResult, newResult string // see Report.Results
+}
+
+// Results returns Old and New as people read them.
+func (c Change) Results() [2]words.Phrase {
+	return [2]words.Phrase{words.Result(cmp.Or(c.oldResult, c.Old)), words.Result(cmp.Or(c.newResult, c.New))}
 }
 
 // Changes are the requirements whose verdicts differ, regressions first, by ID.
@@ -69,6 +76,15 @@ func Changes(old, now *Report) (all []Change) {
 	for id, n := range is {
 		if _, there := was[id]; !there {
 			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: absent, New: n.Words(), Why: now.Why(id, n.Verdict)})
+		}
+	}
+	before, after := old.ResultsByID(), now.ResultsByID()
+	for i, c := range all {
+		if c.Old == string(check.Blocked) {
+			all[i].oldResult = before[c.Requirement].Words()
+		}
+		if c.New == string(check.Blocked) {
+			all[i].newResult = after[c.Requirement].Words()
 		}
 	}
 	order := []Kind{Regression, Fix, New, Gone, Intermittent}
@@ -103,7 +119,7 @@ func (r *Report) ByID() map[spec.ID]RequirementVerdict {
 	return all
 }
 
-// Words are the verdict in words: "known deviation" where a list excuses what is not met.
+// Words is the stored verdict, or "known deviation" where a list excuses a failure. words.Result has the word for people.
 func (v RequirementVerdict) Words() string {
 	_, named := classOf(v.Verdict, v.KnownDeviation)
 	return named
@@ -146,7 +162,7 @@ func Regressed(changes []Change) bool {
 func WriteChanges(w io.Writer, p Palette, changes []Change) {
 	colours := map[Kind]string{Regression: p.Red, Fix: p.Green, New: p.Yellow, Gone: p.Yellow}
 	for _, c := range changes {
-		fmt.Fprintf(w, "%s%-10s%s  %s (%s): %s, was %s\n", colours[c.Kind], c.Kind, p.Reset, c.Requirement, c.Level, label(c.New), label(c.Old))
+		fmt.Fprintf(w, "%s%-10s%s  %s (%s): %s, was %s\n", colours[c.Kind], c.Kind, p.Reset, c.Requirement, c.Level, c.Results()[1], c.Results()[0])
 		if c.Why != "" && c.Kind != Fix {
 			fmt.Fprintf(w, "            %s\n", visible(c.Why))
 		}
@@ -201,7 +217,7 @@ func ChangesMarkdown(old, now *Report, changes []Change) string {
 		b.WriteString("\n| change | requirement | level | before | after | details |\n|---|---|---|---|---|---|\n")
 	}
 	for i, c := range changes {
-		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.Kind, c.Requirement, c.Level, label(c.Old), label(c.New), MarkdownText(c.Why))
+		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.Kind, c.Requirement, c.Level, c.Results()[0], c.Results()[1], MarkdownText(c.Why))
 		if b.Len()+len(row) > largestMarkdown-1<<10 {
 			fmt.Fprintf(&b, "\nAnd %d more.\n", len(changes)-i)
 			break

@@ -43,29 +43,55 @@ var page = sync.OnceValues(func() (*template.Template, error) {
 	// The lines of the template are for its authors: no text goes over the end of one.
 	lines := strings.Split(filled, "\n")
 	return template.New("report.html").Funcs(words.Functions).Funcs(template.FuncMap{
-		"said": Said,
-		"css":  func() template.CSS { return template.CSS(css) },                    //nolint:gosec // a file of this package
-		"js":   func() template.JS { return template.JS(script) + template.JS(js) }, //nolint:gosec // files of the program
-		"time": shortTime,
-		"join": func(texts []string) string { return strings.Join(texts, ", ") },
+		"said":  Said,
+		"css":   func() template.CSS { return template.CSS(css) },                    //nolint:gosec // a file of this package
+		"js":    func() template.JS { return template.JS(script) + template.JS(js) }, //nolint:gosec // files of the program
+		"time":  shortTime,
+		"class": ClassOf,
+		"fill":  func(class string) string { return fills[class] },
+		"join":  func(texts []string) string { return strings.Join(texts, ", ") },
 	}).Parse(strings.Join(lines, ""))
 })
+
+// fills are the colours of style classes for browsers that refuse the style sheet, as they do for Jenkins' artifacts.
+var fills = map[string]string{
+	"good": "#dafbe1", "bad": "#ffebe9", "known": "#fff1c2", "unknown": "#fbefff", "unjudged": "#eef1f4", "na": "#eef1f4",
+	"b0": "#b8dcff", "b1": "#ffd9a0", "b2": "#c3efcb", "b3": "#e6d3ff", "b4": "#ffcfe2", "b5": "#dcdcb4", "none": "#ffebe9",
+}
+
+// openCIDRs is how many Service CIDRs are pictured before the fold.
+const openCIDRs = 2
 
 // pageView is what the page shows.
 type pageView struct {
 	*Report
-	Name         string
-	Words        []words.Phrase
-	Class        string
-	Rows         []summaryRow
-	Behaviors    []behaviorResult
-	CIDRs        []cidrPicture
-	Facts        []fact
-	Suites       []string
-	Features     []string
-	Verdicts     []string
-	Requirements []requirementView
-	Histogram    *histogram
+	Name             string
+	Grounds          words.Phrase
+	Limits           []words.Phrase
+	Class            string
+	Rows             []summaryRow
+	CIDRs, MoreCIDRs []cidrPicture
+	Failures         []pageFailure
+	Facts            []fact
+	Suites           []string
+	Features         []string
+	Verdicts         []string
+	Requirements     []requirementView
+	Histogram        *histogram
+}
+
+// pageFailure is a failure with the parts that a template cannot compute.
+type pageFailure struct {
+	failureView
+	Related []detail
+	Title   string
+}
+
+func pageFailures(views []failureView) (all []pageFailure) {
+	for _, v := range views[:min(len(views), listedFailures)] {
+		all = append(all, pageFailure{v, v.related(), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
+	}
+	return all
 }
 
 // fact is something that identifies the run; Key is that of its name.
@@ -92,18 +118,17 @@ const shownBugs = 1
 // checkView is a check under a requirement. Whole is false where the check is shown in full under another one, Under.
 type checkView struct {
 	*CheckVerdict
-	Class string
-	Words string
-	Title string
-	Known string
-	Whole bool
-	Under spec.ID
-	Said  string
-	Times string
+	Class    string
+	Words    string
+	Title    string
+	Also     string // why it is inconclusive besides
+	Whole    bool
+	Under    spec.ID
+	Failures []pageFailure
+	Times    string
 	// Gap is why the check did not test the requirement that it is shown under.
 	Gap   *check.Gap
-	Graph *graph
-	Bands []bandPicture
+	Bands []cidrPicture
 	// Timelines are drawn once the page is in its order. NotDrawn says that there is one for which the page has no room.
 	Timelines []*timelinePicture
 	NotDrawn  bool
@@ -111,7 +136,7 @@ type checkView struct {
 
 // classes are the style classes of verdicts.
 var classes = map[check.Verdict]string{
-	check.Conformant: "good", check.NonConformant: "bad", check.Blocked: "blocked", check.Unknown: "unknown", check.NotJudged: "unjudged", check.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
+	check.Conformant: "good", check.NonConformant: "bad", check.Blocked: "unknown", check.Unknown: "unknown", check.NotJudged: "unjudged", check.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
 }
 
 // ClassOf is the style class of a verdict in pages.
@@ -130,8 +155,11 @@ func (r *Report) HTML() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := pageView{Report: r, Name: r.Title(), Words: r.sentences(), Class: classes[r.Standing()], Facts: r.facts(), Histogram: r.histogram()}
-	v.Rows, v.Behaviors, v.CIDRs = r.summary(), r.behaviorResults(), r.cidrPictures()
+	v := pageView{Report: r, Name: r.Title(), Grounds: r.grounds(), Limits: r.limits(), Class: classes[r.Conclusion()], Facts: r.facts(), Histogram: r.histogram()}
+	v.Rows, v.Failures, v.CIDRs = r.summary(), pageFailures(r.failureViews()), r.cidrPictures()
+	if len(v.CIDRs) > openCIDRs {
+		v.CIDRs, v.MoreCIDRs = v.CIDRs[:openCIDRs], v.CIDRs[openCIDRs:]
+	}
 	of := map[spec.ID][]*CheckVerdict{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -139,7 +167,7 @@ func (r *Report) HTML() ([]byte, error) {
 			of[id] = append(of[id], c)
 		}
 	}
-	for _, verdict := range r.Requirements {
+	for _, verdict := range r.Results() {
 		q := requirementView{RequirementVerdict: verdict, Suite: "unknown", Feature: "unknown"}
 		q.Class, q.Words = classOf(verdict.Verdict, verdict.KnownDeviation)
 		if known := spec.Default().Get(verdict.ID); known != nil {
@@ -170,32 +198,29 @@ func (r *Report) HTML() ([]byte, error) {
 
 // severity orders classes: what needs somebody comes first.
 func severity(class string) int {
-	return slices.Index([]string{"na", "good", "known", "unjudged", "blocked", "unknown", "bad"}, class)
+	return slices.Index([]string{"na", "good", "known", "unjudged", "unknown", "bad"}, class)
 }
 
 func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	title := spec.CheckTitle(c.Check)
 	x := checkView{CheckVerdict: c, Title: title, Under: c.home()}
 	x.Whole, x.Gap = x.Under == id, c.Gap(id)
-	on := c.VerdictOn(id)
-	x.Class, x.Words = classOf(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
+	x.Class, x.Words = c.shownOn(id)
 	if !x.Whole {
 		return x
 	}
-	if c.KnownDeviation != nil {
-		x.Known = c.KnownDeviation.Reason
-	}
 	x.Times = timesOf(c.Convergence)
 	if c.Failure != nil {
-		x.Said = failureText(c)
-		x.Graph = graphOf(c.Failure.Cases)
+		x.Failures, x.Also = pageFailures(c.failureViews()), c.alsoUnknown(c.Requirements...)
 	}
-	for _, e := range c.Evidence {
-		if e.Addresses != nil {
-			x.Bands = append(x.Bands, bandsOf(e.Name, e.Addresses))
-		}
-	}
+	x.Bands = picturesOf(c)
 	return x
+}
+
+// shownOn returns the style class and the stored name of the check's result for a requirement.
+func (c *CheckVerdict) shownOn(id spec.ID) (class, named string) {
+	on := c.ResultOn(id)
+	return classOf(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
 // home is the requirement under which the check is shown in full: of those that it is worst for, the first. One that it did not come to is the last.
@@ -205,7 +230,7 @@ func (c *CheckVerdict) home() spec.ID {
 		if on == check.NotJudged && c.endedAtKnownDeviation() {
 			return -1
 		}
-		return severity(classes[on])
+		return 2*severity(classes[c.ResultOn(id)]) - min(1, len(c.BlockedBy[id]))
 	}
 	home := c.Requirements[0]
 	for _, id := range c.Requirements[1:] {
@@ -216,11 +241,21 @@ func (c *CheckVerdict) home() spec.ID {
 	return home
 }
 
-// timesOf are times to consistency in one line.
+// timesOf are times to consistency in one line. Those of the same change are folded into one.
 func timesOf(all []check.Convergence) string {
 	var texts []string
+	times := map[string][]float64{}
 	for _, c := range all {
-		texts = append(texts, fmt.Sprintf("%s: %.2f s", c.What, c.Seconds))
+		if times[c.What] == nil {
+			texts = append(texts, c.What)
+		}
+		times[c.What] = append(times[c.What], c.Seconds)
+	}
+	for i, what := range texts {
+		texts[i] += ": " + shortTime(slices.Max(times[what]))
+		if n := len(times[what]); n > 1 {
+			texts[i] += fmt.Sprintf(" at most, %d times", n)
+		}
 	}
 	return strings.Join(texts, "; ")
 }

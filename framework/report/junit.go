@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -133,9 +134,9 @@ func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
 	case c.Verdict == check.NonConformant:
 		skipped(c.Line()+" (only a SHOULD)", c.junitBody())
 	case c.Verdict == check.Unknown:
-		skipped("unknown, but only a SHOULD: "+c.Reason, "")
+		skipped("inconclusive, but only a SHOULD: "+c.Reason, "")
 	case c.Verdict == check.Blocked:
-		skipped(blockedText(c), "")
+		skipped(words.Result(c.found().Verdict).String()+", "+blockedText(c), "")
 	case c.Verdict == check.NotJudged:
 		skipped("not tested: "+c.Line(), "")
 	case c.Verdict == check.NotApplicable:
@@ -236,7 +237,7 @@ func (r *Report) asAWhole() junitSuite {
 		fail(map[verdict.Reason]string{verdict.SetupFailed: "sets up what the checks need", verdict.Incomplete: "tests every selected MUST"}[r.Objections[i].Reason], line)
 	}
 	if r.Verdict == check.Blocked {
-		fail("finds what blocks", "some requirements are blocked by a failure that this run does not report")
+		fail("finds what blocks", "some requirements depend on a failure that this run does not report")
 	}
 	if r.Verdict == check.NotApplicable || r.Verdict == check.NotJudged {
 		fail("decides something", r.verdictOnMusts())

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -113,10 +114,9 @@ func TestJUnitAndTheSummaryAgreeWithTheExitCode(t *testing.T) {
 		}
 		var summary strings.Builder
 		report.WriteSummary(&summary, Palette{})
-		for c, word := range []string{"PASSED", "FAILED", "INCONCLUSIVE"} {
-			if strings.Contains(summary.String(), word) != (c == code) {
-				t.Errorf("exit code %d:\n%s", code, &summary)
-			}
+		verdicts := []string{"conformant|conformant in part|non-conformant as expected", "non-conformant|failed", "inconclusive"}
+		if ok, _ := regexp.MatchString("^verdict: ("+verdicts[code]+"), ", summary.String()); !ok {
+			t.Errorf("exit code %d:\n%s", code, &summary)
 		}
 	})
 }

@@ -13,88 +13,96 @@ import (
 // largestMarkdown bounds report.md: comments of forges and step summaries take no more than 64 KiB.
 const largestMarkdown = 63 << 10
 
-// Markdown renders the report for a pull request or a step summary: the summary, then what is not met, what is undecided, and known deviations.
+// Markdown renders the report for a pull request or a step summary: the summary, then the requirements that did not pass.
 func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
 	o := r.Overview()
-	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(label(r.Standing())), MarkdownText(r.Sentence()))
+	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(label(r.Conclusion())), MarkdownText(r.Sentence()))
 	r.summaryMarkdown(&b)
-	row := func(what string, c Counts) {
-		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d | %d |\n", what, c.Conformant, c.NonConformant-c.KnownDeviations, c.KnownDeviations, c.Blocked, c.Unknown, c.NotJudged, c.NotApplicable)
-	}
-	b.WriteString("## Counts\n\n| | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|--:|--:|--:|--:|--:|--:|--:|\n")
-	row("requirements", r.Summary.Requirements)
-	row("of which MUST", o.Musts)
-	row("checks", r.Summary.Checks)
-	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, %.0f s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seconds, r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
+	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Started.Format("2006-01-02 15:04:05 MST"))
 	if t := r.TimeToConsistency; t != nil {
 		fmt.Fprintf(&b, " Network programming latency over %s: p50 %.2f s, p99 %.2f s, max %.2f s.", counted(t.Changes, "change"), t.P50, t.P99, t.Max)
 	}
-	if r.Residue != nil {
-		fmt.Fprintf(&b, " Leaked resources: %d.", len(r.Residue.Left))
-	}
 	b.WriteString("\n")
-	for _, e := range r.Ended {
-		fmt.Fprintf(&b, "\n%s exited unexpectedly: %s\n", MarkdownText(e.Program), MarkdownText(oneLine(e.How)))
-	}
-	for _, note := range r.ExpectationNotes {
-		fmt.Fprintf(&b, "\nNote: %s\n", MarkdownText(oneLine(note)))
-	}
-	for _, x := range r.UnexpectedPasses {
-		fmt.Fprintf(&b, "\n%s was expected to fail, but passed: %s\n", MarkdownText(string(x.Requirement)), MarkdownText(oneLine(x.Reason)))
-	}
-	r.listMarkdown(&b, "Not met", func(v RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })
-	r.listMarkdown(&b, "Unknown", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
-	r.listMarkdown(&b, "Blocked", func(v RequirementVerdict) bool { return v.Verdict == check.Blocked })
+	r.failuresMarkdown(&b)
+	r.listMarkdown(&b, "Failed", func(v RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })
+	r.listMarkdown(&b, "Inconclusive", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
+	r.picturesMarkdown(&b)
 	r.listMarkdown(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
 	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged && !v.OutOfScope })
-	r.listMarkdown(&b, "Out of scope", func(v RequirementVerdict) bool { return v.OutOfScope })
+	r.listMarkdown(&b, "Not tested, and not required of one cluster", func(v RequirementVerdict) bool { return v.OutOfScope })
 	if len(r.Profiles) > 0 && b.Len() < largestMarkdown-4<<10 {
-		b.WriteString("\n## Profiles\n\n| profile | verdict | conformant | not met | known deviations | blocked | unknown | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
-		for _, p := range r.ProfileStandings() {
+		b.WriteString("\n## Profiles\n\n| profile | result | passed | failed | known deviations | inconclusive | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
+		for _, p := range r.ProfileResults() {
 			n := p.Requirements
-			fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d | %d |\n",
-				MarkdownText(string(p.Profile)), label(p.Verdict), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Blocked, n.Unknown, n.NotJudged, r.NotApplicableOf(p.Profile))
+			fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d |\n",
+				MarkdownText(string(p.Profile)), MarkdownText(p.Result().String()), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Unknown, n.NotJudged, n.NotApplicable)
 		}
 		r.notApplicableMarkdown(&b)
 	}
 	return []byte(b.String()), nil
 }
 
-// summaryMarkdown writes the summary, the behaviors and the pictures of the Service CIDRs.
+// summaryMarkdown writes the behaviors and the summary.
 func (r *Report) summaryMarkdown(b *strings.Builder) {
-	for _, row := range r.summary() {
-		texts := make([]string, len(row.Items))
-		for i, item := range row.Items {
-			texts[i] = MarkdownText(item.String())
-		}
-		fmt.Fprintf(b, "- **%s:** %s\n", words.Say(row.Label), strings.Join(texts, "; "))
-	}
-	b.WriteString("\n| behavior | result | passed | failed | known deviations | not tested |\n|---|---|--:|--:|--:|--:|\n")
-	for _, x := range r.behaviorResults() {
-		fmt.Fprintf(b, "| %s | %s | %d | %d | %d | %d |\n", words.Say(x.Name), words.Say(x.Result), x.Conformant, x.Unexcused(), x.KnownDeviations, x.NotJudged)
+	b.WriteString("| behavior | result |\n|---|---|\n")
+	for _, x := range r.Behaviors() {
+		fmt.Fprintf(b, "| %s | %s |\n", words.Say(x.Name), MarkdownText(x.String()))
 	}
 	b.WriteString("\n")
+	for _, row := range r.summary() {
+		fmt.Fprintf(b, "- **%s:**", words.Say(row.Label))
+		separator := "\n  - "
+		if len(row.Items) == 1 {
+			separator = " "
+		}
+		for _, item := range atMost(2*summaryFailures, row.Items) {
+			b.WriteString(separator + MarkdownText(item.String()))
+		}
+		b.WriteString("\n")
+	}
+}
+
+// preEscapes escapes text in a pre element, where Markdown has no effect.
+var preEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
+
+// failuresMarkdown writes the first failures as the terminal shows them.
+func (r *Report) failuresMarkdown(b *strings.Builder) {
+	views := r.failureViews()
+	for i, v := range views[:min(len(views), summaryFailures)] {
+		text := preEscapes.Replace(v.text(Palette{}, true))
+		if b.Len()+len(text) > largestMarkdown*2/3 {
+			return
+		}
+		if i == 0 {
+			b.WriteString("\n## Failures\n")
+		}
+		fmt.Fprintf(b, "\n<pre>\n%s</pre>\n", text)
+	}
+}
+
+// picturesMarkdown draws the Service CIDRs in characters, if there is room.
+func (r *Report) picturesMarkdown(b *strings.Builder) {
 	pictures, width := r.cidrPictures(), 0
-	if len(pictures) == 0 {
+	if len(pictures) == 0 || b.Len() > largestMarkdown-8<<10 {
 		return
 	}
 	for _, p := range pictures {
 		width = max(width, len(p.CIDR.String()))
 	}
-	b.WriteString("The addresses that one check was allocated from each Service CIDR: `#` all, `+` some, `.` none. ")
+	b.WriteString("\n## Allocated addresses\n\nThe addresses that one check was allocated from each Service CIDR: `#` all, `+` some, `.` none. ")
 	b.WriteString("Those that were already in use or reserved are not shown, and the bands are not drawn to scale.\n\n```text\n")
 	fmt.Fprintf(b, "%*s   %-*s upper band\n", width, "", lowerColumns, "lower")
 	for _, p := range pictures {
-		fmt.Fprintf(b, "%-*s  %s  %s\n", width, p.CIDR, p.text(), p.Words())
+		fmt.Fprintf(b, "%-*s  %s  %s: %s\n", width, p.CIDR, p.text(), p.Result, p.Words())
 	}
-	b.WriteString("```\n\n")
+	b.WriteString("```\n")
 }
 
 // listMarkdown writes a table of requirements, as far as there is room.
 func (r *Report) listMarkdown(b *strings.Builder, title string, of func(RequirementVerdict) bool) {
 	var rows []string
-	for _, v := range r.Requirements {
+	for _, v := range r.Results() {
 		if !of(v) {
 			continue
 		}
@@ -126,6 +134,9 @@ func (r *Report) listMarkdown(b *strings.Builder, title string, of func(Requirem
 
 // Why is what the first check says that gives the requirement its verdict.
 func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
+	if slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id && v.Verdict == check.Blocked }) {
+		verdict = check.Blocked
+	}
 	unexcused := slices.ContainsFunc(r.Roots, func(root Root) bool { return root.Requirement == id })
 	for i := range r.Checks {
 		c := r.Checks[i].For(id)
@@ -148,7 +159,7 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
 		case verdict == check.Blocked:
-			return blockedText(c)
+			return blockedText(c) + ": " + c.Line()
 		}
 		return c.Line()
 	}

@@ -26,8 +26,8 @@ func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testin
 	})
 	faces := facesOf(t, r)
 	for name, wants := range map[string][]string{
-		"text": {"2 requirements (not applicable: 3)"},
-		"md":   {"| ServiceDNS | conformant | 1 | 0 | 0 | 0 | 0 | 0 | 2 |", "- ServiceDNS, 2 not applicable: " + why},
+		"text": {"2 passed, 3 not applicable"},
+		"md":   {"| ServiceDNS | passed | 1 | 0 | 0 | 0 | 0 | 2 |", "- ServiceDNS, 2 not applicable: " + why},
 		"html": {"<li>ServiceDNS: " + why + `: <a href="#proxy-dns-headless`},
 	} {
 		for _, want := range wants {

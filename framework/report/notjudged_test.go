@@ -84,7 +84,7 @@ func TestEveryFaceTellsWhatWouldDecide(t *testing.T) {
 	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant), unjudged(spec.AllocExhaustedRefused, "b")})
 	faces := facesOf(t, r)
 	for name, want := range map[string]string{
-		"text": "not tested    1 requirement (needs --slow): alloc-exhausted-refused", "md": "## Not tested: 1", "junit": "not tested: because (needs --slow)",
+		"text": "not tested         needs --slow: alloc-exhausted-refused", "md": "## Not tested: 1", "junit": "not tested: because (needs --slow)",
 		"yaml": "notJudgedRequirements:\n    - alloc-exhausted-refused", "html": "<code>--slow</code>",
 	} {
 		if !strings.Contains(faces[name], want) {

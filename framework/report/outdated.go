@@ -18,7 +18,11 @@ func (r *Report) Outdated() (lines []string) {
 	today, stored := r.decide(r.catalogue()), r.ByID()
 	compare := func(what string, then check.Verdict, now verdict.Verdict) {
 		if then == check.Conformant && now != verdict.Passed || then == InPart && now.ExitCode() != ExitConformant {
-			lines = append(lines, fmt.Sprintf("%s would be %s", what, label(check.Verdict(now))))
+			word := qualified(check.Verdict(now)).String()
+			if what == "the run" {
+				word = label(now)
+			}
+			lines = append(lines, fmt.Sprintf("%s would be %s", what, word))
 		}
 	}
 	compare("the run", r.Standing(), today.Run)

@@ -58,7 +58,7 @@ func (r *Report) Overview() Overview {
 	return o
 }
 
-// Title names the implementation under test and the components that it ran with.
+// Title names the implementation under test and the components that it ran with. It states their common version once.
 func (r *Report) Title() string { return TitleOf(&r.Candidate, r.Submitter) }
 
 // TitleOf is Title for a run that has no report yet. The submitter may be nil.
@@ -67,7 +67,14 @@ func TitleOf(c *candidate.Description, s *Submitter) string {
 	if len(c.Faults) > 0 {
 		environment += " with fault " + strings.Join(c.Faults, ", ")
 	}
-	return visible(name + environment)
+	version, stated := strings.TrimPrefix(c.Version, "v"), false
+	title := slices.DeleteFunc(strings.Split(name+environment, " "), func(word string) (repeated bool) {
+		if version != "" && strings.TrimPrefix(word, "v") == version {
+			repeated, stated = stated, true
+		}
+		return repeated
+	})
+	return visible(strings.Join(title, " "))
 }
 
 const referenceName = "reference"
@@ -214,7 +221,7 @@ func (r *Report) networks() string {
 	return text
 }
 
-// label is a verdict as people read it. Formats for programs keep the stored value.
+// label is the verdict of a run as people read it. Formats for programs keep the stored value.
 func label[V ~string](v V) string { return words.Named(string(v)).String() }
 
 // caveats are the sentences that limit what the verdict means.
@@ -230,51 +237,19 @@ func (o *Overview) caveats() (all []words.Phrase) {
 
 // Sentence states the verdict and its scope in plain language.
 func (r *Report) Sentence() string {
-	var texts []string
-	for _, p := range r.sentences() {
+	texts := []string{words.Say("verdict-of", r.Overview().Subject, words.Named(string(r.Conclusion())), r.grounds()).String()}
+	for _, p := range r.limits() {
 		texts = append(texts, p.String())
 	}
 	return strings.Join(texts, " ")
 }
 
-// sentences is Sentence in every language.
-func (r *Report) sentences() []words.Phrase {
+// limits are the caveats and the scope.
+func (r *Report) limits() []words.Phrase {
 	o := r.Overview()
-	all := append(o.caveats(), r.verdictSentence(&o))
-	if n := r.Summary.Requirements.Unexcused() - o.Musts.Unexcused(); n > 0 {
-		all = append(all, words.Count("others-not-met", n))
-	}
-	if n := r.Summary.Requirements.KnownDeviations; n > 0 {
-		all = append(all, words.Count("are-known", n))
-	}
+	all := o.caveats()
 	if r.SchemaVersion < tellsNotJudged {
 		all = append(all, words.Say("old-schema"))
 	}
 	return append(all, words.Say("scope-is", o.Scope))
-}
-
-func (r *Report) verdictSentence(o *Overview) words.Phrase {
-	name, n := o.Subject, o.Musts
-	tested := n.Decided() + n.Undecided()
-	switch {
-	case o.Verdict == check.Conformant && n.KnownDeviations > 0:
-		return words.Say("does-except", name, n.Conformant, tested)
-	case o.Verdict == check.Conformant:
-		return words.Say("does", name, tested)
-	case o.Verdict == InPart:
-		return words.Say("does-in-part", name, r.judgedPhrase())
-	case o.Verdict == AsExpected:
-		return words.Say("does-not-as-expected", name)
-	case o.Verdict == Unlisted:
-		return words.Say("does-unexpectedly", name)
-	case o.Verdict == check.NonConformant && n.Blocked > 0:
-		return words.Say("does-not-and-blocks", name, n.Unexcused(), tested, n.Blocked)
-	case o.Verdict == check.NonConformant:
-		return words.Say("does-not", name, n.Unexcused(), tested)
-	case r.Interrupted:
-		return words.Say("nothing-interrupted", name, r.CutOff())
-	case tested == 0:
-		return words.Say("nothing-judged", name)
-	}
-	return words.Say("nothing-as-a-whole", name, n.Unknown, tested)
 }

@@ -331,7 +331,7 @@ func (r *Report) verdictLine(line string) string {
 	}
 	besides := r.notMetBesides()
 	for i, v := range besides[:min(len(besides), namedBesides)] {
-		line += [...]string{"; also not met: ", ", "}[min(i, 1)] + fmt.Sprintf("%s (%s)", v.ID, v.Level)
+		line += [...]string{"; also failed: ", ", "}[min(i, 1)] + fmt.Sprintf("%s (%s)", v.ID, v.Level)
 	}
 	if n := len(besides) - namedBesides; n > 0 {
 		line += fmt.Sprintf(" and %d more", n)
@@ -366,7 +366,7 @@ func (r *Report) verdictWith(but string) string {
 	case check.NotJudged:
 		return "nothing was tested: no applicable check can run in this environment"
 	}
-	return string(r.Verdict)
+	return label(r.Verdict)
 }
 
 // Unexcused is how many are not met and are no known deviations.

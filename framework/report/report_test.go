@@ -87,7 +87,7 @@ func TestVerdictLineNamesWhatIsNotMetAndDecidesNothing(t *testing.T) {
 	results := []check.Result{
 		result(must, "a", check.Conformant), result(should, "b", check.NonConformant), result(should, "c", check.NonConformant), result(may, "d", check.NonConformant),
 	}
-	if got, want := Build(Run{Planned: 4}, results).VerdictLine(), "conformant; also not met: "+string(should)+" (SHOULD), "+string(may)+" (MAY)"; got != want {
+	if got, want := Build(Run{Planned: 4}, results).VerdictLine(), "conformant; also failed: "+string(should)+" (SHOULD), "+string(may)+" (MAY)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	results = results[:3]

@@ -94,21 +94,3 @@ func (r *Report) Unsettled() (names []string) {
 	}
 	return slices.Compact(names)
 }
-
-// repeatsRow says what was not done in one go.
-func (r *Report) repeatsRow() summaryRow {
-	var g grouping
-	d := r.Disturbances()
-	for _, x := range []struct {
-		n          int
-		when, what string
-	}{
-		{d.Repeated, "after a disturbance", "check"}, {d.Resumed, "with --resume", "check"},
-		{d.Outages, "the API server went down", "time"}, {d.Clusters, "the shards ran on different clusters", "cluster"},
-	} {
-		if x.n > 0 {
-			g.add(x.when, counted(x.n, x.what))
-		}
-	}
-	return summaryRow{Label: "repeated", Class: "na", Items: g.items()}
-}

@@ -142,5 +142,5 @@ func blockedText(c *CheckVerdict) string {
 	for _, id := range slices.Compact(by) {
 		names += ", " + string(id)
 	}
-	return "blocked by " + strings.TrimPrefix(names, ", ")
+	return "probably because of " + strings.TrimPrefix(names, ", ")
 }

@@ -145,8 +145,8 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 		}
 		var text strings.Builder
 		r.WriteSummary(&text, Palette{})
-		if want != "" && !strings.Contains(text.String(), ": "+string(r.Roots[0].Requirement)) {
-			t.Errorf("the summary does not start with the first root:\n%s", &text)
+		if want != "" && !strings.Contains(text.String(), "   "+string(r.Roots[0].Requirement)) {
+			t.Errorf("the summary does not name the first root:\n%s", &text)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	musts := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}
 	r := build(catalogue(t, musts, chain), Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-c", "x", check.NonConformant)})
 	xml, err := r.JUnit()
-	if err != nil || !strings.Contains(string(xml), "blocked by alloc-a") || !strings.Contains(string(xml), `failures="2" errors="0" skipped="0"`) {
+	if err != nil || !strings.Contains(string(xml), "probably because of alloc-a") || !strings.Contains(string(xml), `failures="2" errors="0" skipped="0"`) {
 		t.Errorf("%v\n%s", err, xml)
 	}
 	data, err := json.Marshal(r)

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // summaryRow is one answer of the summary that ends a run and opens its reports. Label is the key of a word.
@@ -22,12 +23,16 @@ type summaryRow struct {
 type summaryItem struct {
 	Text words.Phrase
 	IDs  []spec.ID
+	// Anchor is the part of report.html that has more on it, and Class its own style class.
+	Anchor, Class string
 }
 
 // Bounds of the summary. The reports have the rest.
 const (
-	summaryItems = 4 // of a row
-	summaryIDs   = 5 // that an item names as text
+	summaryItems    = 5  // of most rows
+	summaryFailures = 10 // items of the row of failures
+	summaryIDs      = 3  // that an item names as text
+	summaryText     = 600
 )
 
 // String is the item in English.
@@ -35,104 +40,211 @@ func (i summaryItem) String() string {
 	if len(i.IDs) == 0 {
 		return visible(i.Text.String())
 	}
-	names := make([]string, len(i.IDs))
-	for k, id := range i.IDs {
-		names[k] = string(id)
-	}
-	return visible(i.Text.String() + ": " + shortList(names, summaryIDs))
+	return visible(i.Text.String() + ": " + namesOf(i.IDs))
 }
 
-// summary says what passed, what failed, what was excused, what was not tested and what would test it. It has no empty
-// rows.
+func namesOf(ids []spec.ID) string {
+	names := make([]string, len(ids))
+	for k, id := range ids {
+		names[k] = string(id)
+	}
+	return shortList(names, summaryIDs)
+}
+
+// verbatim is text from a report, which is not translated.
+func verbatim(text string) words.Phrase {
+	return words.Phrase{Args: []any{visible(cut(strings.Join(strings.Fields(text), " "), summaryText))}}
+}
+
+func itemsOf(texts ...words.Phrase) (items []summaryItem) {
+	for _, text := range texts {
+		items = append(items, summaryItem{Text: text})
+	}
+	return items
+}
+
+// atMost replaces the items beyond a bound with their number.
+func atMost(n int, items []summaryItem) []summaryItem {
+	if len(items) <= n+1 {
+		return items
+	}
+	return append(items[:n:n], summaryItem{Text: words.Say("n-more", len(items)-n)})
+}
+
+// summary follows the verdict and the behaviors in every format. It has no empty rows.
 func (r *Report) summary() []summaryRow {
-	n := r.Summary.Requirements
-	passed := words.Count("n-requirements", n.Conformant)
-	if n.NotApplicable > 0 && r.SchemaVersion >= tellsNotJudged {
-		passed = words.Say("and-not-applicable", passed, n.NotApplicable)
+	var notes, leaks []summaryItem
+	for _, note := range r.ExpectationNotes {
+		notes = append(notes, summaryItem{Text: verbatim(note)})
+	}
+	if r.Residue != nil && len(r.Residue.Left) > 0 {
+		leaks = itemsOf(verbatim(r.ResidueLine()))
 	}
 	return slices.DeleteFunc([]summaryRow{
-		{"passed", "good", []summaryItem{{Text: passed}}},
-		{"only-in-part", "unjudged", r.inPartItems()},
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
-		{"deviations-row", "known", r.excusedItems()},
-		{"not-judged", "unjudged", r.untestedItems()},
-		{"left-out", "unjudged", r.omittedItems()},
-		{"out-of-scope", "na", r.outOfScopeItems()},
-		r.repeatsRow(),
+		{"known-deviation", "known", r.excusedItems()},
+		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.outOfScopeItems())},
+		{"of-requirements", "", r.countItems()},
+		{"of-profiles", "", r.profileItems()},
+		{"residue", "", leaks},
+		{"note", "", notes},
+		{"run", "", r.runItems()},
 	}, func(row summaryRow) bool { return len(row.Items) == 0 })
 }
 
-// inPartItems groups the MUSTs that passed on incomplete evidence by what they lack, bounds first. It leaves out checks that were not selected.
-func (r *Report) inPartItems() (items []summaryItem) {
-	left, index, exact := r.ByID(), map[string]int{}, map[spec.ID]bool{}
-	for i := range r.Checks {
-		for _, o := range r.Checks[i].Recorded() {
-			exact[o.Requirement] = exact[o.Requirement] || o.State == verdict.Held
-		}
-	}
-	for _, state := range []verdict.State{verdict.Bounded, verdict.LeftOut} {
-		for i := range r.Checks {
-			for _, o := range r.Checks[i].Recorded() {
-				if v := left[o.Requirement]; o.State != state || !v.InPart || v.Level != spec.Must || r.Checks[i].OutOfScope != "" {
-					continue
-				}
-				if state == verdict.Bounded && exact[o.Requirement] {
-					continue // another check has shown more than the sample
-				}
-				delete(left, o.Requirement)
-				key := cmp.Or(o.TestedBy, o.Evidence)
-				if _, ok := index[key]; !ok {
-					index[key], items = len(items), append(items, summaryItem{})
-				}
-				item := &items[index[key]]
-				item.IDs = append(item.IDs, o.Requirement)
-				item.Text = untestedPhrase(words.Count("n-musts", len(item.IDs)), o.Evidence, o.TestedBy)
-			}
-		}
-	}
-	for i := range items {
-		if len(items[i].IDs) > namedUntested {
-			items[i].IDs = nil
-		}
-	}
-	return items[:min(len(items), summaryItems)]
-}
-
-// failedItems names the requirements that failed, those that block most first.
+// failedItems has a sentence for each failure.
 func (r *Report) failedItems() (items []summaryItem) {
-	var musts, others []spec.ID
-	byID := r.ByID()
-	for _, root := range r.Roots {
-		if id := root.Requirement; byID[id].Level == spec.Must {
-			musts = append(musts, id)
-		} else {
-			others = append(others, id)
+	told := map[spec.ID]bool{}
+	for _, v := range r.failureViews() {
+		id, sentence := v.Requirement.ID, verbatim(v.sentence())
+		if len(v.failed) == 0 { // the report has only a message, which may be a table
+			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
+		}
+		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}
+		if len(v.Also) > 0 {
+			item.Text = words.Say("aside", item.Text, words.Say("fail-with-it", len(v.Also)))
+		}
+		for _, id := range slices.Concat(v.Also, []spec.ID{id}) {
+			told[id] = true
+		}
+		items = append(items, item)
+	}
+	for _, v := range r.Results() {
+		if v.Verdict == check.NonConformant && !v.KnownDeviation && !told[v.ID] {
+			items = append(items, summaryItem{Text: withLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
-	if len(musts) > 0 {
-		items = append(items, summaryItem{words.Count("n-musts", len(musts)), musts})
-	}
-	if len(others) > 0 {
-		items = append(items, summaryItem{words.Count("n-optional", len(others)), others})
+	items = atMost(summaryFailures, items)
+	for _, x := range r.UnexpectedPasses {
+		items = append(items, summaryItem{Text: words.Say("did-not-occur", x.Requirement, verbatim(x.Reason))})
 	}
 	return items
 }
 
-func (r *Report) inconclusiveItems() (items []summaryItem) {
-	var unknown []spec.ID
+// withLevel names a failed requirement, and says so if it does not decide the verdict.
+func withLevel(id spec.ID) words.Phrase {
+	q := spec.Default().Get(id)
+	switch {
+	case q == nil:
+		return verbatim(string(id))
+	case q.Level == spec.Must:
+		return words.Say("aside", id, q.Level)
+	}
+	return words.Say("aside", id, words.Say("optional-level", q.Level))
+}
+
+// blockedItems groups the requirements that a failure leaves inconclusive by that failure.
+func (r *Report) blockedItems() (items []summaryItem) {
+	var g grouping
+	for _, v := range r.Results() {
+		if v.Verdict == check.Unknown && len(v.BlockedBy) > 0 {
+			g.add(namesOf(v.BlockedBy), v.ID)
+		}
+	}
+	for _, cause := range g.largestFirst() {
+		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g.ids[cause])), words.Say("because-of", cause))})
+	}
+	return atMost(summaryItems, items)
+}
+
+// inconclusiveItems says what went wrong with the run, and then groups the undecided requirements by reason.
+func (r *Report) inconclusiveItems() []summaryItem {
+	var ended, undecided []summaryItem
+	for _, e := range r.Ended {
+		ended = append(ended, summaryItem{Text: words.Say("exited", e.Program, verbatim(e.How), e.Log)})
+	}
+	ended = atMost(summaryItems, ended)
+	for _, line := range r.ObjectionLines() {
+		ended = append(ended, summaryItem{Text: verbatim(line)})
+	}
+	if r.NotRun > 0 {
+		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", r.NotRun))})
+	}
+	var g grouping
+	reasons := map[string]string{}
 	for _, v := range r.Requirements {
 		if v.Verdict == check.Unknown {
-			unknown = append(unknown, v.ID)
+			why := r.whyInconclusive(v.ID)
+			reasons[kindOf(why)] = cmp.Or(reasons[kindOf(why)], why)
+			g.add(kindOf(why), v.ID)
 		}
 	}
-	if len(unknown) > 0 {
-		items = append(items, summaryItem{words.Count("n-requirements", len(unknown)), unknown})
+	for _, kind := range g.largestFirst() {
+		undecided = append(undecided, summaryItem{Text: words.Say("labelled", namesOf(g.ids[kind]), verbatim(reasons[kind])), Anchor: string(g.ids[kind][0])})
 	}
-	if n := r.Summary.Requirements.Blocked; n > 0 {
-		items = append(items, summaryItem{Text: words.Count("n-blocked", n)})
+	return slices.Concat(ended, atMost(summaryItems, undecided), r.blockedItems())
+}
+
+func (r *Report) whyInconclusive(id spec.ID) string {
+	for i := range r.Checks {
+		if c := &r.Checks[i]; slices.Contains(c.Requirements, id) && c.VerdictOn(id) == check.Unknown {
+			if c.Failure != nil {
+				return cmp.Or(c.alsoUnknown(id), "the check stopped at an earlier failure")
+			}
+			return c.Reason
+		}
+	}
+	return r.Why(id, check.Unknown)
+}
+
+// countItems counts the requirements by result.
+func (r *Report) countItems() []summaryItem {
+	n := r.ResultCounts()
+	var all []words.Phrase
+	for _, x := range []struct {
+		n      int
+		result string
+	}{{n.Conformant, "passed"}, {n.Unexcused(), "failed"}, {n.Unknown, "inconclusive"}, {n.KnownDeviations, ""}, {n.NotJudged, "not-tested"}, {n.NotApplicable, "not-applicable"}} {
+		switch {
+		case x.n == 0 && all != nil:
+		case x.result == "":
+			all = append(all, words.Count("n-known", x.n))
+		default:
+			all = append(all, words.Say("n-with-result", x.n, words.Say(x.result)))
+		}
+	}
+	return itemsOf(listOf(all))
+}
+
+// profileItems gives the results of the profiles that fail or are claimed by name.
+func (r *Report) profileItems() (items []summaryItem) {
+	for _, v := range []check.Verdict{check.NonConformant, check.Blocked, check.Unknown, AsExpected, check.NotJudged, InPart, check.Conformant} {
+		var names []spec.Profile
+		for _, p := range r.ProfileStandings() {
+			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {
+				names = append(names, p.Profile)
+			}
+		}
+		if names != nil {
+			items = append(items, summaryItem{Text: words.Say("labelled", qualified(v), plaintext.List(names))})
+		}
 	}
 	return items
+}
+
+// runItems says how the results came about.
+func (r *Report) runItems() []summaryItem {
+	all := []words.Phrase{words.Say("took", fmt.Sprintf("%.1f", r.Seconds), r.Seed)}
+	if r.Selection.ofShard() {
+		all = append(all, words.Say("of-shard", r.Selection.Shard))
+	}
+	if r.Selection != nil && r.Selection.Quick {
+		all = append(all, words.Say("quick"))
+	}
+	d := r.Disturbances()
+	for _, x := range []struct {
+		n    int
+		text words.Phrase
+	}{
+		{d.Outages, words.Count("n-outages", d.Outages)}, {d.Repeated, words.Say("after-disturbance", words.Count("n-checks", d.Repeated))},
+		{d.Resumed, words.Say("resumed", words.Count("n-checks", d.Resumed))}, {d.Clusters, words.Say("on-clusters", d.Clusters)},
+	} {
+		if x.n > 0 {
+			all = append(all, x.text)
+		}
+	}
+	return itemsOf(listOf(all))
 }
 
 // excuseWords are the kinds of known deviations. A requirement that has several counts as the first.
@@ -180,125 +292,9 @@ func (r *Report) excusedItems() (items []summaryItem) {
 		items = append(items, summaryItem{Text: listOf(all)})
 	}
 	if len(runOnly) > 0 {
-		items = append(items, summaryItem{words.Say("not-in-certificates", r.Candidate.ProxyMode), slices.Sorted(maps.Keys(runOnly))})
+		items = append(items, summaryItem{Text: words.Say("not-in-certificates", r.Candidate.ProxyMode), IDs: slices.Sorted(maps.Keys(runOnly))})
 	}
 	return items
-}
-
-// namedUntested is the size up to which a group of untested requirements is named.
-const namedUntested = 2
-
-// untestedItems groups the untested requirements that are in scope by what would test them, or else by the reason.
-func (r *Report) untestedItems() (items []summaryItem) {
-	if n := len(r.unasked(r.catalogue())); n > 0 {
-		why := words.Say("not-selected")
-		if r.Interrupted || r.NotRun > 0 {
-			why = words.Say("not-started")
-		}
-		items = append(items, summaryItem{Text: words.Say("because", words.Count("n-requirements", n), why)})
-	}
-	type cause struct{ by, why string }
-	var causes []cause
-	groups := map[cause][]spec.ID{}
-	for _, u := range r.NotJudged() {
-		if u.OutOfScope {
-			continue
-		}
-		c := cause{by: u.By}
-		if u.By == "" {
-			c.why = u.Why
-		}
-		if groups[c] == nil {
-			causes = append(causes, c)
-		}
-		groups[c] = append(groups[c], u.ID)
-	}
-	slices.SortStableFunc(causes, func(a, b cause) int { return len(groups[b]) - len(groups[a]) })
-	rest := 0
-	for _, c := range causes {
-		ids := groups[c]
-		if len(items) == summaryItems {
-			rest += len(ids)
-			continue
-		}
-		item := summaryItem{Text: untestedPhrase(words.Count("n-requirements", len(ids)), cmp.Or(c.why, "none of its checks ran"), c.by)}
-		if len(ids) <= namedUntested {
-			item.IDs = ids
-		}
-		items = append(items, item)
-	}
-	if rest > 0 {
-		items = append(items, summaryItem{Text: words.Say("for-other-reasons", rest)})
-	}
-	return items
-}
-
-// omittedItems lists the paths that checks left out although they ran, the most frequent first.
-func (r *Report) omittedItems() (items []summaryItem) {
-	counts := map[check.Omission]int{}
-	for i := range r.Checks {
-		if c := &r.Checks[i]; c.tested() {
-			for _, o := range c.Omitted {
-				counts[o]++
-			}
-		}
-	}
-	all := slices.SortedFunc(maps.Keys(counts), func(a, b check.Omission) int {
-		return cmp.Or(counts[b]-counts[a], cmp.Compare(a.Path, b.Path), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.TestedBy, b.TestedBy))
-	})
-	for _, o := range all[:min(len(all), summaryItems)] {
-		subject := words.Count("in-checks", counts[o])
-		subject.Args = append(subject.Args, oneLine(o.Path))
-		items = append(items, summaryItem{Text: untestedPhrase(subject, o.Reason, o.TestedBy)})
-	}
-	if n := len(all) - summaryItems; n > 0 {
-		items = append(items, summaryItem{Text: words.Say("other-paths", n)})
-	}
-	return items
-}
-
-// untestedPhrase says what would test the subject, or else why it was not tested.
-func untestedPhrase(subject words.Phrase, why, by string) words.Phrase {
-	if by != "" {
-		return words.Say("would-be-tested-by", subject, oneLine(remedy(by)))
-	}
-	return words.Say("because", subject, oneLine(why))
-}
-
-type exemptionWord struct {
-	exemption Exemption
-	key       string
-}
-
-// exemptionWords are in the order in which the summary lists them.
-var exemptionWords = []exemptionWord{
-	{OtherServiceCIDR, "for-service-cidr"}, {OtherNodePortRange, "for-node-port-range"}, {OtherIPFamilies, "for-ip-families"},
-	{ThirdNode, "for-three-nodes"}, {RoutedClient, "for-routed-client"}, {ComponentControl, "for-control"}, {AfterKnownDeviation, "for-known-deviation"},
-	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"},
-}
-
-// outOfScopeItems counts each requirement that is out of scope under the exemption of its first such check.
-func (r *Report) outOfScopeItems() []summaryItem {
-	counts, left := map[Exemption]int{}, r.ByID()
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, id := range c.Requirements {
-			if left[id].OutOfScope && c.OutOfScope != "" {
-				counts[c.OutOfScope]++
-				delete(left, id)
-			}
-		}
-	}
-	var all []words.Phrase
-	for _, x := range exemptionWords {
-		if n := counts[x.exemption]; n > 0 {
-			all = append(all, words.Say(x.key, n))
-		}
-	}
-	if len(all) == 0 {
-		return nil
-	}
-	return []summaryItem{{Text: listOf(all)}}
 }
 
 // listOf joins at least one phrase into a list.
@@ -309,36 +305,23 @@ func listOf(all []words.Phrase) words.Phrase {
 	return words.Say("list", all[0], listOf(all[1:]))
 }
 
-// profilesRow gives the verdicts of the profiles that are claimed by name or fail, for the terminal.
-func (r *Report) profilesRow() summaryRow {
-	var g grouping
-	for _, p := range r.ProfileStandings() {
-		if r.Selection.names(string(p.Profile)) || p.Verdict == check.NonConformant {
-			g.add(label(p.Verdict), string(p.Profile))
-		}
-	}
-	return summaryRow{Label: "of-profiles", Items: g.items()}
-}
-
-// grouping collects names under headings, which keep the order of their first use.
+// grouping collects requirements under headings.
 type grouping struct {
 	headings []string
-	names    map[string][]string
+	ids      map[string][]spec.ID
 }
 
-func (g *grouping) add(heading, name string) {
-	if g.names == nil {
-		g.names = map[string][]string{}
+func (g *grouping) add(heading string, id spec.ID) {
+	if g.ids == nil {
+		g.ids = map[string][]spec.ID{}
 	}
-	if g.names[heading] == nil {
+	if g.ids[heading] == nil {
 		g.headings = append(g.headings, heading)
 	}
-	g.names[heading] = append(g.names[heading], name)
+	g.ids[heading] = append(g.ids[heading], id)
 }
 
-func (g *grouping) items() (items []summaryItem) {
-	for _, heading := range g.headings {
-		items = append(items, summaryItem{Text: words.Phrase{Args: []any{heading + ": " + strings.Join(g.names[heading], ", ")}}})
-	}
-	return items
+func (g *grouping) largestFirst() []string {
+	slices.SortStableFunc(g.headings, func(a, b string) int { return len(g.ids[b]) - len(g.ids[a]) })
+	return g.headings
 }

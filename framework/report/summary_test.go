@@ -32,26 +32,29 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	restart := &r.Checks[slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Requirements[0] == spec.AllocRecordSurvivesRestart })]
 	restart.OutOfScope = r.Exemption(restart, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
 	faces := facesOf(t, r.recomputed(false))
-	const want = `PASSED: no MUST requirement failed, but some checks were not run
-  passed        2 requirements
-  deviations    2 known Kubernetes bugs, 1 deviation that Kubernetes intends
-                only in ipvs mode, and so not in a certificate: proxy-affinity-timeout
-  not tested    1 requirement (needs --slow): alloc-band-offset-formula
-  left out      external clients, in 2 checks (needs --outside)
-                hosts, in 1 check (they are forbidden)
-  out of scope  1 needing control of components
-  behaviors     not tested: band offsets
-                passed in part: upper band first, conflicts (1 known deviation)
-                not applicable: field rules, traffic policies
-                known deviation: affinity timeouts
-verdict: conformant in part, 5 of 7 requirements tested   0.0 s, seed 0
+	const want = `verdict: conformant in part, no MUST requirement failed, but not everything was tested (exit code 0)
+  band offsets       not tested
+  upper band first   passed in part (1 MUST requirement is not fully tested)
+  conflicts          passed in part (4 MUST requirements are not fully tested, 1 known deviation)
+  field rules        not applicable
+  affinity timeouts  known deviation
+  traffic policies   not applicable
+
+  known deviation    2 known Kubernetes bugs, 1 deviation that Kubernetes intends
+                     only in ipvs mode, and so not in a certificate: proxy-affinity-timeout
+  not tested         needs --slow: alloc-band-offset-formula
+                     needs --outside: external clients in 2 checks
+                     they are forbidden: hosts in 1 check
+                     not required of one cluster: 1 needing control of components
+  requirements       2 passed, 3 known deviations, 2 not tested
+  run                0.0 s, seed 0
 `
 	if faces["text"] != want {
 		t.Errorf("got\n%s\nwant\n%s", faces["text"], want)
 	}
 	for _, name := range []string{"md", "html"} {
-		top, _, _ := strings.Cut(faces[name], "Counts")
-		for _, want := range []string{"2 known Kubernetes bugs", "(needs --slow)", "external clients, in 2 checks", "1 needing control of components", "affinity timeouts"} {
+		top, _, _ := strings.Cut(faces[name], map[string]string{"md": "\n## ", "html": "</section>"}[name])
+		for _, want := range []string{"2 known Kubernetes bugs", "needs --slow", "external clients in 2 checks", "1 needing control of components", "affinity timeouts"} {
 			if !strings.Contains(top, want) {
 				t.Errorf("%s does not open with %q", name, want)
 			}
@@ -62,7 +65,10 @@ verdict: conformant in part, 5 of 7 requirements tested   0.0 s, seed 0
 func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 	should := spec.APIStatusConditionFields
 	text := facesOf(t, Build(Run{}, []check.Result{result(spec.AllocDuplicateRefused, "a", check.NonConformant), result(should, "b", check.NonConformant)}))["text"]
-	for _, want := range []string{"FAILED: ", "1 MUST requirement: alloc-duplicate-refused\n", "does not fail the run: " + string(should), "failed: conflicts", "non-conformant: core"} {
+	for _, want := range []string{
+		"verdict: non-conformant, 1 of 1 tested MUST requirement failed (exit code 1)\n", "conflicts          failed: alloc-duplicate-refused\n",
+		"alloc-duplicate-refused (MUST): ", string(should) + " (SHOULD, which does not fail the run): ", "failed: core",
+	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the summary does not say %q:\n%s", want, text)
 		}
@@ -119,7 +125,7 @@ func TestEachServiceCIDRIsPictured(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	if faces := facesOf(t, r); strings.Count(faces["html"], `class="bands lower"`) != 2 || !strings.Contains(faces["md"], "|#......+|") {
+	if faces := facesOf(t, r); strings.Count(faces["html"], `class="lower"`) != 2+4 || !strings.Contains(faces["md"], "|#......+|") {
 		t.Errorf("the reports do not show the pictures:\n%s", faces["md"])
 	}
 }

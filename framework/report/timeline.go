@@ -16,14 +16,13 @@ import (
 // from each change to the next one. Places from left to right are in percent, so that the picture fits a screen of any
 // width and its text keeps its size.
 type timelinePicture struct {
-	Columns  []timeColumn
-	Lanes    []timeLane
-	Legend   []answerer
-	Height   int
-	MinWidth int    // of all columns, in pixels
-	To       string // where all clients sent to, if they did to one destination
-	Caption  words.Phrase
-	LeftOut  []words.Phrase // what is beyond the bounds of what a run keeps
+	Columns []timeColumn
+	Lanes   []timeLane
+	Legend  []answerer
+	Height  int
+	To      string // where all clients sent to, if they did to one destination
+	Caption words.Phrase
+	LeftOut []words.Phrase // what is beyond the bounds of what a run keeps
 }
 
 type timeColumn struct {
@@ -58,7 +57,6 @@ type answerer struct{ Letter, Name, Class string }
 const (
 	laneHeight  = 38
 	laneText    = 13
-	columnLeast = 76
 	columnGap   = 0.8  // percent, of which half is on each side
 	boxLeast    = 3.2  // percent
 	answerKinds = 6    // classes of backends in the style sheet
@@ -72,7 +70,7 @@ func timelineOf(t *check.Timeline) *timelinePicture {
 	if len(marks) == 0 {
 		marks = []check.Mark{{What: "–"}}
 	}
-	p := &timelinePicture{Caption: words.Say("timeline-of-clients"), MinWidth: columnLeast * len(marks), Height: laneHeight * len(t.Lanes)}
+	p := &timelinePicture{Caption: words.Say("timeline-of-clients"), Height: laneHeight * len(t.Lanes)}
 	width := 100 / float64(len(marks))
 	for i, m := range marks {
 		p.Columns = append(p.Columns, timeColumn{X: percent(float64(i) * width), Number: i + 1, At: moment(m.At), What: m.What})

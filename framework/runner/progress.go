@@ -121,13 +121,13 @@ func (p *Progress) width() int {
 func (p *Progress) line(width int) string {
 	text := fmt.Sprintf("%d/%d checks", p.done, p.total)
 	if p.failed > 0 {
-		text += fmt.Sprintf(", %d non-conformant", p.failed)
+		text += fmt.Sprintf(", %d failed", p.failed)
 	}
 	if p.known > 0 {
-		text += fmt.Sprintf(", %d known", p.known)
+		text += fmt.Sprintf(", %d known deviation%s", p.known, strings.Repeat("s", min(1, p.known-1)))
 	}
 	if p.unknown > 0 {
-		text += fmt.Sprintf(", %d unknown", p.unknown)
+		text += fmt.Sprintf(", %d inconclusive", p.unknown)
 	}
 	text += fmt.Sprintf(", %.0f s", time.Since(p.start).Seconds())
 	if p.left > 0 {

@@ -67,7 +67,7 @@ func TestProgressLineTellsWhatRunsLongest(t *testing.T) {
 	p.Event(check.Event{Check: "young", Time: now})
 	p.Event(check.Event{Check: "old", ServiceCIDR: "10.96.0.0/24", Time: now.Add(-5 * time.Second)})
 	p.Event(check.Event{Check: "young", Time: now, Result: &check.Result{Verdict: check.NonConformant}})
-	if line := p.line(100); !strings.HasPrefix(line, "1/3 checks, 1 non-conformant, ") || !strings.HasSuffix(line, "old [10.96.0.0/24]") {
+	if line := p.line(100); !strings.HasPrefix(line, "1/3 checks, 1 failed, ") || !strings.HasSuffix(line, "old [10.96.0.0/24]") {
 		t.Errorf("line %q", line)
 	}
 	p.Known()

@@ -41,18 +41,27 @@ func Fill(text string) (string, error) {
 // InAll is a text in every language, of which a page shows one: the attribute data-language of its root names it. The element around it has the class t.
 func InAll(text func(language string) string) template.HTML {
 	var b strings.Builder
+	hidden := "" // without a style sheet, only English shows
 	for _, language := range spec.Languages {
-		fmt.Fprintf(&b, "<span lang=\"%s\">%s</span>", language, template.HTMLEscapeString(text(language)))
+		fmt.Fprintf(&b, `<span lang="%s"%s>%s</span>`, language, hidden, template.HTMLEscapeString(text(language)))
+		hidden = ` hidden=""`
 	}
 	return template.HTML(b.String()) //nolint:gosec // it is escaped above
 }
 
-// Functions are what templates say words with: say for a phrase, key for the key of an English word, named for a verdict, word for the English text of a key.
+// Functions are what templates say words with: say for a phrase, named for the verdict of a run, result for any other verdict,
+// tag for a coloured result, and word for the English text of a key.
 var Functions = template.FuncMap{
-	"say":   func(p Phrase) template.HTML { return `<span class="t">` + InAll(p.In) + "</span>" },
-	"key":   Key,
-	"named": func(verdict any) string { return Named(fmt.Sprint(verdict)).String() },
-	"word":  func(key string) string { return Say(key).String() },
+	"say": func(p Phrase) template.HTML { return `<span class="t">` + InAll(p.In) + "</span>" },
+	"tag": func(class string, p Phrase) template.HTML {
+		if len(p.Args) > 0 {
+			return template.HTML(`<b class="tag t `+html.EscapeString(class)+`">`) + InAll(p.In) + "</b>" //nolint:gosec // it is escaped
+		}
+		return template.HTML(fmt.Sprintf(`<b class="tag %s" data-w="%s">%s</b>`, html.EscapeString(class), p.Key, html.EscapeString(p.String()))) //nolint:gosec // it is escaped
+	},
+	"named":  func(verdict any) Phrase { return Named(fmt.Sprint(verdict)) },
+	"result": func(verdict any) Phrase { return Result(fmt.Sprint(verdict)) },
+	"word":   func(key string) string { return Say(key).String() },
 }
 
 // Script is what speaks other languages on a page, with the words of some sections in it. The page calls speak(LANGUAGE).

@@ -7,6 +7,7 @@
 package words
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -35,9 +36,6 @@ const (
 	Phrases  Section = "phrases"
 	Explain  Section = "explain"
 )
-
-// renamedVerdict is the one verdict that is displayed ("not tested") under another name than it is stored.
-const renamedVerdict = "not-judged"
 
 var sections = []Section{Verdicts, Shared, Page, Site, Phrases, Explain}
 
@@ -80,7 +78,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 					bad("%s: %s is not in %s.yaml", name, key, spec.Languages[0])
 				case !slices.Equal(places(text), places(english)):
 					bad("%s: %s has the placeholders %v, but the English text has %v", name, key, places(text), places(english))
-				case section == Verdicts && language == spec.Languages[0] && Key(text) != key && key != renamedVerdict:
+				case section == Verdicts && language == spec.Languages[0] && Key(text) != key:
 					bad("%s: the key of verdict %q must be %s", name, text, Key(text))
 				}
 			}
@@ -168,9 +166,12 @@ func Count(key string, n int) Phrase {
 	return Say(key, n)
 }
 
-// Named is the name of a verdict that a program has in English. A text that is none of them stays as it is in every
-// language.
+// Named is the word for the stored verdict of a run, or for a kind of change. Any other text stays as it is in every
+// language. Result has the words for the parts of a run.
 func Named(english string) Phrase {
+	if key := cmp.Or(ofRun[english], resultOf[english]); key != "" {
+		return Say(key)
+	}
 	if _, ok := embedded()[spec.Languages[0]][Verdicts][Key(english)]; ok && english == strings.ToLower(english) {
 		return Say(Key(english))
 	}

@@ -23,8 +23,8 @@ func TestWordsAreThereInEveryLanguage(t *testing.T) {
 		wide := func(text string) bool { return strings.ContainsFunc(text, func(r rune) bool { return r > 0x2e80 }) }
 		for section, texts := range all[language] {
 			for key, text := range texts {
-				// Names and, in Chinese, the word profile stay as they are.
-				if !wide(text) && !slices.Contains([]string{"etcd", "Go", "URL", "Profile"}, text) {
+				// Names, punctuation and, in Chinese, the word profile stay as they are.
+				if !wide(text) && !slices.Contains([]string{"etcd", "Go", "URL", "Profile", "{1}: {2}", "{1}({2})"}, text) {
 					t.Errorf("%s: %s/%s is not translated: %q", language, section, key, text)
 				}
 			}
@@ -34,7 +34,7 @@ func TestWordsAreThereInEveryLanguage(t *testing.T) {
 
 func TestEveryVerdictHasItsWord(t *testing.T) {
 	for _, v := range []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable} {
-		if !Has(Key(string(v))) {
+		if !slices.Contains(Results, Result(v).Key) {
 			t.Errorf("%s has no word", v)
 		}
 	}
@@ -87,7 +87,7 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 }
 
 // users are the files that say words.
-var users = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../internal/cli/*.go", "../spec/requirement.go", "../check/verdict.go", "../../fixtures/behaviors.yaml"}
+var users = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../internal/cli/*.go", "../spec/requirement.go", "result.go", "../../fixtures/behaviors.yaml"}
 
 func TestEveryWordIsUsed(t *testing.T) {
 	var all strings.Builder
@@ -118,6 +118,9 @@ func TestEveryWordIsUsed(t *testing.T) {
 			if basis, ok := strings.CutPrefix(key, "basis-"); ok {
 				names = append(names, `"`+basis+`"`)
 			}
+			if behavior, ok := strings.CutPrefix(key, "about-"); ok {
+				names = append(names, `"`+behavior+`"`)
+			}
 			if strings.HasPrefix(key, "bug-") { // see TestEveryBugClassHasItsWord
 				continue
 			}
@@ -140,16 +143,16 @@ func TestPhrases(t *testing.T) {
 		language string
 		want     string
 	}{
-		{Say("does-in-part", "x", inner), "en", "x is conformant in part: the run tested 3 of 7 requirements, and no MUST failed unexpectedly."},
+		{Say("part-of", inner), "en", "part of 3 of 7 requirements"},
 		{inner, "ja", "要件7件中3件"},
 		{inner, "zh", "7 项要求中的 3 项"},
 		{Count("short-known", 1), "en", "conformant, 1 known deviation"},
 		{Count("short-known", 2), "en", "conformant, 2 known deviations"},
 		{Count("short-known", 1), "ja", "適合、既知の逸脱1件"},
 		{Named("not applicable"), "ja", "対象外"},
-		{Named("does"), "ja", "does"}, // a key, but no verdict
+		{Named("took"), "ja", "took"}, // a key, but no verdict
 		{Named("{1} <b>"), "zh", "{1} <b>"},
-		{Say("graph-hidden", "{1}"), "en", "{1} more are not drawn."},
+		{Say("part-of", "{1}"), "en", "part of {1}"},
 	} {
 		if got := c.phrase.In(c.language); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
@@ -158,8 +161,8 @@ func TestPhrases(t *testing.T) {
 }
 
 func TestFillWritesEnglishWords(t *testing.T) {
-	got, err := Fill(`<h2 id="h" data-w="counts" class="x"></h2><div data-l="profiles"></div><b data-w="{{key .Words}}">{{.Words}}</b>`)
-	if want := `<h2 id="h" data-w="counts" class="x">Counts</h2><div data-l="profiles" aria-label="Profiles"></div><b data-w="{{key .Words}}">{{.Words}}</b>`; err != nil || got != want {
+	got, err := Fill(`<h2 id="h" data-w="summary" class="x"></h2><div data-l="profiles"></div><b data-w="{{key .Words}}">{{.Words}}</b>`)
+	if want := `<h2 id="h" data-w="summary" class="x">Summary</h2><div data-l="profiles" aria-label="Profiles"></div><b data-w="{{key .Words}}">{{.Words}}</b>`; err != nil || got != want {
 		t.Errorf("got %s, %v", got, err)
 	}
 	for _, text := range []string{`<b data-w="no-such-word"></b>`, `<b data-l="no-such-word"></b>`} {

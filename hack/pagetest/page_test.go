@@ -144,6 +144,13 @@ func pages(t *testing.T) map[string]string {
 	return all
 }
 
+// firstBands scrolls to the first picture of a Service CIDR, and returns its width and height.
+const firstBands = `(() => {
+	document.getElementById('h-allocated').scrollIntoView()
+	const box = document.querySelector('svg.bands').getBoundingClientRect()
+	return [box.width, box.height]
+})()`
+
 func TestPagesAskForNothingFitTheScreenAndHaveNoErrors(t *testing.T) {
 	for name, url := range pages(t) {
 		for _, v := range views {
@@ -169,6 +176,12 @@ func TestPagesAskForNothingFitTheScreenAndHaveNoErrors(t *testing.T) {
 					t.Errorf("errors: %q", all)
 				}
 				screenshot(t, ctx, "report-"+name, v)
+				if size := evaluate[[]float64](t, ctx, firstBands); size[0] < 300 || size[1] < 200 {
+					t.Errorf("the first picture of bands measures %v", size)
+				}
+				if name == "faulty" {
+					screenshot(t, ctx, "report-bands", v)
+				}
 			})
 		}
 	}
@@ -239,7 +252,7 @@ func TestFiltersAreInTheAddress(t *testing.T) {
 // openSome opens some requirements of each kind with all that is in them, because nothing looks at what is closed. It
 // removes the others, which are alike. axe looks at each element for itself, and at ten thousand for most of a minute.
 const openSome = `(() => {
-	const some = new Set(['bad', 'blocked', 'known', 'good', 'na'].flatMap(c => [...document.querySelectorAll('.req > summary .' + c)].slice(0, 6).map(s => s.closest('.req'))))
+	const some = new Set(['bad', 'unknown', 'known', 'good', 'na'].flatMap(c => [...document.querySelectorAll('.req > summary .' + c)].slice(0, 6).map(s => s.closest('.req'))))
 	document.querySelectorAll('.req').forEach(r => some.has(r) || r.remove())
 	some.forEach(r => { r.open = true; r.querySelectorAll('details').forEach(d => d.open = true) })
 	document.querySelectorAll('main > section > details').forEach(d => d.open = true)

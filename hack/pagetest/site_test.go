@@ -12,6 +12,7 @@ import (
 // sitePages are a page of each kind of the website, and a report in it.
 var sitePages = map[string]string{
 	"overview":       "index.html",
+	"earlier":        "earlier.html",
 	"implementation": "implementations/kube-apiserver.html",
 	"requirement":    "requirements/alloc-range-ipv6-112-108.html",
 	"report":         "reports/kube-proxy/v1.37.1/nftables.html",
@@ -38,6 +39,9 @@ func TestPagesOfTheSiteFitTheScreenHaveNoErrorsAndAreAccessible(t *testing.T) {
 				}
 				if all := wrong(); len(all) > 0 {
 					t.Errorf("errors: %q", all)
+				}
+				if name == "overview" && evaluate[bool](t, ctx, "(e => e.scrollWidth > e.clientWidth)(document.querySelector('.comparison').parentNode)") {
+					t.Error("the comparison scrolls sideways")
 				}
 				screenshot(t, ctx, "site-"+name, v)
 				if name != "report" { // TestPagesAreAccessible looks at reports
@@ -93,7 +97,7 @@ func TestTheSiteFindsRequirementsAndSpeaksThreeLanguages(t *testing.T) {
 					t.Errorf("%s, %s: the page is %d wide on a screen of %d", name, language, wide, v.width)
 				}
 				if name == "overview" {
-					verdicts := map[string]string{"zh": "符合", "ja": "適合", "en": "conformant"}
+					verdicts := map[string]string{"zh": "通过", "ja": "合格", "en": "passed"}
 					if n := evaluate[int](t, other, fmt.Sprintf("document.querySelectorAll('.dot.good[aria-label$=%q]').length", verdicts[language])); n == 0 {
 						t.Errorf("%s: the dots of requirements do not say their verdict", language)
 					}

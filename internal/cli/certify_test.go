@@ -103,7 +103,7 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 	failing(r, 3)
 	writeBundle(t, other, rebuilt(t, files, r))
 	stdout, _, code = conformance(t, dir, "report", "verify", one, "--against", other)
-	if code != report.ExitNonConformant || !strings.Contains(stdout, "differs from "+other) || !strings.Contains(stdout, "is conformant and non-conformant") {
+	if code != report.ExitNonConformant || !strings.Contains(stdout, "differs from "+other) || !strings.Contains(stdout, ": passed in one report, failed in the other") {
 		t.Errorf("exit code %d\n%s", code, stdout)
 	}
 }

@@ -200,7 +200,7 @@ func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 		}
 		merge = append(merge, name)
 	}
-	if stdout, stderr, code := conformance(t, dir, merge...); code != report.ExitConformant || !strings.Contains(stdout, fmt.Sprintf("passed        %d requirements\n", len(focusOnStandIn))) {
+	if stdout, stderr, code := conformance(t, dir, merge...); code != report.ExitConformant || !strings.Contains(stdout, fmt.Sprintf("requirements       %d passed", len(focusOnStandIn))) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -110,7 +110,7 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 		t.Fatal(err)
 	}
 	for fault, want := range map[string]string{
-		"":                                     "PASSED: no MUST requirement failed",
+		"":                                     "verdict: conformant",
 		"load-balancer-uses-excluded-nodes":    "FAILED  proxy-loadbalancer-node-exclusion (",
 		"load-balancer-serves-on":              "FAILED  proxy-loadbalancer-cleanup-type (",
 		"load-balancer-asks-health-check-once": "FAILED  proxy-loadbalancer-local (",

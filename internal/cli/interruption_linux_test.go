@@ -138,7 +138,7 @@ func (r *signalled) leavesNothing() {
 func (r *signalled) saysInterrupted(code int) {
 	r.t.Helper()
 	said := r.said.String()
-	if code != report.ExitUnknown || !strings.Contains(said, "conformance: interrupted by") || !strings.Contains(said, "verdict: unknown; interrupted, ") {
+	if code != report.ExitUnknown || !strings.Contains(said, "conformance: interrupted by") || !strings.Contains(said, "verdict: inconclusive, the run was interrupted") {
 		r.t.Errorf("exit code %d\n%s", code, said)
 	}
 	found, err := report.Open(r.reports())
@@ -359,7 +359,7 @@ func TestAProgramThatEndsIsInTheReport(t *testing.T) {
 	log, err := os.ReadFile(filepath.Join(dir, "report", ended.Log))
 	junit, errJUnit := os.ReadFile(filepath.Join(dir, "report", report.JUnitFile))
 	if err != nil || errJUnit != nil || string(log) != "it breaks\n" || !strings.Contains(ended.How, "exit status 7") ||
-		!strings.Contains(string(junit), ended.Program+" runs until the end") || !strings.Contains(stdout, "exited unexpectedly  "+ended.Program) {
+		!strings.Contains(string(junit), ended.Program+" runs until the end") || !strings.Contains(stdout, ended.Program+" exited unexpectedly: ") {
 		t.Errorf("%v %v, %+v, log %q\n%s\n%s", err, errJUnit, ended, log, stdout, junit)
 	}
 }

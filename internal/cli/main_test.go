@@ -215,7 +215,7 @@ func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")
 	// The requirement that fails is a SHOULD, which does not decide the exit code.
-	if code != report.ExitConformant || !strings.Contains(stdout, "passed        1 requirement\n") || !strings.Contains(stdout, "does not fail the run: alloc-freed-stays-free") {
+	if code != report.ExitConformant || !strings.Contains(stdout, "1 passed, 1 failed") || !strings.Contains(stdout, "alloc-freed-stays-free (SHOULD, which does not fail the run)") {
 		t.Errorf("exit code %d, want one requirement conformant and the other one red\n%s%s", code, stdout, stderr)
 	}
 }

@@ -56,9 +56,10 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 		if lost := report.Build(whole, passes); lost.ExitCode() == 0 || profileOf(lost, spec.Default().Get(id).Profile) == check.Conformant {
 			t.Errorf("law 3: without the failures of %s, the run is %s", bug.Name, lost.Verdict)
 		}
-		var summary strings.Builder
-		if r.WriteSummary(&summary, report.Palette{}); strings.Contains(summary.String(), " passed: ") {
-			t.Errorf("law 4: the checks of %s alone pass a behavior:\n%s", id, &summary)
+		for _, b := range r.Behaviors() {
+			if b.Result.String() == "passed" {
+				t.Errorf("law 4: the checks of %s alone pass the behavior %s", id, b.Name)
+			}
 		}
 		whole.Expectations.Deviations = []report.Expectation{{Requirement: id, Symptom: "^another symptom$"}}
 		if report.Build(whole, all).ByID()[id].KnownDeviation {

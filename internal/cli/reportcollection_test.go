@@ -75,7 +75,7 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 	}{
 		{[]string{"report", "matrix", dir, "--all"}, []string{" 1  reference v0.1.0 devel", "  +  alloc-dynamic-assigned (MUST)", "hairpin: the Service addresses"}},
 		{[]string{"report", "matrix", dir}, []string{"0 of "}},
-		{[]string{"report", "matrix", dir, "--format", "md", "--all"}, []string{"| `alloc-dynamic-assigned` | MUST | conformant |"}},
+		{[]string{"report", "matrix", dir, "--format", "md", "--all"}, []string{"| `alloc-dynamic-assigned` | MUST | passed |"}},
 		{[]string{"report", "matrix", dir, "--format", "json"}, []string{`"reference v0.1.0 devel"`}},
 		{[]string{"report", "index", dir}, []string{"1 reports: "}},
 		{[]string{"report", "site", dir, "--out", filepath.Join(out, "site")}, []string{"1 reports, "}},

@@ -229,7 +229,7 @@ func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 		}
 	}
 	stdout, stderr, code := conformance(t, dir, "report", "merge", "1", "2", "--out", "all")
-	if code != report.ExitNonConformant || !strings.Contains(stdout, "expected to fail, but passed  alloc-dynamic-assigned: it does") {
+	if code != report.ExitNonConformant || !strings.Contains(stdout, "alloc-dynamic-assigned passed, but is listed as a known deviation: it does") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -38,7 +38,7 @@ func Compare(a, b *report.Report) (findings []string) {
 		same("slow checks", a.Selection.Slow, b.Selection.Slow)
 	}
 	for _, c := range report.Changes(a, b) {
-		find("%s is %s and %s", c.Requirement, c.Old, c.New)
+		find("%s: %s in one report, %s in the other", c.Requirement, c.Results()[0], c.Results()[1])
 	}
 	return findings
 }

@@ -25,7 +25,7 @@ var statedVerdicts = map[string]*regexp.Regexp{
 
 // ofForeignFaces compares report.json with files that another build rendered, in ways that do not depend on wording.
 func ofForeignFaces(files Files, r *report.Report) (findings []string) {
-	accepted := []string{string(r.Verdict), string(r.Standing()), words.Named(string(r.Standing())).String()}
+	accepted := []string{string(r.Verdict), string(r.Standing()), words.Named(string(r.Standing())).String(), words.Named(string(r.Conclusion())).String()}
 	for _, name := range slices.Sorted(maps.Keys(statedVerdicts)) {
 		if data, ok := files[name]; ok {
 			if m := statedVerdicts[name].FindSubmatch(data); m == nil || !slices.Contains(accepted, string(m[1])) {

@@ -36,7 +36,7 @@ conformant in part.
 `
 )
 
-const tableHead = "| implementation | version | mode | verdict | scope | met | not met | known deviations | unknown or blocked | not tested | tested on | duration | submitted by |\n" +
+const tableHead = "| implementation | version | mode | verdict | scope | passed | failed | known deviations | inconclusive | not tested | tested on | duration | submitted by |\n" +
 	"|---|---|---|---|---|--:|--:|--:|--:|--:|---|--:|---|\n"
 
 // Index makes the generated files of a collection, by slash-separated path: a table of the reports of the newest catalogue,
@@ -51,7 +51,7 @@ func Index(all []Entry) (map[string][]byte, error) {
 	for i := range all {
 		e := &all[i]
 		r := e.Report
-		n := r.Summary.Requirements
+		n := r.ResultCounts()
 		b := &earlier
 		if r.Catalogue == all[0].Report.Catalogue {
 			b = &current

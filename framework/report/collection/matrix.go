@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
@@ -27,6 +28,19 @@ type Matrix struct {
 	Requirements []Row `json:"requirements"`
 	// Declarations are what the implementations say of themselves.
 	Declarations []Declared `json:"declarations"`
+
+	results []map[spec.ID]report.RequirementVerdict // of each report
+}
+
+// result is the word for one cell.
+func (m *Matrix) result(row Row, column int) string {
+	v := row.Verdicts[column]
+	if v == string(check.Blocked) && column < len(m.results) {
+		v = m.results[column][row.ID].Words()
+	} else if v == NotClaimed {
+		v = "not in the report"
+	}
+	return words.Result(v).String()
 }
 
 // Row is a requirement with the verdict of each report, in words.
@@ -69,7 +83,7 @@ func Compare(all []Entry) *Matrix {
 	m := &Matrix{}
 	rows, declared := map[spec.ID]*Row{}, map[spec.Declarable]*Declared{}
 	for i := range all {
-		m.Reports = append(m.Reports, all[i].Name())
+		m.Reports, m.results = append(m.Reports, all[i].Name()), append(m.results, all[i].Report.ResultsByID())
 		m.Catalogues = append(m.Catalogues, catalogues.Name(all[i].Report.Catalogue))
 		for _, v := range all[i].Report.Requirements {
 			row := rows[v.ID]
@@ -97,17 +111,17 @@ func Compare(all []Entry) *Matrix {
 	return m
 }
 
-// signs are verdicts in one character.
-var signs = map[string]string{"conformant": "+", "non-conformant": "X", "known deviation": "k", "blocked": "b", "unknown": "?", "not judged": "n", "not applicable": "-", NotClaimed: "."}
+// signs are results in one character.
+var signs = map[string]string{"passed": "+", "failed": "X", "known deviation": "k", "inconclusive": "?", "not tested": "n", "not applicable": "-", "not in the report": "."}
 
-const legend = "+ conformant  X not met  k known deviation  b blocked  ? unknown  n not tested  - not applicable  . not claimed, or not in that catalogue"
+const legend = "+ passed  X failed  k known deviation  ? inconclusive  n not tested  - not applicable  . not in the report"
 
 // WriteText writes the matrix for a terminal: a column for each report, and the rows on which they differ, or all.
 func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 	for i, name := range m.columns(plaintext.Line) {
 		fmt.Fprintf(w, "%2d  %s\n", i+1, name)
 	}
-	colours := map[string]string{"X": p.Red, "b": p.Red, "?": p.Yellow, "k": p.Yellow, "+": p.Green}
+	colours := map[string]string{"X": p.Red, "?": p.Yellow, "k": p.Yellow, "+": p.Green}
 	var head strings.Builder
 	for i := range m.Reports {
 		fmt.Fprintf(&head, "%3d", i+1)
@@ -119,8 +133,8 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 			continue
 		}
 		shown++
-		for _, v := range row.Verdicts {
-			sign := signs[v]
+		for i := range row.Verdicts {
+			sign := signs[m.result(row, i)]
 			fmt.Fprintf(w, "  %s%s%s", colours[sign], sign, p.Reset)
 		}
 		fmt.Fprintf(w, "  %s (%s)\n", row.ID, row.Level)
@@ -147,8 +161,8 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 		}
 		shown++
 		var cells []string
-		for _, v := range row.Verdicts {
-			cells = append(cells, words.Named(v).String())
+		for i := range row.Verdicts {
+			cells = append(cells, m.result(row, i))
 		}
 		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.Level, strings.Join(cells, " | "))
 	}

@@ -7,8 +7,7 @@
   var texts = null; // of the requirements, made when somebody searches
   var own = { lang: "en" }; // what the page begins with: the reader's language, if statements are in it
   if (/^(ja|zh)\b/.test(navigator.language)) own.lang = navigator.language.slice(0, 2);
-  // Verdicts stand in the address in English.
-  function is(r, name, value) { return name === "verdict" ? r.querySelector(".tag").dataset.w === value.replace(/ /g, "-") : r.dataset[name] === value; }
+  form.hidden = false; // it is of no use without this script
   function filter() {
     var wanted = {}, text = form.elements.text.value.trim().toLowerCase(), shown = 0;
     names.forEach(function (n) { wanted[n] = form.elements[n].value; });
@@ -16,7 +15,7 @@
     speak(form.elements.lang.value);
     if (text && !texts) texts = all.map(function (r) { return r.textContent.toLowerCase(); });
     all.forEach(function (r, i) {
-      var ok = names.every(function (n) { return !wanted[n] || is(r, n, wanted[n]); }) && (!text || texts[i].indexOf(text) >= 0);
+      var ok = names.every(function (n) { return !wanted[n] || r.dataset[n] === wanted[n]; }) && (!text || texts[i].indexOf(text) >= 0);
       r.hidden = !ok;
       if (ok) shown++;
     });

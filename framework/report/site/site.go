@@ -8,6 +8,7 @@ package site
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"html/template"
@@ -24,11 +25,13 @@ import (
 	"github.com/service-conformance/conformance/framework/report/collection"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
 // Start is the page to begin with.
 const Start = "index.html"
+
+// earlierPage lists the reports of all catalogues but the newest.
+const earlierPage = "earlier.html"
 
 // mark is a file that only this package writes: its folder may be replaced.
 const mark = "site.js"
@@ -49,7 +52,9 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &maker{files: map[string][]byte{}, templates: t, newest: newest(all)}
+	s := &maker{files: map[string][]byte{}, templates: t}
+	current, older := byCatalogue(all)
+	s.newest, s.earlier = newest(current), older
 	style, err := report.Style()
 	if err != nil {
 		return nil, err
@@ -78,6 +83,11 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	if err := s.write(Start, "overview.html", s.overview()); err != nil {
 		return nil, err
 	}
+	if len(s.earlier) > 0 {
+		if err := s.write(earlierPage, "earlier.html", s.earlier); err != nil {
+			return nil, err
+		}
+	}
 	for _, name := range implementations(all) {
 		if err := s.write(implementationPage(name), "implementation.html", s.implementation(name, all)); err != nil {
 			return nil, err
@@ -86,7 +96,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	verdicts := make([]map[spec.ID]report.RequirementVerdict, len(all))
 	lines := make([]line, len(all))
 	for i := range all {
-		verdicts[i], lines[i] = all[i].Report.ByID(), lineOf(&all[i])
+		verdicts[i], lines[i] = all[i].Report.ResultsByID(), lineOf(&all[i])
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
@@ -136,6 +146,7 @@ type maker struct {
 	files     map[string][]byte
 	templates *template.Template
 	newest    []*collection.Entry
+	earlier   earlier
 }
 
 // frame is what every page has around it.
@@ -153,8 +164,11 @@ type titled interface{ title() string }
 func (s *maker) write(name, of string, page titled) error {
 	var out bytes.Buffer
 	f := frame{Title: page.title(), Up: strings.Repeat("../", strings.Count(name, "/")), Page: page}
-	if _, ok := page.(*overview); ok {
+	switch page.(type) {
+	case *overview:
 		f.Word = overviewTitle
+	case earlier:
+		f.Word = earlierTitle
 	}
 	if err := s.templates.ExecuteTemplate(&out, of, f); err != nil {
 		return fmt.Errorf("render %s: %w", name, err)
@@ -163,7 +177,7 @@ func (s *maker) write(name, of string, page titled) error {
 	return nil
 }
 
-// newest are the entries of the newest version of each implementation and mode, the newest catalogue first.
+// newest are the entries of the newest version of each implementation and mode.
 func newest(all []collection.Entry) (picked []*collection.Entry) {
 	for i := range all {
 		e := &all[i]
@@ -171,9 +185,6 @@ func newest(all []collection.Entry) (picked []*collection.Entry) {
 			picked = append(picked, e)
 		}
 	}
-	slices.SortStableFunc(picked, func(a, b *collection.Entry) int {
-		return catalogues.Version(b.Report.Catalogue) - catalogues.Version(a.Report.Catalogue)
-	})
 	return picked
 }
 
@@ -192,7 +203,7 @@ type line struct {
 	Report, Archive, Own string
 	Counts               report.Counts
 	Date, Tier, Suite    string
-	Reproduce            string
+	Reproduce, Suites    string
 	Overview             report.Overview
 	// NotMet and Unjudged are set on the page of the implementation; Newest is of the newest version there.
 	NotMet   []notMet
@@ -215,27 +226,25 @@ func lineOf(e *collection.Entry) line {
 	}
 	return line{
 		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archive(e),
-		Own: implementationPage(e.Implementation), Counts: e.Report.Summary.Requirements, Date: e.Report.Started.Format("2006-01-02"), Tier: e.Report.Candidate.Tier,
-		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Reproduce, Overview: o,
+		Own: implementationPage(e.Implementation), Counts: e.Report.ResultCounts(), Date: e.Report.Started.Format("2006-01-02"), Tier: e.Report.Candidate.Tier,
+		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Reproduce,
+		Suites: strings.Join(cmp.Or(e.Report.Selection, &report.Selection{}).ClaimedSuites, ", "), Overview: o,
 	}
 }
 
 // cell is the verdict of a report on something.
-type cell struct{ Class, Verdict, Text, Column string }
+type cell struct{ Class, Verdict, Column string }
 
 // overview is the page that one comes to.
 type overview struct {
-	Newest   []line
-	Columns  []string
-	Profiles []profileRow
+	Newest     []line
+	Columns    []string
+	Comparison *comparison
+	// Earlier is the number of reports of earlier catalogues.
+	Earlier int
 	// Requirements are all of the catalogue: Differing, on which the reports do not all find the same, and Agreed.
 	Requirements      int
 	Differing, Agreed []requirementRow
-}
-
-type profileRow struct {
-	Name  spec.Profile
-	Cells []cell
 }
 
 type requirementRow struct {
@@ -260,35 +269,12 @@ const overviewTitle = "overview"
 func (o *overview) title() string { return words.In(spec.Languages[0], overviewTitle) }
 
 func (s *maker) overview() *overview {
-	o := &overview{}
+	o := &overview{Comparison: compare(s.newest), Earlier: len(s.earlier)}
 	byID := make([]map[spec.ID]report.RequirementVerdict, len(s.newest))
 	for i, e := range s.newest {
 		o.Newest = append(o.Newest, lineOf(e))
 		o.Columns = append(o.Columns, e.Name())
-		byID[i] = e.Report.ByID()
-	}
-	for _, p := range spec.Default().ClaimableProfiles() {
-		row, judged := profileRow{Name: p}, false
-		for i, e := range s.newest {
-			c := cell{Class: "na", Text: "–", Verdict: "not claimed", Column: o.Columns[i]}
-			for _, v := range e.Report.ProfileStandings() {
-				if n := v.Requirements; v.Profile == p {
-					judged = true
-					c.Text, c.Verdict = fmt.Sprintf("%d/%d", n.Conformant, n.Binding()), string(v.Verdict)
-					c.Class = report.ClassOf(v.Verdict)
-					if c.Class == "good" && n.KnownDeviations > 0 {
-						c.Class, c.Verdict = "known", "known deviations"
-					}
-					if outside := e.Report.NotApplicableOf(p); outside > 0 {
-						c.Text, c.Verdict = fmt.Sprintf("%s (%d)", c.Text, outside), fmt.Sprintf("%s, %d not applicable", c.Verdict, outside)
-					}
-				}
-			}
-			row.Cells = append(row.Cells, c)
-		}
-		if judged {
-			o.Profiles = append(o.Profiles, row)
-		}
+		byID[i] = e.Report.ResultsByID()
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
@@ -324,7 +310,7 @@ func (s *maker) overview() *overview {
 }
 
 // worst orders classes of verdicts.
-var worst = map[string]int{"bad": 0, "blocked": 1, "unknown": 2, "known": 3, "good": 4}
+var worst = map[string]int{"bad": 0, "unknown": 2, "known": 3, "good": 4}
 
 // find adds what a report finds.
 func (r *requirementRow) find(class, verdict, why, name string) {
@@ -386,7 +372,7 @@ func timelines(entries []*collection.Entry) (all []timeline) {
 		for _, e := range slices.Backward(entries) {
 			if e.Mode == mode {
 				t.Versions = append(t.Versions, e.Version)
-				verdicts = append(verdicts, e.Report.ByID())
+				verdicts = append(verdicts, e.Report.ResultsByID())
 			}
 		}
 		if len(t.Versions) < 2 {
@@ -396,11 +382,11 @@ func timelines(entries []*collection.Entry) (all []timeline) {
 			r := &spec.Default().Requirements[i]
 			row, decided := requirementRow{ID: r.ID, Level: r.Level, Page: requirementPage(r.ID)}, map[string]bool{}
 			for k, version := range t.Versions {
-				c := cell{Class: "na", Verdict: collection.NotClaimed, Text: "–", Column: version}
+				c := cell{Class: "na", Verdict: "not in the report", Column: version}
 				if v, judged := verdicts[k][r.ID]; judged {
 					c.Class, c.Verdict = v.Class(), v.Words()
 					if c.Class != "na" && c.Class != "unjudged" {
-						c.Text, decided[v.Words()] = "", true
+						decided[v.Words()] = true
 					}
 				}
 				row.Cells = append(row.Cells, c)
@@ -428,8 +414,8 @@ func (s *maker) implementation(name string, all []collection.Entry) *implementat
 		own = append(own, e)
 		l := lineOf(e)
 		l.Unjudged, l.Newest = e.Report.WhyNotJudged(), len(page.Lines) == 0 || e.Version == page.Lines[0].Version
-		for _, v := range e.Report.Requirements {
-			if v.Class() == "bad" || v.Class() == "blocked" {
+		for _, v := range e.Report.Results() {
+			if v.Class() == "bad" {
 				l.NotMet = append(l.NotMet, notMet{v.ID, v.Level, e.Report.Why(v.ID, v.Verdict)})
 			}
 		}

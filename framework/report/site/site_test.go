@@ -63,3 +63,30 @@ func TestTimelineHasTheOldestVersionFirstAndOnlyWhatDiffers(t *testing.T) {
 		t.Errorf("rows %+v, want the second requirement, not met and then met", rows)
 	}
 }
+
+func TestOnlyTheNewestCatalogueIsCompared(t *testing.T) {
+	of := func(name string, v check.Verdict) collection.Entry {
+		r := check.Result{Check: string(spec.AllocUnique) + ": a", Requirements: []spec.ID{spec.AllocUnique}, Verdict: v}
+		if v == broken {
+			r.Failure = &check.Failure{Message: "m"}
+		}
+		return collection.Entry{Implementation: name, Report: report.Build(report.Run{}, []check.Result{r})}
+	}
+	all := []collection.Entry{of("a", met), of("b", met), of("c", broken)}
+	all[0].Report.Catalogue = "sha256:00"
+	current, older := byCatalogue(all)
+	if len(current) != 2 || len(older) != 1 || older[0].Name != "a" {
+		t.Fatalf("%d current reports, and %+v", len(current), older)
+	}
+	c, got := compare(newest(current)), map[string]string{}
+	for _, row := range slices.Concat(c.Behaviors, c.Profiles) {
+		got[row.Name] = row.Results[0].Text + row.Results[1].Text
+	}
+	if got["conflicts"] != "◐✗" || got["core"] != "✓✗" || got["traffic-policies"] != "––" {
+		t.Errorf("symbols %q", got)
+	}
+	current[0].Report.Selection = &report.Selection{Features: []string{"NodePort"}}
+	if !claimsPart(current[0].Report, spec.ProfileCore) || claimsPart(current[1].Report, spec.ProfileCore) {
+		t.Error("a profile of which only a part is claimed is not told from a whole one")
+	}
+}

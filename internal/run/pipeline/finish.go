@@ -46,7 +46,6 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 	if o.Part { // the parent prints the summary of all parts
 		return err
 	}
-	r.WriteReasons(o.Out, o.Palette)
 	r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
 	if o.Rerun != nil && (r.NotRun > 0 || r.Summary.Requirements.Unknown > 0 || len(r.Roots) > 1) {
 		fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(o.Rerun(nil)))

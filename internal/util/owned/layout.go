@@ -14,7 +14,7 @@ var (
 		"results.partial.jsonl": Partial, "junit_run.xml": JUnit, "metrics.txt": Metrics,
 	}
 	Site = Layout{
-		"index.html": Page, "site.js": Script, "site.css": Style,
+		"index.html": Page, "earlier.html": Page, "site.js": Script, "site.css": Style,
 		"implementations/*.html": Page, "requirements/*.html": Page, "reports/*/*/*.html": Page, "reports/*/*/*.tar.gz": Bundle,
 	}
 	Collection = Layout{"README.md": Index, "EARLIER.md": Index, "*/*/*/report.md": Markdown, "*/*/*/badge.svg": Badge}

@@ -1,0 +1,131 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file maps stored verdicts to the six results that people read. See words.Result.
+
+// Results is Requirements as people read them: a blocked requirement has failed if one of its own cases did, and is
+// inconclusive otherwise. BlockedBy still names the cause.
+func (r *Report) Results() []RequirementVerdict {
+	all := slices.Clone(r.Requirements)
+	for i := range all {
+		v := &all[i]
+		if v.Verdict != check.Blocked {
+			continue
+		}
+		v.Verdict = check.Unknown
+		for k := range r.Checks {
+			if c := &r.Checks[k]; len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == check.NonConformant {
+				v.Verdict = check.NonConformant
+			}
+		}
+	}
+	return all
+}
+
+// ResultsByID is Results by requirement.
+func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
+	return (&Report{Requirements: r.Results()}).ByID()
+}
+
+// ResultOn is VerdictOn, with what the check itself found in place of blocked.
+func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
+	if on := c.VerdictOn(id); on != check.Blocked {
+		return on
+	}
+	return c.found().VerdictOn(id)
+}
+
+// ResultCounts counts Results, with the claimed requirements that the run did not select or start as not tested.
+func (r *Report) ResultCounts() Counts {
+	n := r.countResults(func(RequirementVerdict) bool { return true })
+	n.NotJudged += len(r.unasked(r.catalogue()))
+	return n
+}
+
+func (r *Report) countResults(member func(RequirementVerdict) bool) (n Counts) {
+	for _, v := range r.Results() {
+		if member(v) {
+			n.add(v.Verdict, v.KnownDeviation)
+		}
+	}
+	return n
+}
+
+func (r *Report) mustCounts() Counts {
+	return r.countResults(func(v RequirementVerdict) bool { return v.Level == spec.Must })
+}
+
+// ProfileResults is ProfileStandings with the counts of Results.
+func (r *Report) ProfileResults() []ProfileVerdict {
+	all := r.ProfileStandings()
+	for i := range all {
+		n, parts := &all[i].Requirements, append(slices.Clone(all[i].Profile.Parts()), all[i].Profile)
+		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && slices.Contains(parts, v.Profile) }).NonConformant
+		n.NonConformant, n.Unknown, n.Blocked = n.NonConformant+failed, n.Undecided()-failed, 0
+		n.NotApplicable = r.NotApplicableOf(all[i].Profile)
+	}
+	return all
+}
+
+// Result is the result of the profile, qualified if it passed only in part.
+func (p ProfileVerdict) Result() words.Phrase { return qualified(p.Verdict) }
+
+func qualified(v check.Verdict) words.Phrase {
+	if v == InPart {
+		return words.Say("in-part", words.Result(v))
+	}
+	return words.Result(v)
+}
+
+// Conclusion is the verdict of the run in agreement with its exit code. It differs from Standing if nothing was tested, or
+// if no check failed and the run still exits with an error.
+func (r *Report) Conclusion() check.Verdict {
+	switch code := r.ExitCode(); {
+	case code != ExitConformant && code != ExitNonConformant:
+		return check.Unknown
+	case code != verdict.Verdict(r.Standing()).ExitCode():
+		return check.NonConformant
+	}
+	return r.Standing()
+}
+
+// grounds says in a few words what the conclusion rests on.
+func (r *Report) grounds() words.Phrase {
+	n := r.mustCounts()
+	tested := n.Decided() + n.Unknown
+	switch v := r.Conclusion(); {
+	case v == InPart:
+		return words.Say("grounds-in-part")
+	case v == AsExpected:
+		return words.Say("grounds-expected")
+	case v == Unlisted:
+		return words.Count("grounds-unexpected", len(r.UnexpectedPasses))
+	case v == check.Conformant && n.KnownDeviations > 0:
+		return words.Say("grounds-known", n.Conformant, tested)
+	case v == check.Conformant:
+		return words.Say("grounds-passed")
+	case v == check.NonConformant && n.Unexcused() > 0:
+		return words.Say("grounds-failed", n.Unexcused(), words.Count("n-tested-musts", tested))
+	case r.Interrupted:
+		return words.Say("grounds-interrupted")
+	case len(r.Ended) > 0:
+		return words.Say("grounds-ended")
+	case n.Unknown > 0:
+		return words.Say("grounds-undecided", n.Unknown, words.Count("n-tested-musts", tested))
+	case len(r.Objections) > 0 && r.Objections[0].Reason == verdict.SetupFailed:
+		return words.Say("grounds-set-up")
+	case len(r.Objections) > 0:
+		return words.Say("grounds-required")
+	case tested == 0:
+		return words.Say("grounds-nothing")
+	}
+	return words.Say("grounds-incomplete")
+}

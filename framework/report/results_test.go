@@ -1,0 +1,150 @@
+package report
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// everyResult has a requirement with each stored verdict, and one of each kind that a failure blocks.
+func everyResult(t *testing.T) *Report {
+	t.Helper()
+	r := Build(Run{Candidate: plainCluster(), Expectations: Expectations{Deviations: []Expectation{{Requirement: spec.APIStatusConditionFields, Reason: "why"}}}}, []check.Result{
+		result(spec.AllocDynamicAssigned, "a", check.NonConformant), result(spec.AllocUnique, "b", check.NonConformant), result(spec.AllocUpperBandFirst, "c", check.Unknown),
+		result(spec.APITypeValues, "d", check.Conformant), result(spec.APIPortNamesUnique, "e", check.Unknown), result(spec.APIStatusConditionFields, "f", check.NonConformant),
+		unjudged(spec.ProxyAffinityTimeout, "g"), outside(spec.ProxyDNSHeadless, "h", "because"),
+	})
+	for i := range r.Checks { // whatever the catalogue says about dependencies
+		if c := &r.Checks[i]; c.Requirements[0] == spec.AllocUnique || c.Requirements[0] == spec.AllocUpperBandFirst {
+			c.Verdict, c.BlockedBy = check.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {spec.AllocDynamicAssigned}}
+		}
+	}
+	for i := range r.Requirements {
+		if v := &r.Requirements[i]; v.ID == spec.AllocUnique || v.ID == spec.AllocUpperBandFirst {
+			v.Verdict, v.BlockedBy = check.Blocked, []spec.ID{spec.AllocDynamicAssigned}
+		}
+	}
+	return r
+}
+
+func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
+	r := everyResult(t)
+	if got := r.ResultsByID(); got[spec.AllocUnique].Verdict != check.NonConformant || got[spec.AllocUpperBandFirst].Verdict != check.Unknown {
+		t.Errorf("results %+v", got)
+	}
+	text := facesOf(t, r)["text"]
+	for _, want := range []string{"(1 more failed with it)", "2 requirements, probably because of alloc-dynamic-assigned", "1 passed, 2 failed, 2 inconclusive, 1 known deviation, 1 not tested, 1 not applicable"} {
+		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
+			t.Errorf("the summary does not say %q:\n%s", want, text)
+		}
+	}
+}
+
+func TestPeopleSeeOnlySixResultWords(t *testing.T) {
+	r := everyResult(t)
+	faces := facesOf(t, r)
+	var log strings.Builder
+	for i := range r.Checks {
+		(&Log{ShowKnownDeviations: true}).Write(&log, &r.Checks[i])
+	}
+	r.WriteReasons(&log, Palette{})
+	r.WriteFailures(&log, Palette{}, nil)
+	WriteChanges(&log, Palette{}, Changes(&Report{}, r))
+	markup := regexp.MustCompile(`(?s)<(script|style|title)\b.*?</(script|style|title)>|<p class="notes">.*?</p>|<[^>]*>`)
+	shown := map[string]string{
+		"text": faces["text"], "md": faces["md"], "html": markup.ReplaceAllString(faces["html"], " "), "log": log.String(), "badge": r.Shortly(),
+		"junit": strings.Join(regexp.MustCompile(`message="[^"]*"`).FindAllString(faces["junit"], -1), "\n"),
+	}
+	ofTheRun := map[string]int{"text": 1, "md": 2, "html": 1} // how often it states the verdict of the run
+	other := regexp.MustCompile(`(?i)\b(conformant|blocked|(?-i:unknown)|not met|(not |un)judged|undecided|skipped|left out|out of scope|excused)\b`)
+	for name, text := range shown {
+		text = strings.Replace(text, "non-conformant", "", ofTheRun[name])
+		if found := other.FindAllString(text, -1); found != nil {
+			t.Errorf("%s says %q", name, found)
+		}
+	}
+	for _, name := range []string{"text", "md", "html"} {
+		for _, word := range []string{"passed", "failed", "known deviation", "inconclusive", "not tested", "not applicable"} {
+			if !strings.Contains(shown[name], word) {
+				t.Errorf("%s does not say %q", name, word)
+			}
+		}
+	}
+}
+
+func TestTheOneVerdictLineAgreesWithTheExitCode(t *testing.T) {
+	pass, fail := result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUnique, "a", check.NonConformant)
+	lost := result(spec.APITypeValues, "b", check.Unknown)
+	lost.Reason = strings.Repeat("a reason that goes on ", 20)
+	own := Expectations{Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "why", Own: true}}}
+	for want, r := range map[string]*Report{
+		"conformant, every":                        Build(Run{}, []check.Result{pass}),
+		"conformant in part, no MUST":              Build(Run{}, []check.Result{pass, unjudged(spec.APITypeValues, "b")}),
+		"non-conformant, 1 of 2":                   Build(Run{}, []check.Result{fail, lost}),
+		"non-conformant as expected, ":             Build(Run{Expectations: own}, []check.Result{fail}),
+		"failed, 1 known deviation did not":        Build(Run{Expectations: own}, []check.Result{pass}),
+		"inconclusive, 1 of 2":                     Build(Run{}, []check.Result{pass, lost}),
+		"inconclusive, the run was interrupted":    Build(Run{Interrupted: true}, []check.Result{pass}),
+		"inconclusive, a MUST requirement was not": Build(Run{RequireComplete: true}, []check.Result{pass, unjudged(spec.APITypeValues, "b")}),
+		"inconclusive, no MUST":                    Build(Run{}, []check.Result{unjudged(spec.APITypeValues, "b")}),
+	} {
+		text := facesOf(t, r)["text"]
+		first, rest, _ := strings.Cut(text, "\n")
+		if !strings.HasPrefix(first, "verdict: "+want) || !strings.HasSuffix(first, fmt.Sprintf("(exit code %d)", r.ExitCode())) || strings.Contains(rest, "conformant") {
+			t.Errorf("want %q and exit code %d:\n%s", want, r.ExitCode(), text)
+		}
+		for line := range strings.SplitSeq(text, "\n") {
+			if utf8.RuneCountInString(line) > textWidth {
+				t.Errorf("too long: %s", line)
+			}
+		}
+	}
+}
+
+func TestTheSummaryCountsOutages(t *testing.T) {
+	faces := facesOf(t, Build(Run{Outages: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)}))
+	for _, name := range []string{"text", "md", "html"} {
+		if !strings.Contains(faces[name], "2 API server outages") {
+			t.Errorf("%s does not count the outages", name)
+		}
+	}
+}
+
+func TestTheTitleStatesTheVersionOnce(t *testing.T) {
+	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", ProxyMode: "iptables"}
+	what.DataPlane.Name, what.DataPlane.Version = "kube-proxy", "v1.37.1"
+	if got := TitleOf(&what, &Submitter{Project: "kind", Version: "v1.37.1"}); got != "kind v1.37.1 on kubernetes with kube-proxy in iptables mode" {
+		t.Error(got)
+	}
+	what.DataPlane.Version = "v1.36.0"
+	if got := TitleOf(&what, nil); got != "kubernetes v1.37.1 with kube-proxy v1.36.0 in iptables mode" {
+		t.Error(got)
+	}
+}
+
+func TestRepeatedTimesAreFolded(t *testing.T) {
+	got := timesOf([]check.Convergence{{What: "a", Seconds: 1}, {What: "b", Seconds: 2}, {What: "a", Seconds: 3}})
+	if got != "a: 3.00 s at most, 2 times; b: 2.00 s" {
+		t.Error(got)
+	}
+}
+
+func TestOnlyAFailedCheckHasWrongDots(t *testing.T) {
+	for _, c := range []struct {
+		verdict check.Verdict
+		offsets []int
+		wrong   int
+	}{{check.NonConformant, []int{3, 4, 20, 5}, 2}, {check.NonConformant, []int{20, 3}, 0}, {check.Conformant, []int{3, 20}, 0}} {
+		r := result(spec.AllocUpperBandFirst, "a", c.verdict)
+		r.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: c.offsets}}}
+		if p := picturesOf(&CheckVerdict{Result: r})[0]; strings.Count(p.Lower.Wrong, "M") != c.wrong || p.Upper.Wrong != "" {
+			t.Errorf("%s, %v: wrong dots %q", c.verdict, c.offsets, p.Lower.Wrong)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package report
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// namedUntested is the size up to which a group of untested requirements is named.
+const namedUntested = 2
+
+// untested is everything that one remedy would test. Without a remedy, it is what was not tested for one reason.
+type untested struct {
+	remedy, reason string
+	// whole were not tested at all, and inPart are MUSTs that passed on incomplete evidence.
+	whole, inPart []spec.ID
+	// paths counts the checks that ran without a path.
+	paths map[string]int
+}
+
+// untestedItems groups what is in scope and was not tested by what the user can do about it.
+func (r *Report) untestedItems() (items []summaryItem) {
+	if n := len(r.unasked(r.catalogue())); n > 0 {
+		why := words.Say("not-selected")
+		if r.Interrupted || r.NotRun > 0 {
+			why = words.Say("not-started")
+		}
+		items = itemsOf(words.Say("labelled", why, words.Count("n-requirements", n)))
+	}
+	for _, u := range r.untested() {
+		heading := verbatim(u.reason)
+		if u.remedy != "" {
+			heading = words.Say("needs", verbatim(remedy(u.remedy)))
+		}
+		var parts []words.Phrase
+		if len(u.whole) > namedUntested {
+			parts = append(parts, words.Count("n-requirements", len(u.whole)))
+		} else if len(u.whole) > 0 {
+			parts = append(parts, verbatim(namesOf(u.whole)))
+		}
+		if len(u.inPart) > namedUntested {
+			parts = append(parts, words.Say("part-of", words.Count("n-musts", len(u.inPart))))
+		} else if len(u.inPart) > 0 {
+			parts = append(parts, words.Say("part-of", namesOf(u.inPart)))
+		}
+		for _, path := range slices.Sorted(maps.Keys(u.paths)) {
+			part := words.Count("in-checks", u.paths[path])
+			part.Args = append(part.Args, verbatim(path))
+			parts = append(parts, part)
+		}
+		items = append(items, summaryItem{Text: words.Say("labelled", heading, listOf(parts))})
+	}
+	return atMost(summaryItems, items)
+}
+
+// untested returns the groups with a remedy first, and then those with the most requirements.
+func (r *Report) untested() (all []*untested) {
+	group := func(remedy, reason string) *untested {
+		if remedy != "" {
+			reason = ""
+		}
+		i := slices.IndexFunc(all, func(u *untested) bool { return u.remedy == remedy && u.reason == reason })
+		if i < 0 {
+			i, all = len(all), append(all, &untested{remedy: remedy, reason: reason, paths: map[string]int{}})
+		}
+		return all[i]
+	}
+	for _, x := range r.NotJudged() {
+		if !x.OutOfScope {
+			u := group(x.By, cmp.Or(x.Why, "no check ran"))
+			u.whole = append(u.whole, x.ID)
+		}
+	}
+	for _, o := range r.partialOutcomes() {
+		u := group(o.TestedBy, o.Evidence)
+		u.inPart = append(u.inPart, o.Requirement)
+	}
+	for i := range r.Checks {
+		for _, o := range r.Checks[i].Omitted {
+			if r.Checks[i].tested() {
+				group(o.TestedBy, o.Reason).paths[o.Path]++
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *untested) int {
+		return cmp.Or(min(1, len(b.remedy))-min(1, len(a.remedy)), len(b.whole)+len(b.inPart)-len(a.whole)-len(a.inPart))
+	})
+	return all
+}
+
+// partialOutcomes returns, for each MUST that passed on incomplete evidence, an outcome that says what is missing.
+func (r *Report) partialOutcomes() (all []check.Outcome) {
+	left, exact := r.ByID(), map[spec.ID]bool{}
+	for i := range r.Checks {
+		for _, o := range r.Checks[i].Recorded() {
+			exact[o.Requirement] = exact[o.Requirement] || o.State == verdict.Held
+		}
+	}
+	for _, state := range []verdict.State{verdict.Bounded, verdict.LeftOut} {
+		for i := range r.Checks {
+			for _, o := range r.Checks[i].Recorded() {
+				if v := left[o.Requirement]; o.State != state || !v.InPart || v.Level != spec.Must || r.Checks[i].OutOfScope != "" {
+					continue
+				}
+				if state == verdict.Bounded && exact[o.Requirement] {
+					continue // another check has shown more than the sample
+				}
+				delete(left, o.Requirement)
+				all = append(all, o)
+			}
+		}
+	}
+	return all
+}
+
+type exemptionWord struct {
+	exemption Exemption
+	key       string
+}
+
+// exemptionWords are in the order in which the summary lists them.
+var exemptionWords = []exemptionWord{
+	{OtherServiceCIDR, "for-service-cidr"}, {OtherNodePortRange, "for-node-port-range"}, {OtherIPFamilies, "for-ip-families"},
+	{ThirdNode, "for-three-nodes"}, {RoutedClient, "for-routed-client"}, {ComponentControl, "for-control"}, {AfterKnownDeviation, "for-known-deviation"},
+}
+
+// outOfScopeItems counts each requirement that is out of scope under the exemption of its first such check.
+func (r *Report) outOfScopeItems() []summaryItem {
+	counts, left := map[Exemption]int{}, r.ByID()
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		for _, id := range c.Requirements {
+			if left[id].OutOfScope && c.OutOfScope != "" {
+				counts[c.OutOfScope]++
+				delete(left, id)
+			}
+		}
+	}
+	var all []words.Phrase
+	for _, x := range exemptionWords {
+		if n := counts[x.exemption]; n > 0 {
+			all = append(all, words.Say(x.key, n))
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return []summaryItem{{Text: words.Say("labelled", words.Say("not-owed"), listOf(all))}}
+}
