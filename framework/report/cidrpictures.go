@@ -90,6 +90,8 @@ func picturesOf(c *CheckVerdict) (all []cidrPicture) {
 		p.Lower, p.Upper = panelOf(1, p.Offset, offsets, early), panelOf(1+p.Offset, int(p.Usable.Int64())-p.Offset, offsets, 0)
 		if p.Lower.Wrong != "" {
 			p.Notes = append(p.Notes, words.Say("bands-early"))
+		} else if p.Lower.Marks != "" && slices.Contains(c.Requirements, spec.AllocUpperBandFirst) && c.VerdictOn(spec.AllocUpperBandFirst) == check.Conformant {
+			p.Notes = append(p.Notes, words.Say("bands-in-order"))
 		}
 		if n := e.Addresses.Concurrent; n > 0 {
 			p.Notes = append(p.Notes, words.Say("bands-concurrent", n))

@@ -52,7 +52,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 		{"run --context x", `has no context "x"`, report.ExitUsage},
 		{"run --disposable", "never uses the default context", report.ExitUsage},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded", "reports:", report.ExitConformant},
-		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested (1 in all): proxy-tcp-forwarded", report.ExitUnknown},
+		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested: proxy-tcp-forwarded", report.ExitUnknown},
 		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first", candidate.SetupFailed, report.ExitUnknown},
 		{"doctor", "problem  API server", report.ExitUnknown},
 		{"doctor --context c --focus proxy-tcp-forwarded --agent-image agent", "ok       host network", report.ExitConformant},
