@@ -62,6 +62,10 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 				c.Observed.Text = "no such key among " + entries(v.Len())
 			}
 		}
+	case *matchers.HaveOccurredMatcher:
+		if actual == nil {
+			c.Observed.Text = "no error"
+		}
 	case *matchers.HaveLenMatcher:
 		if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() > 0 {
 			c.Observed.Text = entries(v.Len()) + ": " + c.Observed.Text

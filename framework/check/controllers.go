@@ -26,6 +26,9 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 		bound = Bounded(bound)
 		n.Pass(ctx, bound)
 		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
+			for i := range cases {
+				cases[i].Waited = bound.Seconds()
+			}
 			noteCases(cases...)
 			ginkgo.Fail(strings.Replace(unmet, "within "+patiently(time.Nanosecond).String(), "within "+bound.String(), 1))
 		}

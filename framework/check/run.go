@@ -410,6 +410,9 @@ func Concurrently(n int, f func(i int)) {
 func Converge(ctx context.Context, what string, within time.Duration, demand func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	if unmet, cases := converge(ctx, what, within, nil, demand); unmet != "" {
+		for i := range cases {
+			cases[i].Step = "waited for: " + cases[i].Step
+		}
 		noteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
@@ -447,7 +450,8 @@ func converge(ctx context.Context, what string, within time.Duration, more func(
 					Abort("%s; %s", short, plainMessage(unmet))
 				}
 				if last != nil {
-					cases = append(cases, last.record("waited for: "+what))
+					cases = append(cases, last.record(what))
+					cases[0].Waited = within.Seconds()
 				}
 				return unmet, cases
 			}

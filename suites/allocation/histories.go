@@ -104,7 +104,7 @@ func (s *story) decide(h *history.History) {
 	if unexplained != nil {
 		s.recordObjects(unexplained.Register)
 		observed := tellUnexplained(unexplained) + s.tellHolders(unexplained)
-		check.As("%s", unexplained.Register).After("several clients created, updated and deleted Services at the same time").
+		check.As("the responses about %s", unexplained.Register).After("several clients created, updated and deleted Services at the same time").
 			Expected(explicable).Observed("%s", observed).Fail("expected " + explicable + "\nobserved that " + observed)
 	}
 	check.Asserted()

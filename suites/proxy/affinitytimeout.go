@@ -262,11 +262,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 				}
 				check.Record("clients that kept connecting for longer than the affinity timeout", "%d of %d moved to another pod", moved, decided)
 				what := fmt.Sprintf("clients that moved to another pod, out of %d that connected every %s for %s with an affinity timeout of %s", decided, step, steps*step, sticky)
+				subject := check.As("clients that moved to another backend (the implementation declares that the timeout is %s)", declared).
+					After("%d clients connected every %s for %s; the session affinity timeout is %s", decided, step, steps*step, sticky).Observed("%d of %d", moved, decided)
 				switch declared {
 				case "refreshed":
-					Expect(moved).To(BeZero(), "%s; the implementation declares that each connection resets the timeout", what)
+					Expect(moved, subject).To(BeZero(), "%s; the implementation declares that each connection resets the timeout", what)
 				case "fixed":
-					Expect(moved).NotTo(BeZero(), "%s; the implementation declares that connections do not reset the timeout", what)
+					Expect(moved, subject).NotTo(BeZero(), "%s; the implementation declares that connections do not reset the timeout", what)
 				}
 				return true
 			})

@@ -72,7 +72,7 @@ func balancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, se
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {
 		eventually(ctx, net, svc, "a Service of type LoadBalancer is created", func(g Gomega, now *corev1.Service) {
-			g.Expect(now.Status.LoadBalancer.Ingress).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
+			g.Expect(check.Field(now, "status.loadBalancer.ingress")).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
 			if addresses = ingressIPs(now); see != nil {
 				see(now)
 			}
@@ -279,8 +279,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			check.Deciding(func() {
 				now := net.Get(ctx, classed.Name)
 				Expect(now).To(check.BeAccepted())
-				Expect(now.Service.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
-				Expect(now.Service.Finalizers).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+				Expect(check.Field(now.Service, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 			}, spec.ProxyLoadBalancerClassIgnored)
 			needBalancers(net) // without a default implementation, the check can fail but not pass
 		})
@@ -292,7 +292,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			var seen *corev1.Service
 			balancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
-				Expect(seen.Finalizers).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
+				Expect(check.Field(seen, "metadata.finalizers")).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
 			}, spec.ProxyLoadBalancerCleanupFinalizer)
 		})
 
@@ -310,13 +310,13 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			check.Deciding(func() {
 				net.Unexpose(ctx, held.Name)
 				eventually(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
-					g.Expect(now.Finalizers).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
+					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				})
 				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
 				net.LetGo(ctx, held.Name)
 				net.Unexpose(ctx, stays.Name)
 				net.Converge(ctx, "a Service with a load balancer is deleted", balancersBound, func(g Gomega) {
-					g.Expect(net.Get(ctx, stays.Name).Code).To(Equal(http.StatusNotFound), "response to a GET of the Service")
+					g.Expect(check.StatusCode(net.Get(ctx, stays.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
@@ -341,7 +341,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			check.Deciding(func() {
 				net.Unexpose(ctx, deleted.Name)
 				net.Converge(ctx, "a Service with a load balancer is deleted", balancersBound, func(g Gomega) {
-					g.Expect(net.Get(ctx, deleted.Name).Code).To(Equal(http.StatusNotFound), "response to a GET of the Service")
+					g.Expect(check.StatusCode(net.Get(ctx, deleted.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
 				net.ExpectWithin(ctx, "the Service is gone", balancersBound, append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
@@ -362,14 +362,14 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			check.Deciding(func() {
 				net.Unexpose(ctx, held.Name)
 				eventually(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
-					g.Expect(now.Finalizers).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
+					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				})
 				still := func(what string, by check.Want) {
 					ginkgo.GinkgoHelper()
 					net.ExpectWithin(ctx, what, balancersBound, append(throughBalancer(left, by), throughBalancer(gone, withoutBalancer(pods...))...)...)
 					now := net.Get(ctx, held.Name)
 					Expect(now).To(check.BeAccepted())
-					Expect(now.Service.Finalizers).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
+					Expect(check.Field(now.Service, "metadata.finalizers")).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				}
 				excludeForAWhile(ctx, net, own)
 				still("a node is excluded from load balancers", exactlyBy(len(pods), pods[:len(nodes)]...))
@@ -435,8 +435,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				gone := slices.Clone(served)
 				for i, svc := range services {
 					eventually(ctx, net, svc, "its type becomes "+string(types[i]), func(g Gomega, now *corev1.Service) {
-						g.Expect(now.Finalizers).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
-						g.Expect(now.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress")
+						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
+						g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 					})
 					gone = append(gone, throughBalancer(addresses[i], withoutBalancer(pods...))...)
 				}
@@ -455,7 +455,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`)
 			check.Deciding(func() {
 				eventually(ctx, net, svc, "its type becomes ClusterIP", func(g Gomega, now *corev1.Service) {
-					g.Expect(now.Status.LoadBalancer.Ingress).To(BeEmpty(), "status.loadBalancer.ingress")
+					g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 				})
 			}, spec.ProxyLoadBalancerCleanupType)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"LoadBalancer"}}`)

@@ -29,7 +29,8 @@ func everyShot(ctx context.Context, net *check.Network, change func(), cases ...
 		change()
 		return
 	}
-	Expect(losses(ctx, net, change, cases...), check.As("failed traffic while the backends changed")).To(BeEmpty(), "traffic during the change")
+	lost := losses(ctx, net, change, cases...)
+	Expect(lost, lostTraffic(lost)).To(BeEmpty(), "traffic during the change")
 }
 
 // lossless is everyShot for a check in which a loss counts against another requirement than the change itself.
@@ -37,8 +38,12 @@ func lossless(ctx context.Context, net *check.Network, id spec.ID, change func()
 	ginkgo.GinkgoHelper()
 	cases = net.WithinClaims(check.About(id, cases...)...)
 	if lost := losses(ctx, net, change, cases...); len(cases) > 0 {
-		check.As("failed traffic while the backends changed").Expected("none").AssertAbout(id, strings.Join(lost, "\n"))
+		lostTraffic(lost).AssertAbout(id, strings.Join(lost, "\n"))
 	}
+}
+
+func lostTraffic(lost []string) *check.Subject {
+	return check.As("traffic that failed during the change").Expected("none").Observed("%s", strings.Join(lost, "\n"))
 }
 
 // losses sends the cases throughout a change, and describes each one that had an unexpected outcome.

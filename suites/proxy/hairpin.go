@@ -74,6 +74,7 @@ var _ = ginkgo.Describe("a backend", func() {
 				check.LeaveUnjudged("", "no client on node %s reaches pod %s, because the proxy does not spread connections", net.Node(0), other.Name)
 			}
 			ownAddress(ctx, net, self, other) // positive control
-			Expect(reached(self)).To(BeTrue(), "whether any connection from pod %s to %s reached the other endpoint, %s", pods[0].Name, to, other.Name)
+			Expect(reached(self), check.As("connections from pod %s to its own Service at %s", pods[0].Name, to).
+				Expected("some reach the other endpoint, %s", other.Name).Observed("none does")).To(BeTrue(), "whether any connection from pod %s to %s reached the other endpoint, %s", pods[0].Name, to, other.Name)
 		})
 })

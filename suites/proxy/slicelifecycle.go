@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("the lifecycle of generated EndpointSlices", func() {
 					if !apierrors.IsNotFound(err) {
 						check.Must(err)
 					}
-					g.Expect(err).To(HaveOccurred(), "the Endpoints object of Service %s still exists", svc.Name)
+					g.Expect(err, check.As("the Endpoints object of Service %s", svc.Name).Expected("none").Observed("it still exists")).To(HaveOccurred(), "the Endpoints object of Service %s still exists", svc.Name)
 				}
 			})
 			lists(ctx, net, kept, "other Services are deleted", pods...)

@@ -1,11 +1,13 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -101,7 +103,13 @@ func differences(got, want []string) string {
 // compared is differences with a subject.
 func compared(got, want []string, subject string) (string, *check.Subject) {
 	text := differences(got, want)
-	return text, check.As("%s", subject).Expected("%d, such as %v", len(want), want[:min(len(want), 5)]).Observed("%d: %s", len(got), text)
+	if len(got)+len(want) > 16 {
+		return text, check.As("%s", subject).Expected("%d endpoints", len(want)).Observed("%d endpoints: %s", len(got), text)
+	}
+	list := func(all []string) string {
+		return cmp.Or(strings.Join(slices.Sorted(slices.Values(all)), ", "), "none")
+	}
+	return text, check.As("%s", subject).Expected("%s", list(want)).Observed("%s", list(got))
 }
 
 // endpointOf is the endpoint that a pod is, and the slice that it stands in; nil if it is none.
