@@ -372,7 +372,9 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	edited("better counts", func(r *report.Report) { r.Summary.Requirements.Conformant++ })
 	edited("better profiles", func(r *report.Report) { r.Profiles[0].Requirements.Conformant++ })
 	editedWhole("better times", func(r *report.Report) { r.TimeToConsistency.Max = 0.1 })
-	edited("another level", func(r *report.Report) { r.Requirements[0].Level = spec.Should })
+	edited("another level", func(r *report.Report) {
+		r.Requirements[slices.IndexFunc(r.Requirements, func(q report.RequirementVerdict) bool { return q.Level == spec.Must })].Level = spec.Should
+	})
 	edited("focused", func(r *report.Report) { r.Selection.Focus = []string{"alloc-*"} })
 	edited("skipped", func(r *report.Report) { r.Selection.Skip = []string{"proxy-*"} })
 	edited("claims one suite", func(r *report.Report) { r.Selection.ClaimedSuites = []string{"allocation"} })

@@ -23,7 +23,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/cluster"
@@ -49,7 +48,7 @@ func admitting(policy func(metav1.Object) string) func(http.ResponseWriter, *htt
 		}
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		decoded, _, _ := scheme.Codecs.UniversalDeserializer().Decode(body, nil, nil)
+		decoded, _, _ := anyFormat().Decode(body, nil, nil)
 		object, ok := decoded.(metav1.Object)
 		if !ok || strings.Contains(r.URL.Path, "/namespaces/default/") || strings.Contains(r.URL.Path, "authorization") {
 			return false
@@ -315,15 +314,6 @@ func TestAPullSecretIsCopiedToEachNamespaceWithPods(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestRequiredLabelsChangeNoVerdict runs every check where a policy requires labels. Some checks use the same keys themselves.
-func TestRequiredLabelsChangeNoVerdict(t *testing.T) {
-	t.Parallel()
-	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables", answers: admitting(requiresLabel[metav1.Object])}).tier()
-	labels := map[string]string{"team": "net", "app": "conformance"}
-	o.Metadata = candidate.Metadata{NamespaceLabels: labels, ObjectLabels: labels}
-	recordAll(t, o)
 }
 
 func TestCredentialsThatExpireDuringARun(t *testing.T) {

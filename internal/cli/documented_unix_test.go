@@ -142,7 +142,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 func TestDocumentedCommandsWork(t *testing.T) {
 	t.Parallel()
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
-	done, dir := map[string]bool{}, t.TempDir()
+	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test ends with that one
 	for _, d := range documentedCommands(t) {
 		for _, call := range calls(t, d) {
 			text := strings.Join(call, " ")

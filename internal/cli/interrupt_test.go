@@ -13,13 +13,13 @@ import (
 	"syscall"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/kubernetes"
-	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/report"
 )
@@ -60,7 +60,7 @@ type interruptible struct {
 	t          *testing.T
 	cmd        *exec.Cmd
 	out        strings.Builder
-	namespaces typedcorev1.NamespaceInterface
+	namespaces apiclient.WithStatus[*corev1.Namespace, *corev1.NamespaceList]
 	created    watch.Interface
 }
 
@@ -83,7 +83,11 @@ func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptible
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &interruptible{t: t, namespaces: kubernetes.NewForConfigOrDie(config).CoreV1().Namespaces()}
+	client, err := apiclient.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &interruptible{t: t, namespaces: client.CoreV1().Namespaces()}
 	args = append([]string{os.Args[0], "run", "--tier", "cluster", "--kubeconfig", kubeconfig, "--seed", "7", "--expectations", "none",
 		"--report-dir", filepath.Join(dir, "report")}, args...)
 	if nohup {

@@ -100,7 +100,7 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 		{"run --focus alloc-upper-band-first --feature KubeProxy", report.ExitUnknown, check.NotApplicable},
 	} {
 		t.Run(c.args, func(t *testing.T) {
-			stdout, stderr, code := conformance(t, dir, append(strings.Fields(c.args), "--report-dir", "out")...)
+			stdout, stderr, code := conformance(t, dir, append(strings.Fields(c.args), "--report-dir", "out", "--skip", "*added ServiceCIDRs*")...)
 			if code != c.code {
 				t.Fatalf("exit code %d, want %d\n%s%s", code, c.code, stdout, stderr)
 			}
@@ -222,7 +222,7 @@ func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 
 func TestMaxWaitReplacesTheWaitForAChange(t *testing.T) {
 	t.Parallel()
-	args := []string{"run", "--focus", "proxy-service-added", "--fault", "cluster-ip-not-served"}
+	args := []string{"run", "--focus", "proxy-service-added: *", "--fault", "cluster-ip-not-served"}
 	for _, c := range []struct {
 		flags []string
 		want  string

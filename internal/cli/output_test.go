@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	oneQuickCheck = " --focus alloc-upper-band-first --service-cidr 10.96.0.0/27"
+	oneQuickCheck = " --focus api-port-names-unique"
 	storedBundle  = "testdata/released/0ec9154/bundle.tar.gz"
 	usersText     = "the user's own text\n"
 )
@@ -33,7 +33,7 @@ var writingCommands = []struct {
 	{"report site --out", "report site c --out site", "site/index.html site/reports", "site/.git/HEAD site/CNAME site/requirements/mine.html"},
 	{"report index", "report index c", "c/README.md c/calico/v3.32.1/ebpf/badge.svg", "c/CONTRIBUTING.md"},
 	{"report coverage --write", "report coverage a=IN/shard --write c.md", "c.md", "other.md"},
-	{"report defect --write", "report defect IN/failed alloc-upper-band-first --write d.md", "d.md", "other.md"},
+	{"report defect --write", "report defect IN/failed api-port-names-unique --write d.md", "d.md", "other.md"},
 	{"selftest --report-dir", "selftest --quick --fault lower-band-first --report-dir out", "out/selftest.json", ""},
 	{"selftest --write", "selftest --write card.md", "card.md", ""},
 	{"image build --output", "image build --output image.tar", "image.tar", ""},
@@ -70,7 +70,7 @@ func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 	t.Setenv("SONOBUOY_RESULTS_DIR", ".")
 	in, manual := t.TempDir(), fileText(t, "../../docs/files.md")
 	expectExit(t, in, 0, "run --shard 1/1 --report-dir shard"+oneQuickCheck)
-	expectExit(t, in, 1, "run --fault lower-band-first --report-dir failed"+oneQuickCheck)
+	expectExit(t, in, 1, "run --fault port-names-repeated --report-dir failed"+oneQuickCheck)
 	putFile(t, filepath.Join(in, "shard/logs/proxy.log"), "log")
 	putFile(t, filepath.Join(in, "claim.yaml"), claimOfTests)
 	for _, c := range writingCommands {

@@ -51,7 +51,7 @@ func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 			o.Faults = append(o.Faults, f)
 		}
 	}
-	kind := selftest.Setups[0]
+	kind := selftest.Setups()[0]
 	byDefault, err := selftest.FindEscapes(t.Context(), o, &kind)
 	if err != nil {
 		t.Fatal(err)

@@ -115,8 +115,13 @@ func (l *asClusterLease) Access() candidate.Access {
 	return a
 }
 
-// asRecorder tells a process of this test that it runs all checks on a cluster, by its cluster.Options, and prints what they sent.
+// asRecorder tells a process of this test that it runs all checks on a cluster, by its recorderOptions, and prints what they sent.
 const asRecorder = "CONFORMANCE_TEST_AS_RECORDER"
+
+type recorderOptions struct {
+	cluster.Options
+	Slow bool
+}
 
 // recording is what it prints.
 type recording struct {
@@ -128,11 +133,11 @@ func recordChecks() int {
 	var r recorder
 	var out recording
 	err := func() error {
-		var o cluster.Options
+		var o recorderOptions
 		if err := json.Unmarshal([]byte(os.Getenv(asRecorder)), &o); err != nil {
 			return err
 		}
-		c, err := cluster.Open(context.Background(), o)
+		c, err := cluster.Open(context.Background(), o.Options)
 		if err != nil {
 			return err
 		}
@@ -140,7 +145,7 @@ func recordChecks() int {
 		if err != nil {
 			return err
 		}
-		selection := runner.Selection{Slow: true}
+		selection := runner.Selection{Slow: o.Slow}
 		if o.Disposable {
 			selection.ServiceCIDRs = []string{spec.ServiceCIDRs(o.ServiceCIDRs).String()}
 		}
@@ -164,17 +169,25 @@ func recordChecks() int {
 	return 0
 }
 
-// checksOn returns what all checks send to a cluster.
-func checksOn(t *testing.T, like standInOptions) []sent {
+// checksOn returns what the checks send to a cluster. A thorough run includes the slow checks, whose kinds of requests
+// are the same on every cluster. It also shows that no verdict changes where a policy requires labels, although some
+// checks use the same keys themselves.
+func checksOn(t *testing.T, like standInOptions, thorough bool) []sent {
 	t.Helper()
 	var r recorder
-	like.after = r.add
-	said := recordAll(t, startStandIn(t, like).tier())
+	var metadata candidate.Metadata
+	if like.after = r.add; thorough {
+		labels := map[string]string{"team": "net", "app": "conformance"}
+		like.answers, metadata = admitting(requiresLabel[metav1.Object]), candidate.Metadata{NamespaceLabels: labels, ObjectLabels: labels}
+	}
+	o := startStandIn(t, like).tier()
+	o.Metadata = metadata
+	said := recordAll(t, recorderOptions{o, thorough})
 	return append(r.sent, said.Sent...)
 }
 
-// recordAll runs all checks on a stand-in, and fails unless each passes or is skipped.
-func recordAll(t *testing.T, o cluster.Options) recording {
+// recordAll runs the checks on a stand-in, and fails unless each passes or is skipped.
+func recordAll(t *testing.T, o recorderOptions) recording {
 	t.Helper()
 	options, err := json.Marshal(o)
 	if err != nil {
@@ -528,12 +541,12 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 		t.Errorf("the role %s is not bound to the service account %s/%s: %+v", role.Name, account.Namespace, account.Name, binding)
 	}
 	used := map[attributes]string{} // who sends it
-	for _, like := range []standInOptions{
+	for i, like := range []standInOptions{
 		{cidrs: "10.96.0.0/16", mode: "iptables"},
 		{cidrs: "fd00:10:96::/108,10.96.0.0/16", mode: "nftables"},
 		{cidrs: "10.96.0.0/16", mode: "ipvs", version: "v1.31.0", streamless: true},
 	} {
-		for _, s := range append(checksOn(t, like), tierOn(t, like)...) {
+		for _, s := range append(checksOn(t, like, i == 0), tierOn(t, like)...) {
 			for _, a := range attributesOf(t, s) {
 				if !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.ResourceNames, a.name) }) {
 					a.name = "" // or there would be one of each
@@ -575,7 +588,7 @@ func TestTheDisposableRoleAddsWhatSuchARunSendsAndNothingElse(t *testing.T) {
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", mode: "iptables", after: r.add})
 	o := s.tier()
 	o.Disposable = true
-	traffic := recordAll(t, o).Sent
+	traffic := recordAll(t, recorderOptions{o, true}).Sent
 	expectExit(t, t.TempDir(), 0, "cleanup --kubeconfig "+s.kubeconfig)
 	used, rules := map[attributes]string{}, slices.Concat(basic.Rules, role.Rules)
 	for _, request := range slices.Concat(r.sent, traffic) {

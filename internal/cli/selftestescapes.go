@@ -43,7 +43,7 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 			return err
 		}
 		for _, name := range setups {
-			if !slices.ContainsFunc(selftest.Setups, func(s selftest.Setup) bool { return s.Name == name }) {
+			if !slices.ContainsFunc(selftest.Setups(), func(s selftest.Setup) bool { return s.Name == name }) {
 				return usage("unknown setup %q; --help lists them", name)
 			}
 		}
@@ -55,7 +55,7 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 		o.Worker = []string{program, "selftest", "worker"}
 		found, random, all := selftest.Escapes{}, rand.New(rand.NewPCG(seed, 0)), o.Faults
 		var unlisted []string
-		for _, s := range selftest.Setups {
+		for _, s := range selftest.Setups() {
 			if len(setups) > 0 && !slices.Contains(setups, s.Name) {
 				continue
 			}

@@ -20,12 +20,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/reference/fault"
@@ -39,13 +40,16 @@ import (
 // that they did as they were told.
 type standIn struct {
 	kubeconfig string
-	admin      kubernetes.Interface // whose requests nobody sees
+	admin      apiclient.Interface // whose requests nobody sees
 
 	standInOptions
 	server  *apiserver.Server
 	kubelet sync.Mutex
 	backup  atomic.Pointer[corev1.ConfigMap] // of the DNS Service; the reference stores no ConfigMaps
 }
+
+// anyFormat decodes the body of a request.
+var anyFormat = sync.OnceValue(func() runtime.Decoder { return serializer.NewCodecFactory(apiclient.Scheme()).UniversalDeserializer() })
 
 // standInNodes are those that the data plane of the reference has, too.
 var standInNodes = []string{"node-1", "node-2", "node-3"}
@@ -86,7 +90,7 @@ func startStandIn(t *testing.T, o standInOptions) *standIn {
 	}
 	t.Cleanup(func() { _ = server.Close() })
 	s := &standIn{standInOptions: o, server: server, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
-	if s.admin, err = kubernetes.NewForConfig(&rest.Config{Host: server.URL(), Transport: server, QPS: -1}); err != nil {
+	if s.admin, err = apiclient.New(&rest.Config{Host: server.URL(), Transport: server, QPS: -1}); err != nil {
 		t.Fatal(err)
 	}
 	for i, name := range standInNodes {
@@ -323,7 +327,7 @@ func (s *standIn) serveBackup(w http.ResponseWriter, r *http.Request) error {
 	case http.MethodPost:
 		stored = &corev1.ConfigMap{}
 		body, _ := io.ReadAll(r.Body)
-		if _, _, err := scheme.Codecs.UniversalDeserializer().Decode(body, nil, stored); err != nil {
+		if _, _, err := anyFormat().Decode(body, nil, stored); err != nil {
 			return err
 		}
 		stored.CreationTimestamp = metav1.Now()

@@ -114,7 +114,7 @@ func TestChecksWithheldFromAClusterInUse(t *testing.T) {
 	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables"}).tier()
 	o.AllowDisruptive = false
 	var lines []string
-	for _, r := range recordAll(t, o).Results {
+	for _, r := range recordAll(t, recorderOptions{o, true}).Results {
 		if reason, ok := strings.CutSuffix(r.Reason, ", which could affect other workloads"); ok {
 			lines = append(lines, r.Check+"\n\t"+reason+"\n")
 		}

@@ -39,7 +39,7 @@ func requireNamespaces(t *testing.T) {
 }
 
 // TestTrafficThatCannotBeSentIsNoPass lets a run ask for traffic where this user may make no namespaces. The run is
-// refused, whatever else it asks for, before anything is built or written.
+// refused, whatever else it asks for, before anything is built.
 func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 	t.Parallel()
 	requireNamespaces(t)
@@ -69,7 +69,11 @@ func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 			}
 		})
 	}
-	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) > 0 {
-		t.Errorf("it wrote %v", left)
+	reports := filepath.Join(dir, "conformance-report")
+	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 1 || !strings.Contains(fileText(t, filepath.Join(reports, report.JUnitFile)), "<error") {
+		t.Errorf("it wrote %v, want only a JUnit file with an error", left)
+	}
+	if _, err := report.Open(reports); err == nil {
+		t.Error("it wrote a report")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference"
@@ -40,14 +41,16 @@ var (
 )
 
 // Setups are the columns of the scorecard. A test compares their capabilities with the published reports.
-var Setups = []Setup{
-	{Name: "kind", Title: "default kind matrix", Without: notOnKind},
-	{Name: "quick", Title: "kind with `--quick`", Without: notOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
-	{Name: "in-use", Title: "cluster in use, /16", ServiceCIDR: "10.96.0.0/16", Existing: true,
-		Without: slices.Concat(notOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
-	{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: notOnTwoWorkers, Existing: true, Certificate: true},
-	{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: notOnTwoWorkers, Existing: true, Certificate: true},
-}
+var Setups = sync.OnceValue(func() []Setup { // so that only the self-test pays for reading the list of --quick
+	return []Setup{
+		{Name: "kind", Title: "default kind matrix", Without: notOnKind},
+		{Name: "quick", Title: "kind with `--quick`", Without: notOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
+		{Name: "in-use", Title: "cluster in use, /16", ServiceCIDR: "10.96.0.0/16", Existing: true,
+			Without: slices.Concat(notOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
+		{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: notOnTwoWorkers, Existing: true, Certificate: true},
+		{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: notOnTwoWorkers, Existing: true, Certificate: true},
+	}
+})
 
 func (s *Setup) selection() runner.Selection {
 	selection := runner.Selection{Slow: s.Slow || s.Certificate, OtherRanges: true}

@@ -13,10 +13,10 @@ import (
 
 func TestCommittedEscapesNameSetupsAndTheirFaults(t *testing.T) {
 	escapes, err := KnownEscapes()
-	if err != nil || len(escapes) != len(Setups) {
+	if err != nil || len(escapes) != len(Setups()) {
 		t.Fatalf("%d setups, error %v", len(escapes), err)
 	}
-	for _, s := range Setups {
+	for _, s := range Setups() {
 		for name := range escapes[s.Name] {
 			if !slices.ContainsFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == name && s.concerns(f) }) {
 				t.Errorf("%s breaks no MUST that %s claims; run make escapes", name, s.Name)
@@ -35,14 +35,14 @@ func TestSetupsClaimNoCapabilityThatTheRealClusterLacks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := Setups[i].imitate(reference.Options{})
+		c, err := Setups()[i].imitate(reference.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close(t.Context())
 		for _, capability := range spec.Capabilities {
 			if c.description.Has(capability) && !published.Candidate.Has(capability) {
-				t.Errorf("%s has %s", Setups[i].Name, capability)
+				t.Errorf("%s has %s", Setups()[i].Name, capability)
 			}
 		}
 	}
