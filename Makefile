@@ -12,8 +12,9 @@ conformance: build
 
 ## build: build bin/conformance
 # Without cgo the program is static, as pods need it. It carries the agent alone for this machine's processors.
+# -w leaves out the debugger's tables. Stack traces and profiles do not need them.
 build:
-	@CGO_ENABLED=0 hack/agent.sh $$(go env GOARCH) -- go build -o $(BIN) ./cmd/conformance
+	@CGO_ENABLED=0 hack/agent.sh $$(go env GOARCH) -- go build -ldflags=-w -o $(BIN) ./cmd/conformance
 
 ## test: run the unit tests, then all suites against the reference implementation
 test: build

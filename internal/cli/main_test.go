@@ -226,7 +226,7 @@ func TestMaxWaitReplacesTheWaitForAChange(t *testing.T) {
 	for _, c := range []struct {
 		flags []string
 		want  string
-	}{{nil, "not met within 30s"}, {[]string{"--max-wait", "3s"}, "not met within 3s"}, {[]string{"--max-wait", "5m"}, "not met within 5m0s"}} {
+	}{{nil, "still wrong after 30s"}, {[]string{"--max-wait", "3s"}, "still wrong after 3s"}, {[]string{"--max-wait", "5m"}, "still wrong after 5m0s"}} {
 		stdout, stderr, code := conformance(t, t.TempDir(), append(args, c.flags...)...)
 		if code != report.ExitNonConformant || !strings.Contains(stdout, c.want) {
 			t.Errorf("%v: exit code %d, want 1 and %q\n%s%s", c.flags, code, c.want, stdout, stderr)
