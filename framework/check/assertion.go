@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/onsi/gomega"
+	"github.com/onsi/gomega/format"
 	"github.com/onsi/gomega/matchers"
 	"github.com/onsi/gomega/types"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -130,8 +131,13 @@ type failedAssertion struct {
 }
 
 // record returns the case of a failure. step is the wait that it ended, if any.
-func (f *failedAssertion) record(step string) verdict.Case {
-	c := compare(f.actual, f.matcher, f.want)
+func (f *failedAssertion) record(step string) (c verdict.Case) {
+	defer func() { // a panic would turn the failure into an unknown result
+		if recover() != nil {
+			c = verdict.Case{Step: step, Subject: descriptionText(f.description), Observed: verdict.Observation{Text: format.Object(f.actual, 0)}}
+		}
+	}()
+	c = compare(f.actual, f.matcher, f.want)
 	c.Step = step
 	said, subject := descriptionText(f.description), f.subject
 	if held, ok := f.actual.(bool); ok && subject != nil {

@@ -69,3 +69,24 @@ func TestAnErrorBesideTheActualValueStillFails(t *testing.T) {
 		t.Error("only the assertion with an error must fail")
 	}
 }
+
+type ring struct {
+	N    int
+	Next *ring
+}
+
+type unprintable struct{}
+
+func (unprintable) MarshalJSON() ([]byte, error) { panic("no text") }
+
+func TestAValueThatIsHardToPrintStillGivesACase(t *testing.T) {
+	a, b := &ring{N: 1}, &ring{N: 2}
+	a.Next, b.Next = a, b
+	for _, actual := range []any{a, unprintable{}} {
+		var last *failedAssertion
+		(&recordingGomega{gomega.NewGomega(func(string, ...int) {}), &last}).Expect(actual).To(gomega.Equal(b), "the value")
+		if c := last.record("a step"); c.Subject != "the value" || c.Observed.Text == "" {
+			t.Errorf("the case of a %T is %+v", actual, c)
+		}
+	}
+}

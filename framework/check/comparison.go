@@ -142,6 +142,7 @@ func differences(path string, a, b reflect.Value) (left, right []string) {
 	}
 	_, opaque := ownText(a)
 	switch {
+	case strings.Count(path, ".") > maxDepth:
 	case a.Kind() == reflect.Struct && !opaque:
 		for i := range a.NumField() {
 			add(strings.Trim(path+"."+jsonName(a.Type().Field(i)), "."), a.Field(i), b.Field(i))

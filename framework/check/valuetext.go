@@ -61,7 +61,15 @@ func ownText(v reflect.Value) (string, bool) {
 	return "", false
 }
 
-func nestedText(v reflect.Value) string {
+func nestedText(v reflect.Value) string { return textAt(v, 0) }
+
+// maxDepth ends the recursion into a value that refers to itself.
+const maxDepth = 12
+
+func textAt(v reflect.Value, depth int) string {
+	if depth++; depth > maxDepth {
+		return "..."
+	}
 	if text, ok := ownText(v); ok {
 		return text
 	}
@@ -70,26 +78,26 @@ func nestedText(v reflect.Value) string {
 	case reflect.Invalid:
 		return "null"
 	case reflect.Pointer, reflect.Interface:
-		return nestedText(v.Elem())
+		return textAt(v.Elem(), depth)
 	case reflect.String:
 		if s := v.String(); s == "" || strings.ContainsAny(s, " ,") || strconv.Quote(s) != `"`+s+`"` {
 			return strconv.Quote(s)
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			parts = append(parts, nestedText(v.Index(i)))
+			parts = append(parts, textAt(v.Index(i), depth))
 		}
 		return "[" + listText(parts, listedEntries) + "]"
 	case reflect.Map:
 		for key, value := range v.Seq2() {
-			parts = append(parts, nestedText(key)+": "+nestedText(value))
+			parts = append(parts, textAt(key, depth)+": "+textAt(value, depth))
 		}
 		slices.Sort(parts)
 		return "{" + listText(parts, listedEntries) + "}"
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if name := jsonName(v.Type().Field(i)); !v.Field(i).IsZero() && name != "managedFields" {
-				parts = append(parts, strings.TrimPrefix(name+": "+nestedText(v.Field(i)), ": "))
+				parts = append(parts, strings.TrimPrefix(name+": "+textAt(v.Field(i), depth), ": "))
 			}
 		}
 		return "{" + strings.Join(parts, ", ") + "}"

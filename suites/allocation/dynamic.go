@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, a := range answers {
 				Expect(a).To(check.BeAccepted())
 				addr := clusterIP(a)
-				Expect(owner[addr], heldTwice("cluster IP", addr, owner[addr], "a new Service")).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
+				Expect(owner[addr], heldTwice("cluster IP", addr, owner[addr], a.Service.Name)).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
 				owner[addr] = a.Service.Name
 			}
 		})

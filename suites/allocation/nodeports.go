@@ -68,13 +68,13 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			upper := slices.Sorted(slices.Values(nodePorts(cp.Arrange(ctx, check.Service("upper", manyPorts(48))))))
 			lost := lostPorts(ctx, cp, portsFrom(30016, 48), upper) // as many of the lower band are among the first 48 then
 			check.Deciding(func() {
-				Expect(upper[lost:], check.As("the first 48 node ports allocated from 30000-30063").Expected("the upper band, 30016-30063")).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
+				Expect(upper[lost:], check.As("the first 48 node ports allocated from 30000-30063").Expected("all in the upper band, 30016-30063")).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
 			}, spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				a := cp.Create(ctx, check.Service("lower", manyPorts(16-lost)))
 				Expect(a).To(check.BeAccepted())
 				lower := slices.Concat(upper[:lost], nodePorts(a.Service))
-				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("the lower band, 30000-30015")).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
+				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("all in the lower band, 30000-30015")).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
 			}, spec.AllocNodePortLowerBandAfterUpper)
 			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
 		})
