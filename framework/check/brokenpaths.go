@@ -134,7 +134,7 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 		return failed // the check ends in any case
 	}
 	defer n.journal.aside()()
-	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(0)})
+	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(0), AnyName: true})
 	client, services := n.ClientPod(ctx, n.Node(0)), map[path]plainService{}
 	serviceFor := func(p path) plainService {
 		p.client = ""

@@ -87,11 +87,15 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	}
 	full := Bounded(n.Patiently(within))
 	within = Bounded(n.Patiently(n.unlessKnownToFail(within)))
-	outcomes, failed, held := n.await(ctx, what, within, s.cases)
-	if failed != nil && within < full && !KnownSymptom(tableOf(what, within, held, failed, outcomes)) {
-		within = full
-		outcomes, failed, held = n.await(ctx, what, within, s.cases)
+	outcomes, failed, held, limit := n.awaitUnlessRepeated(ctx, what, within, s.cases)
+	if limit == 0 && within > 0 {
+		return n.ExpectWithin(ctx, what, ConvergenceBound, cases...)
 	}
+	if failed != nil && within < full && !KnownSymptom(tableOf(what, within, held, failed, outcomes)) {
+		limit = full
+		outcomes, failed, held = n.await(ctx, what, limit, s.cases)
+	}
+	within = limit
 	if outcomes == nil && len(s.cases) > 0 { // superseded
 		return all
 	}
@@ -337,7 +341,7 @@ func (n *Network) controlPod(ctx context.Context, from candidate.Client, protoco
 	if i >= 0 {
 		return pod
 	}
-	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.elsewhere(from)})
+	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.elsewhere(from), AnyName: true})
 }
 
 // fail handles the cases of an assertion that do not hold. If each counts against another requirement, it returns their

@@ -154,7 +154,11 @@ func (r *running) behindSetUp(subject []spec.ID) spec.ID {
 	if !r.failedInSetUp {
 		return ""
 	}
-	var behind spec.ID
+	return setUpOf(subject)
+}
+
+// setUpOf returns the requirement behind the set-up of the given ones, or "" if one of them has none that the run can test.
+func setUpOf(subject []spec.ID) (behind spec.ID) {
 	for _, id := range subject {
 		if behind = spec.Default().Get(id).SetUp; behind == "" || !setup.canTest(behind) {
 			return ""

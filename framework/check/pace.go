@@ -38,7 +38,7 @@ func (n *Network) controlPace(ctx context.Context, within, forStartup time.Durat
 	}
 	defer n.journal.aside()()
 	name := n.Name("pace")
-	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.elsewhere(Host(behind[0])), Labels: map[string]string{"app": name}})
+	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.elsewhere(Host(behind[0])), Labels: map[string]string{"app": name}, AnyName: true})
 	clients := make([]candidate.Client, len(behind)) // in pods: not every implementation serves the processes of a node
 	for i, node := range behind {
 		clients[i] = n.ClientPod(ctx, node)

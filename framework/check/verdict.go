@@ -234,6 +234,9 @@ type Setup struct {
 	KnownDeviations map[spec.ID][]string
 	// KnownSymptoms has the symptoms of those deviations, by their glob, or by their requirement if they have none.
 	KnownSymptoms map[string][]string
+	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
+	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
+	Failed func() []spec.ID
 	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
 	Context context.Context
 	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.

@@ -112,9 +112,12 @@ func (r *Report) focus(id spec.ID) []string {
 }
 
 // BreaksMust reports whether the check found a MUST not met that is no known deviation: then the run cannot end well.
-func (c *CheckVerdict) BreaksMust() bool {
-	return c.KnownDeviation == nil && slices.ContainsFunc(c.Requirements, func(id spec.ID) bool {
+func (c *CheckVerdict) BreaksMust() bool { return len(c.BrokenMusts()) > 0 }
+
+// BrokenMusts returns those MUST requirements.
+func (c *CheckVerdict) BrokenMusts() []spec.ID {
+	return slices.DeleteFunc(slices.Clone(c.Requirements), func(id spec.ID) bool {
 		r := spec.Default().Get(id)
-		return r != nil && r.Level == spec.Must && c.For(id).KnownDeviation == nil && c.VerdictOn(id) == check.NonConformant
+		return c.KnownDeviation != nil || r == nil || r.Level != spec.Must || c.For(id).KnownDeviation != nil || c.VerdictOn(id) != check.NonConformant
 	})
 }

@@ -21,7 +21,8 @@ import (
 // over loopback and send their results the same way. again are names of checks that run a second time; nil runs all
 // that are selected.
 func runParallel(ctx context.Context, o Options, again []string) error {
-	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round},
+	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round,
+		AskFailed: o.Failed != nil, failed: o.Failed},
 		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
 	if err != nil {
 		return fmt.Errorf("start the server for parallel workers: %w", err)

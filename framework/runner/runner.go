@@ -96,6 +96,8 @@ type Options struct {
 	Attempts map[string][]verdict.Attempt
 	// First are checks, by check.DisplayName, that finish before any other starts. It needs a binary that is a worker (Work).
 	First []string
+	// Failed is that of check.Setup.
+	Failed func() []spec.ID
 	// Sink receives the events of the run, one at a time.
 	Sink check.Sink
 	// Supervisor, if set, lets the run survive the crash of a shared component. It needs a binary that is a worker (Work).
@@ -400,7 +402,7 @@ func runHere(ctx context.Context, o *Options, take func() bool) {
 	suite, reporter := ginkgo.GinkgoConfiguration()
 	configure(&suite, o.Seed)
 	setup := o.setup(o.Candidate, o.Sink, o.RunID, o.Version)
-	setup.Context, setup.Requests, setup.Take = ctx, o.Requests, take
+	setup.Context, setup.Requests, setup.Take, setup.Failed = ctx, o.Requests, take, o.Failed
 	check.RunConfigured(&harness{}, setup, suite, reporter)
 }
 
@@ -460,7 +462,13 @@ type settings struct {
 	Batch     batch     `json:"batch,omitzero"`
 	Round     int       `json:"round,omitempty"`
 	Again     []string  `json:"again,omitempty"` // names of checks, see check.Setup
+	// AskFailed says that Options.Failed is set.
+	AskFailed bool `json:"askFailed,omitempty"`
+	failed    func() []spec.ID
 }
+
+// Failed answers remote.Client.Failed.
+func (s settings) Failed() []spec.ID { return s.failed() }
 
 func decodeEvent(raw json.RawMessage, sink check.Sink) {
 	var e check.Event

@@ -59,6 +59,9 @@ func Work() int {
 	}
 	setup := s.Selection.setup(client, sink, s.RunID, s.Version)
 	setup.Context, setup.Round = ctx, s.Round
+	if s.AskFailed {
+		setup.Failed = client.Failed
+	}
 	inRange := setup.SelectRange
 	setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 		return s.Batch.has(check.DisplayName(d.Name, serviceCIDR)) && (inRange == nil || inRange(d, serviceCIDR))

@@ -137,10 +137,14 @@ func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 	return findings
 }
 
-// await waits until all trials hold. Those that show a known deviation get a quarter of the time.
+// await waits until all trials hold. Those that show a known deviation, or repeat a failure, get a quarter of the time.
 func (st *stage) await(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	if !slices.ContainsFunc(trials, func(t trial) bool { return slices.ContainsFunc(t.requirements, t.knownToBreak) }) {
+	failed := st.alreadyFailed()
+	repeats := func(t *trial, id spec.ID) bool { return !t.control && failed.repeatedBy(t.probe, id) != "" }
+	if !slices.ContainsFunc(trials, func(t trial) bool {
+		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.knownToBreak(id) || repeats(&t, id) })
+	}) {
 		return st.net.Await(ctx, what, st.bound, casesOf(trials)...)
 	}
 	observations := st.net.Await(ctx, what, st.bound/4, casesOf(trials)...)
@@ -148,7 +152,8 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 	var places []int
 	late := false
 	for i, o := range observations {
-		if o.Failure == "" || !trials[i].knownToBreak(trials[i].broken(o.Outcomes)) || !check.KnownSymptom(o.Failure) {
+		t := &trials[i]
+		if o.Failure == "" || !repeats(t, t.broken(o.Outcomes)) && (!t.knownToBreak(t.broken(o.Outcomes)) || !check.KnownSymptom(o.Failure)) {
 			rest, places, late = append(rest, trials[i]), append(places, i), late || o.Failure != ""
 		}
 	}

@@ -62,6 +62,15 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	explained := func(f *finding, by func(cause) bool) bool {
 		return slices.ContainsFunc(causes, func(c cause) bool { return !c.known && c.weight() >= f.weight() && by(c) })
 	}
+	report := func(f finding, known bool) {
+		if known || !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
+			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
+			diagnosed = append(diagnosed, check.Finding{
+				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
+				Observations: []verdict.Case{f.seen}, Context: st.contextOf(&f),
+			})
+		}
+	}
 	for _, f := range all {
 		known := f.known() // every such case is reported, to be compared with the known symptom
 		symptom, phase := f.requirement, f.phase()
@@ -69,8 +78,18 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase }) {
 			continue
 		}
-		if each > 0 && !known && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
+		found, reduced := f, false
+		if each > 0 && !known && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
+			reduced = !f.unreduced
+		}
+		if id := st.repeated(&found); id != "" && !reduced { // it may have had a shorter wait, so it must name no other requirement
+			f = found
+			f.requirement, f.unreduced = id, true
+			f.note("the scenario was not reduced, because this requirement has already failed")
+			causes = append(causes, cause{finding: f, foundIn: phase})
+			report(f, false)
+			continue
 		}
 		if f.passesAlone && explained(&f, func(cause) bool { return true }) {
 			causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase})
@@ -93,13 +112,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
 		}
-		if known || !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
-			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
-			diagnosed = append(diagnosed, check.Finding{
-				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
-				Observations: []verdict.Case{f.seen}, Context: st.contextOf(&f),
-			})
-		}
+		report(f, known)
 	}
 	check.Record("failed probes", "%d", len(all))
 	return diagnosed
@@ -154,11 +167,11 @@ func lastProbe(s scenario.Scenario) scenario.Probe { return s.States[len(s.State
 // higher level, a full test has to confirm that.
 func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
-	minimal := true
+	minimal, found := true, f
 	var graver *finding
 	var passing []scenario.Scenario // since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		if minimal = graver == nil && time.Now().Before(deadline); !minimal {
+		if minimal = graver == nil && time.Now().Before(deadline) && st.repeated(&found) == ""; !minimal {
 			return nil
 		}
 		var batch []*member

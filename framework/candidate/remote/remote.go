@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Server serves one candidate to the workers of one run.
@@ -73,6 +74,9 @@ func Serve(c candidate.Candidate, settings any, events func(json.RawMessage)) (*
 		case <-r.Context().Done():
 		}
 	})
+	if run, ok := settings.(interface{ Failed() []spec.ID }); ok {
+		mux.HandleFunc("GET "+secret+"/failed", func(w http.ResponseWriter, _ *http.Request) { answer(w, run.Failed()) })
+	}
 	mux.HandleFunc("POST "+secret+"/events", s.event)
 	mux.HandleFunc("POST "+secret+"/leases", lease(s, s.candidate.ControlPlane))
 	mux.HandleFunc("POST "+secret+"/dataplanes", lease(s, s.candidate.DataPlane))
@@ -298,6 +302,12 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 // Settings reads what the server was started with.
 func (c *Client) Settings(out any) error {
 	return c.call(context.Background(), http.MethodGet, "/settings", nil, out)
+}
+
+// Failed returns what the method of that name of the server's settings returns now, or nil if it cannot be asked.
+func (c *Client) Failed() (ids []spec.ID) {
+	_ = c.call(context.Background(), http.MethodGet, "/failed", nil, &ids) // without an answer, checks only wait longer
+	return ids
 }
 
 // Post sends an event.

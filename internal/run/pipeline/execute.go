@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // ErrFailFast is the cause of a run that stopped at its first failure.
@@ -33,6 +34,7 @@ type execution struct {
 	mu      sync.Mutex
 	outlook *outlook // nil unless the target is Scheduled
 	results []check.Result
+	failed  []spec.ID // the MUSTs that results break without an excuse
 	ended   []report.EndedProgram
 	leaked  candidate.Residue // in replicas
 	lost    error             // of saving results
@@ -70,6 +72,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
+	}
+	if !run.Candidate.Simulated() { // nothing waits there, and results should not depend on their order
+		o.Failed = e.failedSoFar
 	}
 	if t.Scheduled {
 		e.outlook = newOutlook(p.Selection, &run)
@@ -190,9 +195,16 @@ func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
 	if e.OnVerdict != nil {
 		e.OnVerdict(verdict)
 	}
+	e.failed = append(e.failed, verdict.BrokenMusts()...)
 	if e.FailFast && verdict.Effect == check.NonConformant {
 		e.stop(ErrFailFast)
 	}
+}
+
+func (e *execution) failedSoFar() []spec.ID {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Compact(slices.Sorted(slices.Values(e.failed)))
 }
 
 // monitor starts the monitors, and returns the function that stops them.
