@@ -78,7 +78,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	if t.Scheduled {
 		e.outlook = newOutlook(p.Selection, &run)
-		o.First = e.outlook.first()
+		if p.Quick == nil { // a quick run is about the six behaviors anyway, and its longest wait has to start at once
+			o.First = e.outlook.first()
+		}
 		e.progress.SetTimeLeft(e.outlook.timeLeft())
 	}
 	stopMonitors := e.monitor(running, t.Monitors)
