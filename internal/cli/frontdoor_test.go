@@ -3,16 +3,19 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/cluster"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -134,5 +137,32 @@ func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
 	}
 	if _, errs, code := conformance(t, dir, "cleanup", "--kubeconfig", s.kubeconfig); code != 0 || len(left()) > 0 {
 		t.Errorf("cleanup: exit code %d, left %v\n%s", code, left(), errs)
+	}
+}
+
+func TestPodsStayOnlyInAKeptNamespace(t *testing.T) {
+	t.Parallel()
+	for _, keep := range []bool{false, true} {
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
+		o := s.tier()
+		o.KeepPods = keep
+		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-check", Annotations: map[string]string{candidate.CheckAnnotation: "a check"}}}
+		_, err := s.admin.CoreV1().Namespaces().Create(t.Context(), ns, metav1.CreateOptions{})
+		c, opened := cluster.Open(t.Context(), o)
+		if err := errors.Join(err, opened); err != nil {
+			t.Fatal(err)
+		}
+		lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = lease.StartPod(t.Context(), candidate.Pod{PodName: candidate.PodName{Namespace: ns.Name, Name: "app"}, Node: lease.Nodes()[0].Name})
+		lease.Release()
+		if err := errors.Join(err, c.Close(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.admin.CoreV1().Pods(ns.Name).Get(t.Context(), "app", metav1.GetOptions{}); (err == nil) != keep {
+			t.Errorf("keep is %v, and getting the pod gives %v", keep, err)
+		}
 	}
 }
