@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			}
 			client := net.ClientPod(ctx, net.Node(0))
 			settled(ctx, net, pods[0], client) // so that the many connections are made only once
-			net.Expect(ctx, "the Service has more than 100 endpoints", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: byEachOf(pods, numbers)})
+			net.Expect(ctx, "the Service has more than 100 endpoints", toClusterIP(svc, byEachOf(pods, numbers), client)...)
 		})
 
 	check.It(spec.ProxyEndpointAdded, "sends cluster IP and node port traffic to added endpoints and none to removed ones", check.Also(spec.ProxyEndpointRemoved),

@@ -20,7 +20,7 @@ const manyPorts = 120
 func withManyPorts(n int, numbers []int) check.ServiceOption {
 	ports := make([]corev1.ServicePort, n)
 	for i := range ports {
-		ports[i] = check.Port(fmt.Sprintf("p%d", i), corev1.ProtocolTCP, int32(1000+i), numbers[i%len(numbers)])
+		ports[i] = check.Port(fmt.Sprintf("p%d", i), inTurn(i), int32(1000+i), numbers[i%len(numbers)])
 	}
 	return check.WithPorts(ports...)
 }
@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("a Service of many ports", func() {
 			var cases []check.Case
 			for i, p := range svc.Spec.Ports {
 				want := check.AllOf(check.AnsweredBy(pod), check.OnPort(int(p.TargetPort.IntVal)))
-				cases = append(cases, check.Case{From: clients[i%len(clients)], To: check.ServiceAddress(svc, p.Port), Want: want})
+				cases = append(cases, check.Case{From: clients[i%len(clients)], To: check.ServiceAddress(svc, p.Port), Protocol: p.Protocol, Want: want})
 			}
 			net.Expect(ctx, what, cases...)
 		}

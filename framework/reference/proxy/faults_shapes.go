@@ -15,6 +15,17 @@ import (
 var shapeFaults = []wrong{
 	{rulebook.Fault("first-16-endpoints", "Only the first 16 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(16)},
 	{rulebook.Fault("first-100-endpoints", "Only the first 100 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(100)},
+	{rulebook.Fault("port-443-unserved", "Port 443 of a Service is not proxied.", spec.ProxyEveryWay), unservedIf(func(sp *servicePort) bool { return sp.port.Port == 443 })},
+	{rulebook.Fault("longest-port-name-unserved", "A port whose name has 63 characters is not proxied.", spec.ProxyEveryWay),
+		unservedIf(func(sp *servicePort) bool { return len(sp.port.Name) == 63 })},
+	{rulebook.Fault("highest-target-port-unserved", "Endpoints on port 65535 get no traffic.", spec.ProxyEveryWay),
+		unservedWith(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool {
+			return slices.ContainsFunc(s.Ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port == 65535 })
+		})},
+	{rulebook.Fault("udp-lost-with-many-external-ips", "UDP is not proxied for a Service with four external IPs in one IP family.", spec.ProxyUDPForwarded, spec.ProxyExternalIPReachable),
+		unservedIf(func(sp *servicePort) bool {
+			return sp.port.Protocol == corev1.ProtocolUDP && len(sp.service.Spec.ExternalIPs) >= 4*len(sp.service.Spec.ClusterIPs)
+		})},
 	{rulebook.Fault("local-ignored-on-cluster-ip-type", "externalTrafficPolicy Local is ignored for a Service of type ClusterIP.", spec.ProxyExternalLocalClusterIPType),
 		localIgnored(func(c *connection) bool { return c.serviceSpec().Type == corev1.ServiceTypeClusterIP })},
 	{rulebook.Fault("local-ignored-with-named-udp-target", "externalTrafficPolicy Local is ignored if targetPort is a name and the protocol is UDP.", spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops),
@@ -36,6 +47,10 @@ func firstEndpoints(n int) func(*book) {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
 		})
 	}
+}
+
+func unservedIf(match func(*servicePort) bool) func(*book) {
+	return func(b *book) { portServed.In(b).Replace(func(sp *servicePort) bool { return !match(sp) }) }
 }
 
 func localIgnored(where func(*connection) bool) func(*book) {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -42,6 +43,33 @@ var updateFaults = []wrong{
 		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
 		if len(old.Spec.ExternalIPs) == len(next.Spec.ExternalIPs) {
 			next.Spec.ExternalIPs = old.Spec.ExternalIPs
+		}
+	})},
+	{rulebook.Fault("external-ips-compared-by-ends", "An update of externalIPs that keeps the first and the last entry is ignored.",
+		spec.ProxyExternalIPReachable, spec.ProxyAddressWithdrawn), missUpdate(func(old, next *corev1.Service) {
+		if was, is := old.Spec.ExternalIPs, next.Spec.ExternalIPs; len(was) > 1 && len(is) > 1 && was[0] == is[0] && was[len(was)-1] == is[len(is)-1] {
+			next.Spec.ExternalIPs = was
+		}
+	})},
+	{rulebook.Fault("leading-external-ips-kept", "An update that removes several entries from the front of externalIPs is ignored.",
+		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
+		was, is := old.Spec.ExternalIPs, next.Spec.ExternalIPs
+		if removed := len(was) - len(is); len(is) > 0 && removed > len(next.Spec.ClusterIPs) && slices.Equal(was[removed:], is) {
+			next.Spec.ExternalIPs = was
+		}
+	})},
+	{rulebook.Fault("udp-port-number-change-ignored", "A UDP port that an update gives a higher number stays on the old one.",
+		spec.ProxyCapturesPort), missUpdate(func(old, next *corev1.Service) {
+		for i, port := range next.Spec.Ports[:min(len(next.Spec.Ports), len(old.Spec.Ports))] {
+			if was := old.Spec.Ports[i]; port.Protocol == corev1.ProtocolUDP && port.Name == was.Name && port.Port > was.Port {
+				next.Spec.Ports[i].Port = was.Port
+			}
+		}
+	})},
+	{rulebook.Fault("last-ipv6-external-ips-kept", "IPv6 external IPs stay in use after an update clears externalIPs.",
+		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
+		if len(next.Spec.ExternalIPs) == 0 {
+			next.Spec.ExternalIPs = slices.DeleteFunc(slices.Clone(old.Spec.ExternalIPs), func(ip string) bool { return !strings.Contains(ip, ":") })
 		}
 	})},
 	{rulebook.Fault("source-ranges-added-ignored", "loadBalancerSourceRanges is ignored if it is added after the load balancer has an address.",

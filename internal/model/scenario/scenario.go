@@ -22,7 +22,7 @@ const (
 	AllPods     = Backends + 2
 	Externals   = 4 // external addresses of each IP family
 	MaxServices = 3
-	MaxPorts    = 4
+	MaxPorts    = 8
 	// defaultPorts is the number of ports of a Service that may leave their number to the default.
 	defaultPorts = 2
 )
@@ -31,10 +31,10 @@ const (
 const ShortTimeout = 1
 
 // Backends listen on both of these ports, for TCP and UDP. In the host network they have only the first, which stands for
-// Environment.HostPort.
+// Environment.HostPort. The second is the highest that the API accepts.
 const (
 	BackendPort       = 8080
-	SecondBackendPort = 9090
+	SecondBackendPort = 65535
 )
 
 // Scenario is a sequence of states. An object that a state omits is deleted.
@@ -129,6 +129,9 @@ type Port struct {
 	// SameAsNodePort uses the requested node port in place of Number.
 	SameAsNodePort bool `json:"sameAsNodePort,omitempty"`
 }
+
+// Padding is repeated at the start of a port name to make it longer. Shrink removes it.
+const Padding = "x"
 
 // PortName is the name of a container port of the backends.
 func PortName(protocol corev1.Protocol, number int32) string {

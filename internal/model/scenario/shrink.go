@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -72,6 +73,20 @@ type edit func(Scenario) any
 
 // simplifications reset the properties whose ordinary value is not the zero value.
 var simplifications = []edit{
+	inEveryState(func(s *State) {
+		for _, v := range s.Services {
+			for i := range v.Ports {
+				v.Ports[i].Name = strings.TrimLeft(v.Ports[i].Name, Padding)
+			}
+		}
+		for _, l := range s.Slices {
+			for _, port := range l.Ports {
+				if port.Name != nil {
+					*port.Name = strings.TrimLeft(*port.Name, Padding)
+				}
+			}
+		}
+	}),
 	inEveryState(func(s *State) { // backends in the pod network
 		for i := range s.Services {
 			if s.Services[i].Selector == HostNetwork {

@@ -1,8 +1,10 @@
 package coverage
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -24,11 +26,17 @@ type Class struct {
 	to scenario.To
 }
 
-// list returns the states of a list that shrinks and grows again. set gets the entries as numbers. The decisive entry,
-// which a truncated list would lack, is 0 or 1 in turn, so that a proxy cannot pass with the previous list.
-func list(set func(d *draft, decisive int, entries []int)) (states []func(*draft)) {
-	for i, entries := range [][]int{{1, 2, 3, 0}, {1, 2}, {0}, {2, 1}, {0, 1, 2, 3}} {
-		states = append(states, func(d *draft) { set(d, i%2, entries) })
+// listEntries are the states of every list. Several entries are inserted and removed in the middle, at the front and at the end,
+// with no other change that could hide a missed one. Then all are replaced.
+var listEntries = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
+
+// In a list whose entries do not all show, these two do. Each edit concerns the decisive one, and only the last removes the other.
+const decisive, lasting = 1, 2
+
+// list returns a state for each of listEntries.
+func list(set func(d *draft, entries []int)) (states []func(*draft)) {
+	for _, entries := range listEntries {
+		states = append(states, func(d *draft) { set(d, entries) })
 	}
 	return states
 }
@@ -37,55 +45,54 @@ func only(set func(*draft)) []func(*draft) { return []func(*draft){set} }
 
 // ExternalIPLists are the Lists of external IPs.
 var ExternalIPLists = []Class{
-	{"spec.externalIPs", needs(spec.ProxyExternalIPReachable), list(func(d *draft, _ int, entries []int) {
-		d.External, d.Ports = entries, d.Ports[:1]
-	}), scenario.ToExternal},
+	{"spec.externalIPs", needs(spec.ProxyExternalIPReachable), list(func(d *draft, entries []int) { d.External = entries }), scenario.ToExternal},
 }
 
-// Lists have one, two and many entries, with the decisive one first and last.
+// Lists have one, two and many entries, each with TCP and UDP.
 var Lists = []Class{
-	{"status.loadBalancer.ingress", needs(spec.ProxyLoadBalancerReachable), list(func(d *draft, _ int, entries []int) {
-		d.Type, d.Ports = corev1.ServiceTypeLoadBalancer, d.Ports[:1]
+	{"status.loadBalancer.ingress", needs(spec.ProxyLoadBalancerReachable), list(func(d *draft, entries []int) {
+		d.Type = corev1.ServiceTypeLoadBalancer
 		ingress(entries...)(d)
 	}), scenario.ToIngress},
-	{"spec.loadBalancerSourceRanges", needs(spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerSourceRanges), list(func(d *draft, decisive int, entries []int) {
-		d.Type, d.Ports, d.Ingress = corev1.ServiceTypeLoadBalancer, d.Ports[:1], []scenario.Ingress{{}}
+	{"spec.loadBalancerSourceRanges", needs(spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerSourceRanges), list(func(d *draft, entries []int) {
+		balancer(d)
 		for _, n := range entries {
-			source := scenario.Unused(n)
-			if n == decisive {
-				source = []scenario.Source{scenario.FirstExternal, scenario.FirstPod}[n]
-			}
-			d.Sources = append(d.Sources, source)
+			d.Sources = append(d.Sources, cmp.Or(map[int]scenario.Source{decisive: scenario.FirstExternal, lasting: scenario.FirstPod}[n], scenario.Unused(n)))
 		}
 	}), scenario.ToIngress},
 	{"spec.ports", needs(spec.ProxyPortsIndependent), list(manyPorts), scenario.ToClusterIP},
-	{"spec.ports.nodePort", needs(spec.ProxyNodePortReachable), list(func(d *draft, decisive int, entries []int) {
+	{"spec.ports.nodePort", needs(spec.ProxyNodePortReachable), list(func(d *draft, entries []int) {
 		d.Type = corev1.ServiceTypeNodePort
-		manyPorts(d, decisive, entries)
+		manyPorts(d, entries)
 	}), scenario.ToNodePort},
-	{"endpoints", needs(spec.ProxyUnreadyEndpointAvoided), list(oneReady), scenario.ToClusterIP},
-	{"EndpointSlices", needs(spec.ProxyEndpointSlicesJoined, spec.ProxyUnreadyEndpointAvoided), list(func(d *draft, decisive int, entries []int) {
+	{"endpoints", needs(spec.ProxyUnreadyEndpointAvoided), list(manyEndpoints), scenario.ToClusterIP},
+	{"EndpointSlices", needs(spec.ProxyEndpointSlicesJoined, spec.ProxyUnreadyEndpointAvoided), list(func(d *draft, entries []int) {
 		d.split = true
-		oneReady(d, decisive, entries)
+		manyEndpoints(d, entries)
 	}), scenario.ToClusterIP},
 }
 
-// manyPorts lists the ports of the EndpointSlice in the opposite order, and only the decisive one has the second number.
-func manyPorts(d *draft, decisive int, entries []int) {
+// manyPorts has a TCP and a UDP port for each entry. The EndpointSlice lists them in the opposite order, and only the decisive
+// ones have the second number.
+func manyPorts(d *draft, entries []int) {
 	d.Ports, d.slicePorts = nil, nil
 	for _, n := range entries {
-		port := scenario.SlicePort{Name: new(fmt.Sprint("port-", n)), Protocol: corev1.ProtocolTCP, Number: scenario.BackendPort}
-		if n == decisive {
-			port.Number = scenario.SecondBackendPort
+		for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
+			port := scenario.SlicePort{Name: new(fmt.Sprint(strings.ToLower(string(protocol)), "-", n)), Protocol: protocol, Number: scenario.BackendPort}
+			if n == decisive {
+				port.Number = scenario.SecondBackendPort
+			}
+			d.Ports = append(d.Ports, scenario.Port{Name: *port.Name, Protocol: protocol, Number: literalPorts[n]})
+			d.slicePorts = slices.Insert(d.slicePorts, 0, port)
 		}
-		d.Ports = append(d.Ports, scenario.Port{Name: *port.Name, Protocol: port.Protocol, Number: int32(80 + n)})
-		d.slicePorts = slices.Insert(d.slicePorts, 0, port)
 	}
 }
 
-func oneReady(d *draft, decisive int, entries []int) {
+// manyEndpoints leaves one endpoint unready, which comes first in some states.
+func manyEndpoints(d *draft, entries []int) {
+	const unready = 3
 	d.pods = entries
-	d.hint = func(e *scenario.Endpoint, _ int) { e.Ready, e.Serving = new(e.Pod == decisive), new(e.Pod == decisive) }
+	d.hint = func(e *scenario.Endpoint, _ int) { e.Ready, e.Serving = new(e.Pod != unready), new(e.Pod != unready) }
 }
 
 // Oddities are numbers that equal each other, other spellings, and fields that have no effect.

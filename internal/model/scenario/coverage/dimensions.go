@@ -45,6 +45,8 @@ type value struct {
 	neutral bool
 	// updatesOnly values take no part in pairs, and createOnly values take no part in updates.
 	updatesOnly, createOnly bool
+	// replacement values are like the value before them, so they are not set and cleared again.
+	replacement bool
 	// costly values need more pods or objects. They take no part in triples, or in the updates of another dimension.
 	costly bool
 }
@@ -161,12 +163,12 @@ var Dimensions = [...]Dimension{
 	}},
 	{Name: "spec.externalIPs", Requirement: spec.ProxyExternalIPReachable, values: []value{
 		{name: "one", set: externalIPs(0), needs: needs(spec.ProxyExternalIPReachable), updatesOnly: true},
-		{name: "another", set: externalIPs(1), needs: needs(spec.ProxyExternalIPReachable), updatesOnly: true},
+		{name: "another", set: externalIPs(1), needs: needs(spec.ProxyExternalIPReachable), updatesOnly: true, replacement: true},
 		{name: "two", set: externalIPs(1, 0), needs: needs(spec.ProxyExternalIPReachable)},
 	}},
 	{Name: "status.loadBalancer.ingress.ip", Requirement: spec.ProxyLoadBalancerReachable, when: func(d *draft) bool { return d.IsLoadBalancer() && !d.Provisioned }, values: []value{
 		{name: "one", set: ingress(2), updatesOnly: true},
-		{name: "another", set: ingress(3), updatesOnly: true},
+		{name: "another", set: ingress(3), updatesOnly: true, replacement: true},
 		{name: "two", set: ingress(3, 2)},
 	}},
 	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeProxy, when: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []value{

@@ -34,6 +34,8 @@ type Group struct {
 	// Subject is the name of the updated dimension, or a serial number.
 	Subject string
 	text    string
+	// before is the number of rows in the earlier groups.
+	before int
 }
 
 // Name is unique, and stays the same as long as the plan does.
@@ -53,10 +55,12 @@ func dimensionIndex(name string) int {
 
 // Plan returns the groups of the stored plan.
 var Plan = sync.OnceValue(func() (groups []Group) {
+	rows := 0
 	for _, section := range strings.Split(planFile, "\n[")[1:] {
 		name, text, _ := strings.Cut(section, "]\n")
 		space := strings.LastIndex(name, " ")
-		groups = append(groups, Group{Kind(name[:space]), name[space+1:], strings.TrimSpace(text)})
+		groups = append(groups, Group{Kind(name[:space]), name[space+1:], strings.TrimSpace(text), rows})
+		rows += strings.Count(text, probesSeparator)
 	}
 	return groups
 })
@@ -68,6 +72,7 @@ func (g *Group) Rows() (rows []Row, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s in plan.txt: %w; run make plan", g.Name(), err)
 		}
+		r.serial = g.before + len(rows) + 1
 		rows = append(rows, r)
 	}
 	return rows, nil

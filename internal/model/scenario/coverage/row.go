@@ -23,7 +23,12 @@ type Row struct {
 	// before is set for an update. It differs from values in one dimension, and in those that depend on it.
 	before *assignment
 	probes []scenario.Probe
+	// serial is the position of the row in the plan, from 1. It selects its literal values.
+	serial int
 }
+
+// neighborID is that of the Service which the dimension "neighbor" adds.
+const neighborID = 1
 
 // draft is a Service and its EndpointSlices while dimensions are applied.
 type draft struct {
@@ -56,7 +61,7 @@ func readyEndpoint() scenario.Endpoint {
 func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
 	d := &draft{
 		Service: scenario.Service{Families: "4", Ports: []scenario.Port{
-			{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: 80}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: 80},
+			{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: defaultPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: defaultPort},
 		}},
 		pods: []int{0, 1, 2}, first: readyEndpoint(),
 	}
@@ -91,7 +96,7 @@ func (d *draft) state(families []int) scenario.State {
 	s := scenario.State{Services: []scenario.Service{d.Service}}
 	if d.neighbor {
 		s.Services = append(s.Services, scenario.Service{
-			ID: 1, Type: d.Type, Families: d.Families, LongName: d.LongName, External: d.External, Ingress: d.Ingress,
+			ID: neighborID, Type: d.Type, Families: d.Families, LongName: d.LongName, External: d.External, Ingress: d.Ingress,
 			Ports: []scenario.Port{{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: 81}},
 		})
 	}
@@ -100,7 +105,7 @@ func (d *draft) state(families []int) scenario.State {
 			e := readyEndpoint()
 			e.Pod = 3
 			ports := []scenario.SlicePort{{Name: new("tcp"), Protocol: corev1.ProtocolTCP, Number: scenario.BackendPort}}
-			s.Slices = append(s.Slices, scenario.Slice{ID: family, Service: 1, Family: family, Ports: ports, Endpoints: []scenario.Endpoint{e}})
+			s.Slices = append(s.Slices, scenario.Slice{ID: family, Service: neighborID, Family: family, Ports: ports, Endpoints: []scenario.Endpoint{e}})
 		}
 		if d.Selector == "" {
 			s.Slices = append(s.Slices, d.slices(family)...)
@@ -143,7 +148,7 @@ func (r *Row) states(keep func(*value) bool) []scenario.State {
 		}
 		states := []scenario.State{before.state(families), d.state(families)}
 		// A Service that gets a selector starts without endpoints, so that nothing else changes.
-		states[0].Slices = slices.DeleteFunc(states[0].Slices, func(l scenario.Slice) bool { return d.Selector != "" && l.Service != 1 })
+		states[0].Slices = slices.DeleteFunc(states[0].Slices, func(l scenario.Slice) bool { return d.Selector != "" && l.Service != neighborID })
 		return states
 	}
 	last := d.state(families)
@@ -163,6 +168,9 @@ func (r *Row) states(keep func(*value) bool) []scenario.State {
 // It returns false if an update no longer has an effect, or no probe is left.
 func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario, bool) {
 	s := scenario.Scenario{States: r.states(func(v *value) bool { return supported(v.needs) })}
+	if r.serial != 0 {
+		s = withLiterals(s, r.serial)
+	}
 	last := &s.States[len(s.States)-1]
 	first := last
 	if r.before != nil {
@@ -190,7 +198,7 @@ func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario,
 		p.Former = false
 		add(first, first, p)
 		if p.To == scenario.ToExternal || p.To == scenario.ToIngress || len(last.Probes) == 1 {
-			add(last, last, scenario.Probe{From: p.From, Node: p.Node, Service: 1, To: p.To, At: p.At, Family: p.Family})
+			add(last, last, scenario.Probe{From: p.From, Node: p.Node, Service: neighborID, To: p.To, At: p.At, Family: p.Family})
 		}
 	}
 	if r.before != nil {
