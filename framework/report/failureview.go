@@ -132,7 +132,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	}
 	switch {
 	case len(v.failed) == 0:
-		v.Facts = append(v.Facts, detail{Label: "Failure", Lines: strings.Split(strings.TrimSpace(o.Evidence), "\n")})
+		v.Facts = append(v.Facts, detail{"Failure", strings.Split(strings.TrimSpace(o.Evidence), "\n"), len(c.Failure.Cases) > 0})
 	case v.failed[0].Client.Kind != "":
 		v.Facts = addFact(v.Facts, "When", when(&v.failed[0]))
 		v.Table, v.Findings = tableOf(o.Observations)
@@ -284,7 +284,7 @@ func described(o *verdict.Observation) string {
 // sentence says in one sentence what was wrong. It does not name the requirement.
 func (v *failureView) sentence() string {
 	if len(v.failed) == 0 {
-		return oneLine(v.message)
+		return v.untypedSentence()
 	}
 	c := &v.failed[0]
 	text := fmt.Sprintf("expected %s, observed %s", described(&c.Expected), described(&c.Observed))

@@ -116,6 +116,14 @@ func TestTheSummaryCountsOutages(t *testing.T) {
 	}
 }
 
+func TestAnOldTrafficFailureKeepsWhatWasExpectedAndObserved(t *testing.T) {
+	old := result(spec.ProxyAffinityTimeout, "a", check.NonConformant)
+	old.Failure.Cases = []check.CaseSeen{{Met: true}, {Clients: "pod a", To: []string{"10.96.0.7:80"}, Expected: "refused", Observed: "dropped"}}
+	if text := facesOf(t, Build(Run{}, []check.Result{old}))["text"]; !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
+		t.Error(text)
+	}
+}
+
 func TestTheTitleStatesTheVersionOnce(t *testing.T) {
 	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1", ProxyMode: "iptables"}
 	what.DataPlane.Name, what.DataPlane.Version = "kube-proxy", "v1.37.1"

@@ -98,7 +98,7 @@ func (r *Report) failedItems() (items []summaryItem) {
 	told := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.sentence())
-		if len(v.failed) == 0 { // the report has only a message, which may be a table
+		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 { // there is only a message, which may be long
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
 		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}
