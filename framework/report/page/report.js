@@ -53,6 +53,7 @@
   form.addEventListener("reset", function () { setTimeout(write, 0); });
   window.addEventListener("hashchange", read);
   window.addEventListener("beforeprint", function () {
+    document.querySelectorAll("main > section > details:not(.req)").forEach(function (d) { d.open = true; });
     all.forEach(function (r) { if (r.querySelector(":scope > summary .bad, :scope > summary .unknown")) r.open = true; });
   });
   document.addEventListener("keydown", function (e) {
