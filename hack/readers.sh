@@ -27,6 +27,8 @@ checks = json.load(open(folder + "/report.json"))["checks"]
 read = JUnitXml.fromfile(folder + "/junit_01.xml")
 cases = [case.classname + ": " + case.name for suite in read for case in suite]
 print(f"junitparser: {len(cases)} cases, {read.failures} failures, {read.errors} errors")
-if len(cases) != len(checks) or len(set(cases)) != len(cases) or not 0 < read.failures < len(checks) or read.errors:
+effects = [check.get("effect") for check in checks]
+counted = 0 < read.failures == effects.count("non-conformant") and read.errors == effects.count("unknown")
+if len(cases) != len(checks) or len(set(cases)) != len(cases) or not counted:
     sys.exit("readers: junitparser does not read what the report says")
 END

@@ -54,9 +54,16 @@ func TestAReaderOfJUnitCountsWhatTheReportCounts(t *testing.T) {
 	for _, s := range suites {
 		tests, failed, errors = tests+s.Totals.Tests, failed+s.Totals.Failed, errors+s.Totals.Error
 	}
-	checks, failing := summary(t)
-	if tests != checks || failed == 0 || failed > failing || errors != 0 {
-		t.Errorf("the reader counts %d tests, %d failed, %d errors; the report has %d checks, %d of them not met", tests, failed, errors, checks, failing)
+	var r struct{ Checks []struct{ Effect string } }
+	if err := json.Unmarshal(file(t, "report.json"), &r); err != nil {
+		t.Fatal(err)
+	}
+	effects := map[string]int{}
+	for _, c := range r.Checks {
+		effects[c.Effect]++
+	}
+	if tests != len(r.Checks) || failed == 0 || failed != effects["non-conformant"] || errors != effects["unknown"] {
+		t.Errorf("the reader counts %d tests, %d failed, %d errors; the report has %d checks, with the effects %v", tests, failed, errors, len(r.Checks), effects)
 	}
 }
 
