@@ -214,7 +214,7 @@ func (n *Network) lookAgain(ctx context.Context, cases []Case, probes []candidat
 	for i := range cases {
 		if still, ok := cases[i].Want.again(); ok {
 			if still.Text == "" {
-				still.Text = cases[i].Want.Text
+				still.Text, still.plain = cases[i].Want.Text, cases[i].Want.plain
 			}
 			still.AboutSource, still.AboutPort = cases[i].Want.AboutSource, cases[i].Want.AboutPort
 			cases[i].Want, probes[i].Count = still, min(probes[i].Count, shotsAgain)

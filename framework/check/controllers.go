@@ -24,7 +24,9 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		bound = Bounded(bound)
+		n.journal.beginAttempt(-1, bound) // so that this is no step of its own
 		n.Pass(ctx, bound)
+		n.journal.endAttempt()
 		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
 			for i := range cases {
 				cases[i].Waited = bound.Seconds()

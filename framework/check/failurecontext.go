@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
+	"unicode"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/recap"
@@ -16,6 +18,9 @@ import (
 
 // keptCases bounds the failed cases of an outcome, and separately those that held.
 const keptCases = 64
+
+// shownPause is the shortest pause that is a step of its own.
+const shownPause = 100 * time.Millisecond
 
 // explain completes the outcomes of the requirements that failed.
 func (r *running) explain(failures []Outcome) {
@@ -62,22 +67,23 @@ func (cp *ControlPlane) contextOf(cases []verdict.Case) *verdict.Context {
 		switch {
 		case e.pod != nil:
 			e.pod.addTo(&log)
-		case e.pause > 0:
+		case e.pause >= shownPause && e.within == 0:
 			log.Did(fmt.Sprint("waited ", e.pause))
 		case e.probes != nil && !e.probes.failed:
 			log.Did(recap.TrafficPassed)
 		case e.action != "":
 			log.Did(e.action)
 		case e.writes() && !e.createsNamespace() && e.code/100 == 2:
-			request := e.request()
-			kind, namespace, name := request.Object()
-			log.Stored(kind, namespace, name, e.response, e.method == http.MethodDelete)
+			log.Wrote(e.request())
+		case e.method == http.MethodGet && e.code == http.StatusOK && !e.watches():
+			log.Read(e.request())
 		}
 	}
 	var services []string
 	for i := range cases {
 		if log.Resolve(&cases[i].Destination); !cases[i].Met {
-			services = append(services, cases[i].Destination.Name)
+			words := strings.FieldsFunc(strings.ToLower(cases[i].Subject), func(r rune) bool { return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+			services = append(append(services, cases[i].Destination.Name), words...)
 		}
 	}
 	return log.Context(services...)
@@ -107,10 +113,20 @@ func (e *entry) request() recap.Request {
 
 // requestsBefore returns the context of a failure of an API check: its requests up to the wrong response, and the ranges.
 func (cp *ControlPlane) requestsBefore(o *Outcome) *verdict.Context {
-	j, c := cp.journal, &verdict.Context{}
+	j := cp.journal
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all, at := j.requests(o.Evidence, false)
+	if len(o.Observations) > 0 {
+		sent := func(e *entry) bool {
+			return e.method+" "+e.target == o.Observations[0].Request && e.code == o.Observations[0].Observed.Status
+		}
+		for i := len(all) - 1; i >= 0 && (at < 0 || !sent(all[at])); i-- { // the check may have gone on after this failure
+			if sent(all[i]) {
+				at = i
+			}
+		}
+	}
 	var requests []recap.Request
 	for _, e := range j.entries {
 		if e.action != "" || e.method != "" && !e.createsNamespace() {
@@ -121,10 +137,15 @@ func (cp *ControlPlane) requestsBefore(o *Outcome) *verdict.Context {
 		}
 	}
 	allocation := strings.HasPrefix(string(o.Requirement), "alloc-")
-	c.Steps = recap.Steps(requests, at >= 0, allocation, j.trimmed)
+	c := recap.Steps(requests, at >= 0, allocation, j.trimmed)
+	if !allocation || slices.ContainsFunc(requests, func(r recap.Request) bool {
+		return r.Method == http.MethodPost && strings.HasSuffix(r.Target, "/servicecidrs")
+	}) {
+		return c // it is not about the ranges that the cluster started with
+	}
 	if first, last := cp.lease.NodePorts(); first > 0 && strings.Contains(string(o.Requirement), "node-port") {
 		c.NodePorts = spec.PortRange{First: first, Last: last}.String()
-	} else if allocation {
+	} else {
 		for _, cidr := range cp.lease.ServiceCIDRs() {
 			c.ServiceCIDRs = append(c.ServiceCIDRs, cidr.String())
 		}

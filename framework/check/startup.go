@@ -37,7 +37,11 @@ func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy
 
 func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy candidate.ProxyConfiguration) error {
 	err := r.NodeOwner.StartProxy(ctx, node, proxy)
-	r.net.journal.add(entry{action: "started the proxy on " + node + recap.ProxySettings(proxy)})
+	action := "started the proxy on "
+	if proxy.Rewrite {
+		action = "rewrote the configuration file of the running proxy on "
+	}
+	r.net.journal.add(entry{action: action + node + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Rewrite {
 		r.net.noteStartup(node)
 	}

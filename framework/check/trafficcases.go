@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -18,7 +19,7 @@ func (n *Network) recordedCases(step string, within time.Duration, held int, cas
 		c := &cases[i]
 		all = append(all, verdict.Case{
 			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: held > flaps, Client: n.clientOf(c), Destination: n.destinationOf(c),
-			Expected: verdict.Observation{Text: c.Want.Text}, Observed: verdict.Observation{Results: n.tally(&c.Want, outcomes[i])},
+			Expected: verdict.Observation{Text: cmp.Or(c.Want.plain, c.Want.Text)}, Observed: verdict.Observation{Results: n.tally(&c.Want, outcomes[i])},
 		})
 	}
 	return all

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net/netip"
@@ -27,6 +28,9 @@ type Want struct {
 	ConnectionRefused bool
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
+
+	// plain replaces Text for people. Symptoms match Text, so that cannot change.
+	plain string
 }
 
 // shotsAgain bounds the shots of a second look that needs few.
@@ -45,7 +49,7 @@ func (w *Want) again() (still Want, ok bool) {
 
 // AnsweredBy demands that each shot is answered by one of the pods.
 func AnsweredBy(pods ...candidate.Pod) Want {
-	return Want{Text: "answered by " + names(pods), Shots: 3, Met: func(os []candidate.Outcome) bool { return every(os, answeredBy(pods)) }}
+	return Want{Text: "answered by " + names(pods), plain: "answered by " + strings.ReplaceAll(names(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return every(os, answeredBy(pods)) }}
 }
 
 // stillItself marks a demand that fewer shots can look at too.
@@ -65,7 +69,11 @@ func AnsweredByEach(pods ...candidate.Pod) Want {
 		shots = int(math.Ceil((math.Log(FalseAlarm) - math.Log(float64(len(pods)))) / math.Log(p)))
 	}
 	still := AnsweredBy(pods...)
-	return Want{Text: "answered by each of " + names(pods), Shots: max(3, shots), Still: &still, Met: func(os []candidate.Outcome) bool {
+	plain := ""
+	if len(pods) == 1 {
+		plain = still.plain
+	}
+	return Want{Text: "answered by each of " + names(pods), plain: plain, Shots: max(3, shots), Still: &still, Met: func(os []candidate.Outcome) bool {
 		seen := map[candidate.PodName]bool{}
 		for _, o := range os {
 			seen[o.Pod] = true
@@ -124,7 +132,7 @@ func ConnectionRefused() Want {
 
 // Dropped demands that each shot is left without an answer.
 func Dropped() Want {
-	return Want{Text: "dropped", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "dropped", plain: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	}}
 }
@@ -146,7 +154,7 @@ func NotBy(pods ...candidate.Pod) Want {
 
 // SeenFrom demands that each shot is answered, by a backend that saw one of the source addresses.
 func SeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, seen from %s", joined(addresses)), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered, seen from %s", joined(addresses)), plain: "the backend sees source IP " + joined(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -155,7 +163,7 @@ func SeenFrom(addresses ...netip.Addr) Want {
 
 // NotSeenFrom demands that each shot is answered, by a backend that saw none of the source addresses.
 func NotSeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, not seen from %s", joined(addresses)), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered, not seen from %s", joined(addresses)), plain: "the backend sees a source IP other than " + listed(addressTexts(addresses), 2), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && !slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
@@ -202,15 +210,15 @@ func AllOf(wants ...Want) Want {
 			return !slices.ContainsFunc(stills, func(w Want) bool { return !w.Met(os) })
 		}}
 	}
-	var texts []string
+	var texts, plain []string
 	for _, w := range wants {
-		texts = append(texts, w.Text)
+		texts, plain = append(texts, w.Text), append(plain, cmp.Or(w.plain, w.Text))
 		all.Shots = max(all.Shots, w.Shots)
 		all.AboutSource, all.AboutPort = all.AboutSource || w.AboutSource, all.AboutPort || w.AboutPort
 		all.Silent = all.Silent || w.Silent
 		all.ConnectionRefused = all.ConnectionRefused || w.ConnectionRefused
 	}
-	all.Text = strings.Join(texts, "; ")
+	all.Text, all.plain = strings.Join(texts, "; "), strings.Join(plain, "; ")
 	return all
 }
 

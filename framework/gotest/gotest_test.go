@@ -82,7 +82,7 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		t.Errorf("failed %v, ended %v", r.failed, r.ended)
 	}
 	for _, want := range []string{
-		"FAILED  alloc-upper-band-first (MUST)", "an address in the upper (dynamic) band of 10.96.0.0/27", "cluster IP 10.96.0.",
+		"FAILED  alloc-upper-band-first (MUST)", "upper band 10.96.0.17-10.96.0.30", "cluster IP 10.96.0.",
 		"(allocation/", "create Service ", "verdict: non-conformant", "seed 7",
 	} {
 		if !strings.Contains(text, want) {

@@ -16,7 +16,7 @@ import (
 
 // Bounds of the list of failures. The reports have more.
 const (
-	failureBlocks  = 5
+	failureLines   = 32
 	listedFailures = 20
 	failureWidth   = 160
 )
@@ -27,32 +27,48 @@ func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) 
 	r.WriteFailuresOf(w, p, "", again)
 }
 
-// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer.
+// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer, and those
+// that do not fit on the screen are left to the report.
 func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
-	views := r.failureViews()
-	for i, v := range views[:min(len(views), listedFailures)] {
-		if i <= failureBlocks {
-			fmt.Fprintln(w)
-		}
-		if i >= failureBlocks {
-			fmt.Fprintln(w, strings.Join(append([]string{v.heading(p)}, wrapped("  ", "  ", v.sentence())...), "\n"))
-			continue
-		}
+	views, lines := r.failureViews(), 0
+	var shown []string // the behaviors that have a full entry
+	rest := 0
+	for i, v := range views {
 		if v.Rerun = ""; again != nil {
 			v.Rerun = again(r.focus(v.Requirement.ID))
 		}
 		var script []detail
-		if t := v.Check.Failure.Transcript; t != nil && t.Obstacle == "" && path != "" {
+		if v.scripted && path != "" {
 			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
 		}
-		fmt.Fprint(w, v.text(p, true, script...))
+		text, behavior := "\n"+v.text(p, true, script...), behaviorOf(v.Requirement.ID)
+		// Further failures often have the same cause. Those of a proxy are long, so each behavior gets one.
+		fits := lines+strings.Count(text, "\n") <= failureLines || v.Check.Suite == "proxy" && behavior != "" && !slices.Contains(shown, behavior)
+		if i > 0 && !fits && path != "" || i >= listedFailures { // without a stored report, this is all that there is
+			rest++
+			continue
+		}
+		fmt.Fprint(w, text)
+		lines, shown = lines+strings.Count(text, "\n"), append(shown, behavior)
 	}
-	if n := len(views) - listedFailures; n > 0 {
-		fmt.Fprintf(w, "and %s: see the reports\n", counted(n, "more failure"))
+	if rest > 0 && path != "" {
+		fmt.Fprintf(w, "\n%s; to see one in full: conformance report defect %s REQUIREMENT\n", counted(rest, "more failure"), visible(shellescape.Quote(path)))
+	} else if rest > 0 {
+		fmt.Fprintf(w, "\nand %s\n", counted(rest, "more failure"))
 	}
 	if len(views) > 0 {
 		fmt.Fprintln(w)
 	}
+}
+
+// behaviorOf returns the behavior that a requirement counts toward, or "".
+func behaviorOf(id spec.ID) string {
+	for _, b := range spec.Behaviors() {
+		if b.Includes(id) {
+			return b.Name
+		}
+	}
+	return ""
 }
 
 // FailedChecks returns the checks that found a requirement not met, the easiest to reproduce first. The error is
@@ -79,9 +95,6 @@ func (c *CheckVerdict) effort() int {
 	const withoutScript = 1 << 20
 	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
 		return len(t.Steps)
-	}
-	if c.Failure.Diagnosed { // its example is as small as can be
-		return withoutScript
 	}
 	return withoutScript + len(c.Failure.Message)
 }

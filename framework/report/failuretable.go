@@ -13,6 +13,8 @@ import (
 type failureTable struct {
 	Header []string
 	Rows   [][]tableCell
+	// to names the destination, if there is only one.
+	to string
 }
 
 type tableCell struct {
@@ -20,10 +22,13 @@ type tableCell struct {
 	Wrong bool
 }
 
+// fewProbes is too few to tell anything by which backend answered them.
+const fewProbes = 2
+
 // Bounds of a table.
 const (
-	tableRows    = 9
-	tableColumns = 6
+	tableRows    = 8
+	tableColumns = 5
 	tableKeys    = 3
 )
 
@@ -31,13 +36,13 @@ func clientLabel(p *verdict.Place) string {
 	label := onNode(p.Kind, p.Node)
 	switch {
 	case p.Kind == verdict.FromExternal && p.Node != "":
-		label = "external client via " + p.Node
+		label = "external via " + p.Node
 	case p.Kind == verdict.FromExternal:
 		label = "external client"
 	case p.Kind == verdict.FromNode:
-		label = "host network of " + p.Node
+		label = "host " + p.Node
 	}
-	return label + inParens(p.Detail)
+	return shortNames(label) + inParens(p.Detail)
 }
 
 // destinationLabel names a destination without its address.
@@ -73,25 +78,25 @@ func tableOf(cases []verdict.Case) (*failureTable, []detail) {
 			destinations = append(destinations, c.Destination)
 		}
 	}
-	t, total := &failureTable{}, len(destinations)
+	t, columns := &failureTable{}, 0
 	var facts []detail
-	if total == 1 {
-		t.Header = []string{"to " + addressOf(&destinations[0]), "expected", "observed"}
+	if len(destinations) == 1 {
+		t.to, t.Header = "to the "+addressOf(&destinations[0]), []string{"client", "expected", "observed"}
 		for _, c := range cases {
-			t.add(c.Client, []tableCell{{Text: described(&c.Expected)}, {described(&c.Observed), !c.Met}})
+			t.add(c.Client, []tableCell{{Text: shortNames(described(&c.Expected))}, {described(&c.Observed), !c.Met}})
 		}
 	} else {
-		destinations = wrongOnesFirst(destinations, tableColumns, func(to verdict.Place) bool {
-			return slices.ContainsFunc(cases, func(c verdict.Case) bool { return c.Destination == to && !c.Met })
-		})
-		facts = t.matrix(cases, clients, destinations)
+		facts, columns = t.matrix(cases, clients, destinations)
 	}
-	rows := len(t.Rows)
-	t.Rows = wrongOnesFirst(t.Rows, tableRows, func(row []tableCell) bool { return slices.ContainsFunc(row, func(c tableCell) bool { return c.Wrong }) })
-	if rows > len(t.Rows) || total > len(destinations) {
-		facts = addFact(facts, "Note", fmt.Sprintf("the table shows %d of %d rows and %d of %d destinations; report.json has more", len(t.Rows), rows, len(destinations), total))
+	if rows := len(t.Rows); rows > tableRows || columns > tableColumns {
+		t.Rows = wrongOnesFirst(t.Rows, tableRows, anyWrong)
+		facts = addFact(facts, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
 	return t, facts
+}
+
+func anyWrong(cells []tableCell) bool {
+	return slices.ContainsFunc(cells, func(c tableCell) bool { return c.Wrong })
 }
 
 // wrongOnesFirst returns at most limit items in their order. It drops those that are right first.
@@ -113,48 +118,73 @@ func (t *failureTable) add(client verdict.Place, cells []tableCell) {
 	}
 }
 
-// matrix fills the table with a cell for each client and destination. A wrong one has a key, which a fact explains.
-func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verdict.Place) (facts []detail) {
-	t.Header = []string{"client"}
-	several := slices.ContainsFunc(destinations, func(to verdict.Place) bool { return to.Name != destinations[0].Name })
-	for _, to := range destinations {
-		header := destinationLabel(&to)
-		if several && to.Name != "" {
-			header += " of " + to.Name
-		}
-		t.Header = append(t.Header, strings.TrimSpace(header+"\n"+to.Address+" "+to.Detail))
-	}
+// tableColumn is a destination, with a cell for each client.
+type tableColumn struct {
+	to    verdict.Place
+	cells []tableCell
+}
+
+// matrix fills the table with a cell for each client and destination. A wrong one has a key, which one of the returned facts
+// explains. It also returns how many columns there would be without a limit.
+func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verdict.Place) (facts []detail, _ int) {
 	var kinds []string
-	for _, client := range clients {
-		cells := slices.Repeat([]tableCell{{Text: "-"}}, len(destinations))
+	cell := func(c *verdict.Case) tableCell {
+		if c.Met && len(c.Observed.Results) > 0 && c.Observed.Results[0].Backend == "" {
+			result, _, _ := strings.Cut(c.Observed.Results[0].Result, ",") // without the body of an HTTP response
+			return tableCell{Text: "ok" + inParens(result)}
+		} else if c.Met {
+			return tableCell{Text: "ok"}
+		}
+		kind := c.Expected.Text + c.Observed.Text
+		for _, r := range c.Observed.Results {
+			if kind += fmt.Sprint(r.Result, r.Port); r.Count > fewProbes {
+				kind += r.Backend
+			}
+		}
+		if !slices.Contains(kinds, kind) && len(kinds) < tableKeys {
+			kinds = append(kinds, kind)
+			facts = addFact(facts, fmt.Sprint("wrong ", len(kinds)), "expected: "+described(&c.Expected), "observed (first cell): "+described(&c.Observed))
+		}
+		if key := slices.Index(kinds, kind); key >= 0 {
+			return tableCell{fmt.Sprint("wrong ", key+1), true}
+		}
+		return tableCell{"wrong", true}
+	}
+	var columns []tableColumn
+	for _, to := range destinations {
+		column := tableColumn{to, slices.Repeat([]tableCell{{Text: "-"}}, len(clients))}
 		for _, c := range cases {
-			k := slices.Index(destinations, c.Destination)
-			if c.Client.Name = ""; c.Client != client || k < 0 || cells[k].Wrong {
-				continue
+			c.Client.Name = ""
+			if k := slices.Index(clients, c.Client); c.Destination == to && !column.cells[k].Wrong {
+				column.cells[k] = cell(&c)
 			}
-			if c.Met {
-				if cells[k].Text = "ok"; len(c.Observed.Results) > 0 && c.Observed.Results[0].Backend == "" {
-					result, _, _ := strings.Cut(c.Observed.Results[0].Result, ",")
-					cells[k].Text += inParens(result)
-				}
-				continue
-			}
-			kind := c.Expected.Text + c.Observed.Text
-			for _, r := range c.Observed.Results {
-				kind += fmt.Sprint(r.Result, r.Backend, r.Port)
-			}
-			key := slices.Index(kinds, kind)
-			if key < 0 {
-				key, kinds = len(kinds), append(kinds, kind)
-				facts = addFact(facts, fmt.Sprint("wrong ", key+1), "expected "+described(&c.Expected), "observed "+described(&c.Observed))
-			}
-			if cells[k] = (tableCell{"wrong", true}); key < tableKeys {
-				cells[k].Text += fmt.Sprint(" ", key+1)
-			}
+		}
+		if k := slices.IndexFunc(columns, func(other tableColumn) bool {
+			other.to.Protocol = to.Protocol
+			return other.to == to && slices.Equal(other.cells, column.cells)
+		}); k >= 0 {
+			columns[k].to.Protocol += "+" + to.Protocol
+		} else {
+			columns = append(columns, column)
+		}
+	}
+	total, several := len(columns), slices.ContainsFunc(destinations, func(to verdict.Place) bool { return to.Name != destinations[0].Name })
+	columns, t.Header = wrongOnesFirst(columns, tableColumns, func(c tableColumn) bool { return anyWrong(c.cells) }), []string{"client"}
+	for _, c := range columns {
+		header := onNode(cmp.Or(c.to.Kind, verdict.ToClusterIP), c.to.Node)
+		if several && c.to.Name != "" {
+			header += " of " + shortNames(c.to.Name)
+		}
+		t.Header = append(t.Header, header+"\n"+strings.TrimSpace(c.to.Address+" "+cmp.Or(c.to.Detail, c.to.Protocol)))
+	}
+	for k, client := range clients {
+		var cells []tableCell
+		for _, c := range columns {
+			cells = append(cells, c.cells[k])
 		}
 		if slices.ContainsFunc(cells, func(c tableCell) bool { return c.Text != "-" }) {
 			t.add(client, cells)
 		}
 	}
-	return facts[:min(len(facts), tableKeys)]
+	return facts, total
 }

@@ -45,9 +45,21 @@ func (v *failureView) text(p Palette, brief bool, further ...detail) string {
 		}
 	}
 	if s := v.Source; s.URL != "" {
-		add(detail{Label: "Source", Lines: []string{s.Document.Title + ": " + s.URL}})
+		source := s.Document.Title + ": " + s.URL
+		if len(source) > textWidth-labelWidth-2 {
+			source = s.URL
+		}
+		add(detail{Label: "Source", Lines: []string{source}})
 	}
-	add(detail{Label: "Check", Lines: []string{check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR) + inParens(v.Check.Failure.Location)}})
+	location := v.Check.Failure.Location
+	if strings.HasPrefix(location, "check/") { // the check went on after the failure, and the framework ended it
+		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
+	}
+	title := spec.CheckTitle(v.Check.Check)
+	if !strings.Contains(title, v.Check.ServiceCIDR) {
+		title = check.DisplayName(title, v.Check.ServiceCIDR)
+	}
+	add(detail{Label: "Check", Lines: []string{title + inParens(location)}})
 	lines = append(lines, "")
 	add(v.Facts...)
 	if v.Table != nil {
@@ -89,6 +101,12 @@ func wrap(text string, width, further int) (lines []string) {
 			for end = width; end > 0 && rest[end] != ' '; {
 				end--
 			}
+			for wide := end; wide > width/3; wide-- { // two spaces separate the settings of a Service
+				if rest[wide] == ' ' && rest[wide-1] == ' ' {
+					end = wide
+					break
+				}
+			}
 			if end == 0 {
 				end = width + slices.Index(append(rest[width:len(rest):len(rest)], ' '), ' ')
 			}
@@ -100,7 +118,7 @@ func wrap(text string, width, further int) (lines []string) {
 
 // text aligns the table. The cells of the widest columns are wrapped until it fits.
 func (t *failureTable) text(p Palette) (lines []string) {
-	const mark, gap, narrowest = "wrong", 3, 12
+	const mark, gap = "wrong", 3
 	rows := [][]tableCell{nil}
 	for _, text := range t.Header {
 		rows[0] = append(rows[0], tableCell{Text: text})
@@ -111,19 +129,22 @@ func (t *failureTable) text(p Palette) (lines []string) {
 		}
 		rows = append(rows, row)
 	}
-	widths, total := make([]int, len(t.Header)+1), 2-gap
-	for _, row := range rows {
-		for k, cell := range row {
-			for line := range strings.SplitSeq(cell.Text, "\n") {
-				widths[k] = max(widths[k], utf8.RuneCountInString(line)+gap)
-			}
+	// A column has spare width beyond that of its longest word.
+	widths, spare, total := make([]int, len(t.Header)+1), make([]int, len(t.Header)+1), 2-gap
+	for k := range widths {
+		word := 0
+		for _, row := range slices.DeleteFunc(slices.Clone(rows), func(row []tableCell) bool { return k >= len(row) }) {
+			widths[k] = max(widths[k], longest(strings.Split(row[k].Text, "\n"))+gap)
+			word = max(word, longest(strings.Fields(row[k].Text))+gap)
 		}
+		spare[k], total = widths[k]-word, total+widths[k]
 	}
-	for _, w := range widths {
-		total += w
-	}
-	for ; total > textWidth && slices.Max(widths) > narrowest; total-- {
-		widths[slices.Index(widths, slices.Max(widths))]--
+	for ; total > textWidth && slices.Max(spare) > 0; total-- {
+		k := slices.Index(spare[1:], slices.Max(spare[1:])) + 1
+		if spare[k] == 0 || widths[0] > textWidth/3 && spare[0] > 0 { // a wrapped client makes every row higher
+			k = 0
+		}
+		widths[k], spare[k] = widths[k]-1, spare[k]-1
 	}
 	for _, row := range rows {
 		cells, height := make([][]string, len(row)), 0
@@ -150,6 +171,13 @@ func (t *failureTable) text(p Palette) (lines []string) {
 		}
 	}
 	return lines
+}
+
+func longest(texts []string) (n int) {
+	for _, text := range texts {
+		n = max(n, utf8.RuneCountInString(text))
+	}
+	return n
 }
 
 // failureText is everything that a person needs to understand and repeat the failures of a check.

@@ -24,7 +24,7 @@ func TestOneBugIsOneShortBlock(t *testing.T) {
 	Build(Run{}, results).WriteFailuresOf(&out, Palette{}, "my dir", nil)
 	for _, want := range []string{
 		"FAILED  " + string(must) + " (MUST)\n", "Check     check 7", "more lines in the reports\n", "Request   kubectl patch\n            kubectl get\n",
-		"29 more checks of this requirement failed", "Script    conformance report defect 'my dir' " + string(must) + " --script\n",
+		"failed in 29 more checks: ", "Script    conformance report defect 'my dir' " + string(must) + " --script\n",
 	} {
 		if strings.Count(out.String(), want) != 1 {
 			t.Errorf("%q is not there once:\n%s", want, &out)

@@ -3,7 +3,9 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +36,11 @@ type failureView struct {
 
 	failed  []verdict.Case
 	message string
+	// needs is what a generated scenario passes without.
+	needs string
+	// size rates how much there is to understand, and scripted says that a script can repeat the failure.
+	size     int
+	scripted bool
 }
 
 // detail is a labeled part of a failure. Each line is a paragraph, unless it is Verbatim.
@@ -47,17 +54,28 @@ type detail struct {
 // because of it, has no view of its own.
 func (r *Report) failureViews() (views []failureView) {
 	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
-	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int { return cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]) })
+	blocks := map[spec.ID]int{}
+	for _, root := range r.Roots {
+		blocks[root.Requirement] = root.Blocks
+	}
+	for _, b := range spec.Behaviors() {
+		for i, id := range b.DefinedBy { // these come first, in their order
+			blocks[id] = math.MaxInt - i
+		}
+	}
+	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
+		return cmp.Or(cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
+	})
 	for _, q := range failed {
 		checks, _ := r.FailedChecks(q.ID) // an error leaves none
 		if checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil }); len(checks) == 0 {
 			continue
 		}
-		i := slices.IndexFunc(views, func(v failureView) bool { return v.Check.Violates(q.ID) || checks[0].Violates(v.Requirement.ID) })
-		if i >= 0 {
+		own := r.failureView(q.ID, checks)
+		if i := slices.IndexFunc(views, func(v failureView) bool { return v.sameAs(&own) }); i >= 0 {
 			views[i].Also = append(views[i].Also, q.ID)
 		} else {
-			views = append(views, r.failureView(q.ID, checks))
+			views = append(views, own)
 		}
 	}
 	for _, q := range r.Requirements {
@@ -75,20 +93,61 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// failureView describes the failure of a requirement by the first of its failed checks.
+// sameAs reports whether two requirements failed by one assertion, or by assertions that found the same fault.
+func (v *failureView) sameAs(other *failureView) bool {
+	if v.Check.Violates(other.Requirement.ID) && v.Check.For(other.Requirement.ID).Failure.Message == v.message ||
+		other.Check.Violates(v.Requirement.ID) && other.Check.For(v.Requirement.ID).Failure.Message == other.message {
+		return true
+	}
+	if len(v.failed) == 0 || len(other.failed) == 0 {
+		return false
+	}
+	a, b := &v.failed[0], &other.failed[0]
+	if a.Client.Kind != "" {
+		behavior := behaviorOf(v.Requirement.ID)
+		return behavior != "" && behavior == behaviorOf(other.Requirement.ID) && trafficSymptom(a) == trafficSymptom(b)
+	}
+	// Only allocation has expectations, such as a band, that are specific enough to tell.
+	return v.Check.Suite == "allocation" && a.Observed.Status == 0 && len(a.Expected.Text) > 30 && kindOf(verdict.Mask(a.Expected.Text)) == kindOf(verdict.Mask(b.Expected.Text))
+}
+
+// trafficSymptom is what cases of traffic share that went wrong in the same way.
+func trafficSymptom(c *verdict.Case) string {
+	symptom := fmt.Sprint(c.Client.Kind, c.Destination.Kind, kindOf(c.Expected.Text))
+	for _, t := range c.Observed.Results {
+		symptom += t.Result
+	}
+	return symptom
+}
+
+// failureView describes the failure of a requirement by the simplest of its failed checks.
 func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
-	v := checks[0].failureView(id)
-	for _, c := range checks[1:] {
-		if title := spec.CheckTitle(c.Check); c.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
+	views := make([]failureView, len(checks))
+	for i, c := range checks {
+		views[i] = c.failureView(id)
+	}
+	slices.SortStableFunc(views, func(a, b failureView) int { return cmp.Compare(a.size, b.size) })
+	v := views[0]
+	for _, other := range views[1:] {
+		if title := spec.CheckTitle(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
+		if v.scripted = v.scripted || other.scripted; v.needs == "" && other.needs != "" {
+			v.needs = other.needs
+			v.Findings = addFact(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
+		}
 	}
+	v.Rerun = r.rerun(id)
+	return v
+}
+
+// rerun returns the command that tests a requirement again.
+func (r *Report) rerun(id spec.ID) string {
 	arguments := []string{"conformance", "run", "--tier", cmp.Or(r.Candidate.Tier, "cluster"), "--seed", fmt.Sprint(r.Seed)}
 	if len(r.Candidate.Faults) > 0 {
 		arguments = append(arguments, "--fault", strings.Join(r.Candidate.Faults, ","))
 	}
-	v.Rerun = shellescape.QuoteCommand(append(arguments, "--focus", r.Focus(id)))
-	return v
+	return shellescape.QuoteCommand(append(arguments, "--focus", r.Focus(id)))
 }
 
 // failureViews returns a view for each different failure of a check, whatever else the run found.
@@ -126,7 +185,20 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	}
 	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
-	v.Facts = contextFacts(context)
+	v.Facts, v.needs = contextFacts(context), strings.Join(context.Needs, ", or without ")
+	v.scripted, v.size = c.Failure.Transcript != nil && c.Failure.Transcript.Obstacle == "", len(context.Steps)
+	for _, s := range context.Services {
+		v.size += 4 + len(s.Settings)
+	}
+	if v.size -= min(len(o.Observations), 9) / 3; !v.scripted { // more cases show where the failure ends
+		v.size += 2
+	}
+	if len(c.Requirements) > 0 && c.Requirements[0] != id {
+		v.size += 3
+	}
+	if c.Failure.Diagnosed || len(v.failed) == 0 { // it has one case, or none
+		v.size += 6
+	}
 	if o.Context == nil && c.Suite != "proxy" && len(c.Failure.Offending) > 0 {
 		v.Facts = append(v.Facts, detail{"Request", c.offendingCommands(), true})
 	}
@@ -136,11 +208,12 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	case v.failed[0].Client.Kind != "":
 		v.Facts = addFact(v.Facts, "When", when(&v.failed[0]))
 		v.Table, v.Findings = tableOf(o.Observations)
+		v.Facts = addFact(v.Facts, "Traffic", v.Table.to)
 	default:
 		v.Facts = append(v.Facts, caseFacts(v.failed, len(o.Observations)-len(v.failed))...)
 	}
-	if len(context.Needs) > 0 {
-		v.Findings = addFact(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+strings.Join(context.Needs, ", or without "))
+	if v.needs != "" {
+		v.Findings = addFact(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+v.needs)
 	}
 	v.Findings = addFact(v.Findings, "Note", context.Notes...)
 	if o.SetUp {
@@ -154,7 +227,21 @@ func addFact(facts []detail, label string, lines ...string) []detail {
 	if strings.Join(lines, "") == "" {
 		return facts
 	}
-	return append(facts, detail{Label: label, Lines: lines})
+	short := make([]string, len(lines))
+	for i, line := range lines {
+		short[i] = shortNames(line)
+	}
+	return append(facts, detail{Label: label, Lines: short})
+}
+
+var (
+	ownNode = regexp.MustCompile(runNamespace.String() + `-node-`)
+	padding = regexp.MustCompile(`-x{40,}`)
+)
+
+// shortNames shortens the names of the nodes that a check adds, and of Services that are padded to the greatest length.
+func shortNames(text string) string {
+	return padding.ReplaceAllString(ownNode.ReplaceAllString(text, "added-node-"), "-xxx-")
 }
 
 func contextFacts(c *verdict.Context) (facts []detail) {
@@ -180,12 +267,14 @@ func contextFacts(c *verdict.Context) (facts []detail) {
 			name += " (deleted)"
 		}
 		facts = addFact(facts, "Service", strings.Join(append([]string{name}, s.Settings...), "  "))
-		facts = addFact(facts, "Backends", backendLines(s.Backends)...)
+		if !slices.Contains(s.Settings, "type: ExternalName") {
+			facts = addFact(facts, "Backends", backendLines(s.Backends)...)
+		}
 	}
 	steps := slices.Clone(c.Steps)
 	for i := range steps {
 		if len(steps) > 1 {
-			steps[i] = fmt.Sprintf("%d. %s", i+1, steps[i])
+			steps[i] = fmt.Sprintf("%d. %s", c.Earlier+i+1, steps[i])
 		}
 	}
 	return addFact(facts, "Action", steps...)
@@ -214,7 +303,7 @@ func onNode(name, node string) string {
 	if node == "" {
 		return name
 	}
-	return name + " on " + node
+	return name + " on " + shortNames(node)
 }
 
 // when says what the check had just done, and how long it waited.
@@ -278,7 +367,7 @@ func described(o *verdict.Observation) string {
 		}
 		parts = append(parts, text)
 	}
-	return shortList(parts, shownResults)
+	return shortNames(shortList(parts, shownResults))
 }
 
 // sentence says in one sentence what was wrong. It does not name the requirement.
@@ -314,7 +403,7 @@ func (v *failureView) related() (facts []detail) {
 		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
 	}
 	if n := len(v.OtherChecks); n > 0 {
-		also = append(also, fmt.Sprintf("%s of this requirement failed, such as %q", counted(n, "more check"), v.OtherChecks[0]))
+		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))
 	}
 	if musts := v.Check.stoppedMusts(); len(musts) > 0 && len(v.Blocked) == 0 {
 		also = append(also, "this failure stopped the check, which leaves MUST requirements inconclusive: "+names(musts))

@@ -81,6 +81,9 @@ func (r *Report) JUnit() ([]byte, error) {
 		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		switch {
 		case j.Failure != nil:
+			if c.Failure != nil {
+				j.Failure.Text += printable("\nrerun: " + r.rerun(c.failureViews()[0].Requirement.ID) + "\n")
+			}
 			s.Failures++
 		case j.Error != nil:
 			s.Errors++

@@ -111,9 +111,9 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 	}
 	for fault, want := range map[string]string{
 		"":                                     "verdict: conformant",
-		"load-balancer-uses-excluded-nodes":    "FAILED  proxy-loadbalancer-node-exclusion (",
-		"load-balancer-serves-on":              "FAILED  proxy-loadbalancer-cleanup-type (",
-		"load-balancer-asks-health-check-once": "FAILED  proxy-loadbalancer-local (",
+		"load-balancer-uses-excluded-nodes":    "failed  proxy-loadbalancer-node-exclusion (",
+		"load-balancer-serves-on":              "failed  proxy-loadbalancer-cleanup-type (",
+		"load-balancer-asks-health-check-once": "failed  proxy-loadbalancer-local (",
 	} {
 		args := []string{"run", "--implementation", file, "--focus", "proxy-loadbalancer-*", "--report-dir", filepath.Join(dir, "report")}
 		if fault != "" {

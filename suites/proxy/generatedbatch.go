@@ -280,7 +280,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
 			want.Text, want.Shots = st.describe(&out, previous)
-			want.AboutSource = out.KeepsSource
+			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
 			if p.Brief {
 				want.Shots = min(want.Shots, briefRequests)
 			}
@@ -313,7 +313,7 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 			requirement = spec.ProxyLoadBalancerCreated
 		}
 		f := finding{
-			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control, seen: t.described(o.Case, index), placement: t.placement,
+			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control, seen: t.described(o.Case, index, requirement), placement: t.placement,
 			unanswered: !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
 		overwritten, err := t.placement.StatusOverwritten(ctx, t.probe.Service)
@@ -370,6 +370,8 @@ func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev
 	}
 }
 
+const fromClient = ", seen from the client's address"
+
 // describe returns the text of an outcome, and the number of requests that it takes to test it.
 func (st *stage) describe(out *oracle.Outcome, previous int) (text string, requests int) {
 	var pods []candidate.Pod
@@ -399,7 +401,7 @@ func (st *stage) describe(out *oracle.Outcome, previous int) (text string, reque
 	}
 	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), port)
 	if out.KeepsSource {
-		text += ", seen from the client's address"
+		text += fromClient
 	}
 	return text, requests
 }

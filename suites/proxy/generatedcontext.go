@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -22,7 +24,13 @@ var destinationKinds = map[scenario.To]string{
 }
 
 // described adds what the scenario knows to the case of a trial in the state with an index.
-func (t *trial) described(c verdict.Case, index int) verdict.Case {
+func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Case {
+	if broken != spec.ProxyClientAddressKept && broken != spec.ProxyExternalLocalClientAddress {
+		c.Expected.Text, c.Observed.Results = strings.Replace(c.Expected.Text, fromClient, "", 1), slices.Clone(c.Observed.Results)
+		for i := range c.Observed.Results {
+			c.Observed.Results[i].Source = ""
+		}
+	}
 	c.Destination.Kind, c.Destination.Name = destinationKinds[t.probe.To], t.placement.ServiceName(t.probe.Service)
 	if t.probe.Former {
 		c.Destination.Detail = "from before the last step"
@@ -33,10 +41,21 @@ func (t *trial) described(c verdict.Case, index int) verdict.Case {
 	return c
 }
 
-// contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes.
-func (st *stage) contextOf(f *finding) *verdict.Context {
+// contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes. If it was not
+// reduced, it says what all findings of its requirement share.
+func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
 	context := st.rehearse(f.placement, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
+	if all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement }); f.passing == nil && len(all) > 1 {
+		shared := st.traits(f)
+		for i := range all {
+			own := st.traits(&all[i])
+			shared = slices.DeleteFunc(shared, func(trait string) bool { return !slices.Contains(own, trait) })
+		}
+		if len(shared) > 0 {
+			context.Notes = append(context.Notes, fmt.Sprintf("all %d probes that failed like this have only this in common: %s", len(all), strings.Join(shared, ", ")))
+		}
+	}
 	for _, variant := range f.passing {
 		if lastProbe(variant) != lastProbe(f.scenario) {
 			continue
@@ -52,6 +71,15 @@ func (st *stage) contextOf(f *finding) *verdict.Context {
 		}
 	}
 	return context
+}
+
+// traits are the kind of traffic of a finding, and the settings of its Service.
+func (st *stage) traits(f *finding) []string {
+	traits := []string{f.seen.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.seen.Client.Kind + " client", f.seen.Destination.Kind}
+	if services := st.rehearse(f.placement, f.scenario).Services; len(services) > 0 {
+		traits = append(traits, services[0].Settings...)
+	}
+	return traits
 }
 
 func (st *stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {

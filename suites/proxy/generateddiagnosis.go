@@ -63,12 +63,15 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		return slices.ContainsFunc(causes, func(c cause) bool { return !c.known && c.weight() >= f.weight() && by(c) })
 	}
 	report := func(f finding, known bool) {
-		if known || !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }) {
+		if first := !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }); first || known {
 			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
 			diagnosed = append(diagnosed, check.Finding{
 				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
-				Observations: []verdict.Case{f.seen}, Context: st.contextOf(&f),
+				Observations: []verdict.Case{f.seen},
 			})
+			if first { // the report has one context for each requirement
+				diagnosed[len(diagnosed)-1].Context = st.contextOf(&f, all)
+			}
 		}
 	}
 	for _, f := range all {

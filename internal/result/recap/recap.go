@@ -6,13 +6,17 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -20,7 +24,7 @@ import (
 
 // Bounds of a context.
 const (
-	maxSteps    = 6
+	maxSteps    = 5
 	maxServices = 2
 	maxBackends = 12
 )
@@ -36,6 +40,8 @@ type Log struct {
 	versions []corev1.Service
 	pods     []*pod
 	steps    []string
+	// changed is set once the check has done more than to set up.
+	changed bool
 }
 
 type object struct {
@@ -51,6 +57,7 @@ type pod struct {
 
 // Did adds a step.
 func (l *Log) Did(step string) {
+	l.changed = l.changed || len(l.objects) > 0
 	if len(l.steps) == 0 || l.steps[len(l.steps)-1] != step {
 		l.steps = append(l.steps, step)
 	}
@@ -58,7 +65,7 @@ func (l *Log) Did(step string) {
 
 // setUp adds a step, unless the check has only created things so far. The state shows those.
 func (l *Log) setUp(step string) {
-	if len(l.steps) > 0 {
+	if l.changed {
 		l.Did(step)
 	}
 }
@@ -95,6 +102,32 @@ func (l *Log) Ended(name, state string) {
 		p.state = []string{state}
 	}
 	l.Did("pod " + name + " is " + state)
+}
+
+// Wrote records a write that the server has accepted.
+func (l *Log) Wrote(r Request) {
+	kind, namespace, name := r.Object()
+	var stored metav1.PartialObjectMetadata
+	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
+	if kind == "Service" || kind == "EndpointSlice" || kind == "Endpoints" {
+		l.Stored(kind, namespace, name, r.Response, (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0)
+		return
+	}
+	if p := l.pod(name); p != nil && kind == "Pod" && stored.Name != "" {
+		p.Labels = stored.Labels
+	}
+	l.Did(r.describe(nil))
+}
+
+// Read records a response that shows what others have written to a Service, such as its status.
+func (l *Log) Read(r Request) {
+	kind, namespace, name := r.Object()
+	var svc corev1.Service
+	for _, o := range l.objects {
+		if kind == "Service" && o.kind == kind && o.namespace == namespace && o.name == name && json.Unmarshal(r.Response, &svc) == nil && svc.Name == name {
+			o.data, l.versions = r.Response, append(l.versions, svc)
+		}
+	}
 }
 
 // Stored records the state of an object after a write.
@@ -165,8 +198,11 @@ func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
 		if s["ready"], s["nodeName"] = cmp.Or(s["ready"], "unset"), cmp.Or(s["nodeName"], "unset"); s["nodeName"] == b.Node {
 			delete(s, "nodeName")
 		}
-		if e.Conditions.Serving == nil && s["ready"] != "true" {
+		if e.Conditions.Serving == nil && s["ready"] == "false" {
 			s["serving"] = "unset"
+		}
+		if e.Hints == nil {
+			delete(s, "zone")
 		}
 		if len(e.Addresses) == 1 {
 			delete(s, "addresses")
@@ -174,7 +210,7 @@ func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
 		for _, key := range []string{"kind", "name", "namespace", "uid"} {
 			delete(s, "targetRef."+key)
 		}
-		b.Settings = s.list(s["ready"] == "false") // the other conditions then matter
+		b.Settings = append(b.Settings, s.list(s["ready"] == "false")...) // the other conditions then matter
 		backends = append(backends, b)
 	}
 	for _, subset := range listing.Subsets {
@@ -193,10 +229,23 @@ func (l *Log) backendAt(address string) verdict.Backend {
 	a, _ := netip.ParseAddr(address) // no pod has an invalid one
 	for _, p := range slices.Backward(l.pods) {
 		if slices.Contains(p.Addresses, a) {
-			return verdict.Backend{Name: p.Name, Node: p.Node}
+			return p.backend()
 		}
 	}
 	return verdict.Backend{Name: address}
+}
+
+func (p *pod) backend() verdict.Backend {
+	b := verdict.Backend{Name: p.Name, Node: p.Node}
+	switch {
+	case p.Outside:
+		b.Node, b.Settings = "", []string{"outside the cluster"}
+	case p.HostNetwork:
+		b.Settings = []string{"hostNetwork: true"}
+	case p.Narrow:
+		b.Settings = []string{fmt.Sprint("MTU ", candidate.NarrowMTU)}
+	}
+	return b
 }
 
 // Resolve sets the Service of a destination, if one has or had that address.
@@ -228,10 +277,12 @@ func (l *Log) Resolve(to *verdict.Place) {
 	}
 }
 
-// Context returns the last steps, and the Services with the given names. If those are few, it adds the ones that changed last.
+var aboutZones = regexp.MustCompile(`hints.forZones|trafficDistribution|topology`)
+
+// Context returns the last steps, and the Services with the given names, or else those that changed last. It returns all if there are few.
 func (l *Log) Context(names ...string) *verdict.Context {
-	c := &verdict.Context{Steps: lastOf(l.steps)}
-	if !slices.ContainsFunc(l.steps, func(step string) bool { return step != TrafficPassed }) {
+	c := lastOf(l.steps)
+	if slices.Equal(l.steps, []string{TrafficPassed}) {
 		c.Steps = nil
 	}
 	var named, others []*object
@@ -243,13 +294,17 @@ func (l *Log) Context(names ...string) *verdict.Context {
 		}
 	}
 	all := slices.Concat(named, others)
-	for _, o := range all[:min(len(all), maxServices)] {
+	shown := all
+	if len(all) > maxServices && len(named) > 0 {
+		shown = named
+	}
+	for _, o := range shown[:min(len(shown), maxServices)] {
 		c.Services = append(c.Services, l.service(o))
 	}
-	if n := len(all) - maxServices; n > 0 {
+	if len(all) > maxServices {
 		c.Notes = append(c.Notes, fmt.Sprintf("the check has %d Services in all", len(all)))
 	}
-	if shown := fmt.Sprint(c.Services); strings.Contains(shown, "hints.forZones") || strings.Contains(shown, "trafficDistribution") || strings.Contains(shown, "topology") {
+	if len(l.Nodes) > 0 && aboutZones.MatchString(fmt.Sprint(c.Services)) {
 		var zones []string
 		for _, node := range l.Nodes {
 			zones = append(zones, node.Name+" in "+cmp.Or(node.Zone, "none"))
@@ -259,29 +314,31 @@ func (l *Log) Context(names ...string) *verdict.Context {
 	return c
 }
 
-func lastOf(steps []string) []string {
-	if n := len(steps) - maxSteps; n > 1 {
-		return append([]string{fmt.Sprintf("(%d earlier steps)", n)}, steps[n:]...)
-	}
-	return slices.Clone(steps)
+// lastOf returns a context with the last of the steps.
+func lastOf(steps []string) *verdict.Context {
+	earlier := max(0, len(steps)-maxSteps)
+	return &verdict.Context{Steps: slices.Clone(steps[earlier:]), Earlier: earlier}
 }
 
 func (l *Log) service(o *object) verdict.Service {
 	s := verdict.Service{Name: o.name, Deleted: o.deleted, Settings: settingsOf(o.data).list(false)}
 	var svc corev1.Service
 	_ = json.Unmarshal(o.data, &svc) // without it, there is no selector
+	if len(o.name) == validation.DNS1035LabelMaxLength {
+		s.Settings = append(s.Settings, fmt.Sprintf("name: %d characters", len(o.name)))
+	}
 	for _, p := range l.pods {
 		if len(svc.Spec.Selector) > 0 && p.Namespace == o.namespace && labels.SelectorFromSet(svc.Spec.Selector).Matches(labels.Set(p.Labels)) {
-			b := verdict.Backend{Name: p.Name, Node: p.Node, Settings: slices.Clone(p.state)}
-			if p.Unready {
+			b := p.backend()
+			if b.Settings = append(b.Settings, p.state...); p.Unready {
 				b.Settings = append(b.Settings, "not ready")
-			}
-			if p.HostNetwork {
-				b.Settings = append(b.Settings, "hostNetwork: true")
 			}
 			s.Backends = append(s.Backends, b)
 		}
 	}
+	slices.SortFunc(s.Backends, func(a, b verdict.Backend) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Name, b.Name))
+	})
 	for _, other := range l.objects {
 		var slice discoveryv1.EndpointSlice
 		_ = json.Unmarshal(other.data, &slice) // without it, there is no label
@@ -290,7 +347,8 @@ func (l *Log) service(o *object) verdict.Service {
 		}
 		backends, _ := l.listedIn(other)
 		rest := l.settingsOf(other)
-		if delete(rest, "endpoints"); len(slice.Labels) == 1 {
+		delete(rest, "endpoints")
+		if delete(slice.Labels, discoveryv1.LabelManagedBy); len(slice.Labels) == 1 {
 			delete(rest, "labels")
 		}
 		if len(backends) == 0 {
@@ -312,7 +370,13 @@ func (l *Log) service(o *object) verdict.Service {
 func Lacking(whole, variant *verdict.Context) string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
-			settings = append(settings, s.Settings...)
+			for _, setting := range s.Settings {
+				if fields, ok := strings.CutPrefix(setting, "ports: [{"); ok && !strings.Contains(fields, "{") { // of the only port
+					settings = append(settings, strings.Split(strings.TrimSuffix(fields, "}]"), ", ")...)
+				} else {
+					settings = append(settings, setting)
+				}
+			}
 			for _, b := range s.Backends {
 				settings, backends = append(settings, b.Settings...), append(backends, b.Name+b.In)
 			}
@@ -322,11 +386,11 @@ func Lacking(whole, variant *verdict.Context) string {
 	lacking, backends := parts(whole)
 	kept, keptBackends := parts(variant)
 	for _, setting := range kept {
-		i := slices.Index(lacking, setting)
-		if i < 0 {
+		if i := slices.Index(lacking, setting); i >= 0 {
+			lacking = slices.Delete(lacking, i, i+1)
+		} else if !strings.HasPrefix(setting, "targetPort: ") { // every port has one, so another is the lack of this one
 			return ""
 		}
-		lacking = slices.Delete(lacking, i, i+1)
 	}
 	if !slices.Equal(backends, keptBackends) || len(whole.Services) != len(variant.Services) {
 		return ""

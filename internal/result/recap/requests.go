@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Request is an API request with its response, or else an Action in words.
@@ -64,7 +67,7 @@ func (r *Request) related(later *Request) bool {
 // Steps describes the last writes of an API check, with each run of similar ones as one step. If lastIsWrong is set, the
 // last request is the one that failed. Unless all is set, those that have nothing to do with it are left out. gaps says
 // that requests are missing from long runs.
-func Steps(requests []Request, lastIsWrong, all, gaps bool) []string {
+func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 	var steps []string
 	stored := map[string]settings{}
 	shape, repeats := "", 0
@@ -79,7 +82,7 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) []string {
 			continue
 		}
 		step := cmp.Or(r.Action, r.describe(was))
-		if now := numbers.ReplaceAllString(step, "") + fmt.Sprint(r.Code); now != shape || last && lastIsWrong {
+		if now := numbers.ReplaceAllString(strings.Replace(step, " ("+concurrently+")", "", 1), "") + fmt.Sprint(r.Code); now != shape || last && lastIsWrong {
 			shape, repeats = now, 0
 		}
 		count := fmt.Sprint(repeats)
@@ -99,6 +102,11 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) []string {
 // numbers matches what tells the requests of a loop apart.
 var numbers = regexp.MustCompile(`[0-9a-f]*:[0-9a-f:]+|[0-9]+`)
 
+// unserved is the label that keeps proxies from following the Services that only fill a range.
+const unserved = "{service.kubernetes.io/service-proxy-name: service-conformance-none}"
+
+const concurrently = "concurrently"
+
 var verbs = map[string]string{http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete", http.MethodGet: "get"}
 
 // describe says what the request asks for, and how the server responded. was has the object's settings before it.
@@ -109,6 +117,9 @@ func (r *Request) describe(was settings) string {
 		return r.Method + " " + r.Target + ": " + r.outcome()
 	}
 	text := strings.TrimSpace(cmp.Or(verbs[r.Method], r.Method) + " " + kind + " " + name)
+	if len(name) > longString {
+		text = fmt.Sprintf("%s %s with a name of %d characters", verbs[r.Method], kind, len(name))
+	}
 	var how []string
 	if subresource := resourcePath.FindStringSubmatch(path)[4]; subresource != "" {
 		how = append(how, "subresource "+subresource)
@@ -120,19 +131,22 @@ func (r *Request) describe(was settings) string {
 		how = append(how, r.ContentType)
 	}
 	if r.Concurrent {
-		how = append(how, "concurrently with other requests")
+		how = append(how, concurrently)
 	}
 	if len(how) > 0 {
 		text += with(" (", how) + ")"
 	}
 	sent := settingsOf(r.Body)
-	if sent["selector"] == "{app: "+name+"}" && r.Method == http.MethodPost { // which checks set on every Service
-		delete(sent, "selector")
+	if r.Method == http.MethodPost {
+		usual := settings{"selector": "{app: " + name + "}", "ports": "[{port: 80}]", "labels": unserved}
+		maps.DeleteFunc(sent, func(key, value string) bool { return usual[key] == value })
 	}
 	var other any
 	switch {
 	case sent != nil && r.Method == http.MethodPut && was != nil:
 		text += with(" to ", sent.since(was))
+	case len(sent) == 0 && sent != nil && r.Method == http.MethodPost && kind == "Service":
+		text += " with default settings"
 	case sent != nil:
 		text += with(" with ", sent.list(true))
 	case decode(r.Body, &other) == nil:

@@ -101,11 +101,12 @@ func flow(value any) string {
 		}
 		return v
 	case []any:
-		for _, item := range v[:min(len(v), longList)] {
+		for i, item := range v {
+			if i == 2 && len(v) > longList {
+				parts = append(parts, fmt.Sprintf("%d more", len(v)-i-1), flow(v[len(v)-1]))
+				break
+			}
 			parts = append(parts, flow(item))
-		}
-		if len(v) > longList {
-			parts = append(parts, fmt.Sprintf("and %d more", len(v)-longList))
 		}
 		return "[" + strings.Join(parts, ", ") + "]"
 	case map[string]any:
@@ -135,7 +136,8 @@ func (s settings) list(withDefaults bool) (all []string) {
 
 // since returns the settings that differ from earlier ones, each with its former value.
 func (s settings) since(old settings) (changes []string) {
-	both := maps.Clone(s)
+	both := settings{}
+	maps.Copy(both, s)
 	maps.Copy(both, old)
 	for _, key := range sortedKeys(both) {
 		if now, was := cmp.Or(s[key], defaults[key], "unset"), cmp.Or(old[key], defaults[key], "unset"); now != was {
@@ -150,6 +152,7 @@ func ProxySettings(proxy candidate.ProxyConfiguration) string {
 	if proxy.Absent {
 		return " without a proxy"
 	}
+	proxy.Rewrite = false
 	data, _ := json.Marshal(proxy) // it always encodes
 	return with(" with the proxy settings ", settingsOf(data).list(true))
 }

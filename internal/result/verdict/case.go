@@ -80,8 +80,9 @@ type Context struct {
 	NodePorts    string   `json:"nodePorts,omitempty"`
 	// Services are those that the traffic went to, and others that the check had just changed.
 	Services []Service `json:"services,omitempty"`
-	// Steps are the last things that the check did, oldest first.
-	Steps []string `json:"steps,omitempty"`
+	// Steps are the last things that the check did, oldest first, and Earlier counts those before them.
+	Steps   []string `json:"steps,omitempty"`
+	Earlier int      `json:"earlier,omitempty"`
 	// Needs are settings or steps without which a generated scenario passes.
 	Needs []string `json:"needs,omitempty"`
 	Notes []string `json:"notes,omitempty"`

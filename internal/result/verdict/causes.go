@@ -1,8 +1,8 @@
 package verdict
 
 import (
-	"strings"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 )

@@ -1,0 +1,105 @@
+package recap
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+const services = "/api/v1/namespaces/n/services"
+
+func service(name, spec string) []byte {
+	return fmt.Appendf(nil, `{"kind":"Service","metadata":{"name":%q,"uid":"1"},"spec":{%s}}`, name, spec)
+}
+
+func TestTheContextOfTraffic(t *testing.T) {
+	const spec = `"type":"NodePort","clusterIP":"10.96.0.7","clusterIPs":["10.96.0.7"],"selector":{"app":"web"},"sessionAffinity":"None",` +
+		`"ports":[{"port":80,"protocol":"TCP","nodePort":30007}],"internalTrafficPolicy":`
+	var log Log
+	for i, app := range []string{"web", "web", "other"} {
+		log.Started(candidate.Pod{
+			PodName: candidate.PodName{Namespace: "n", Name: fmt.Sprint("pod-", i)}, Node: fmt.Sprint("node-", i), Labels: map[string]string{"app": app},
+			Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})},
+		})
+	}
+	log.Wrote(Request{Method: "POST", Target: services, Response: service("web", spec+`"Cluster"`)})
+	log.Wrote(Request{Method: "POST", Target: "/apis/discovery.k8s.io/v1/namespaces/n/endpointslices", Response: []byte(
+		`{"metadata":{"name":"more","labels":{"kubernetes.io/service-name":"web"}},"addressType":"IPv4","endpoints":[{"addresses":["10.0.0.2"],"conditions":{"ready":true}}]}`)})
+	log.Did(TrafficPassed)
+	log.Wrote(Request{Method: "PATCH", Target: services + "/web", Response: service("web", spec+`"Local"`)})
+	log.SetReady("pod-1", false)
+
+	to := verdict.Place{Kind: verdict.ToNode, Address: "172.30.0.2:30007"}
+	if log.Resolve(&to); to.Kind != verdict.ToNodePort || to.Name != "web" {
+		t.Errorf("the destination is %+v", to)
+	}
+	want := &verdict.Context{
+		Services: []verdict.Service{{
+			Name: "web", Settings: []string{"type: NodePort", "clusterIP: 10.96.0.7", "selector: {app: web}", "ports: [{port: 80, nodePort: 30007}]", "internalTrafficPolicy: Local"},
+			Backends: []verdict.Backend{
+				{Name: "pod-0", Node: "node-0"}, {Name: "pod-1", Node: "node-1", Settings: []string{"not ready"}},
+				{Name: "pod-2", Node: "node-2", Settings: []string{"nodeName: unset"}, In: "EndpointSlice more"},
+			},
+		}},
+		Steps: []string{TrafficPassed, "updated Service web to internalTrafficPolicy: Local (was Cluster)", "pod pod-1 stopped being ready"},
+	}
+	if got := log.Context("web"); !reflect.DeepEqual(got, want) {
+		t.Errorf("got  %+v\nwant %+v", got, want)
+	}
+}
+
+func TestStepsLeaveOutUnrelatedRequestsAndFoldLoops(t *testing.T) {
+	create := func(name, sent, ip string) Request {
+		return Request{Method: "POST", Target: services, Code: 201, Body: service(name, sent), Response: service(name, `"clusterIP":"`+ip+`"`)}
+	}
+	var requests []Request
+	for i := range 20 {
+		requests = append(requests, create(fmt.Sprint("s-", i), "", fmt.Sprint("10.96.0.", 100+i)))
+	}
+	requests = append(requests, create("second", `"clusterIP":"10.96.0.103"`, "10.96.0.103"))
+	const wrong = "create Service second with clusterIP: 10.96.0.103 → 201 Created"
+	for all, want := range map[bool][]string{
+		false: {"create Service s-3 with default settings → 201 Created, cluster IP 10.96.0.103", wrong},
+		true:  {"create Service s-0 with default settings → 201 Created, cluster IP 10.96.0.100", "19 more like it; the last: 201 Created, cluster IP 10.96.0.119", wrong},
+	} {
+		if got := Steps(requests, true, all, false).Steps; !reflect.DeepEqual(got, want) {
+			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+	}
+}
+
+func TestOnlyASettingThatIsMissingIsNamed(t *testing.T) {
+	context := func(settings ...string) *verdict.Context {
+		return &verdict.Context{Services: []verdict.Service{{Settings: settings}}}
+	}
+	if got := Lacking(context("a: 1", "b: 2"), context("a: 1")); got != "b: 2" {
+		t.Errorf("without b: %q", got)
+	}
+	if got := Lacking(context("a: 1", "b: 2"), context("a: 3")); got != "" {
+		t.Errorf("with another a: %q", got)
+	}
+}
+
+// FuzzRequests checks that no body of a request or response keeps a failure from being reported.
+func FuzzRequests(f *testing.F) {
+	f.Add(services, service("a", `"ports":[{"port":80}]`))
+	f.Add("/apis/discovery.k8s.io/v1/namespaces/n/endpointslices/a", []byte(`{"endpoints":[null,{"addresses":[""]}]}`))
+	f.Add(services+"/a/status?dryRun=All", []byte("null"))
+	f.Fuzz(func(t *testing.T, target string, body []byte) {
+		var log Log
+		var requests []Request
+		for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
+			r := Request{Method: method, Target: target, Code: 200, Body: body, Response: body}
+			log.Wrote(r)
+			requests = append(requests, r)
+		}
+		if len(log.Context().Steps) == 0 || len(Steps(requests, true, false, false).Steps) == 0 {
+			t.Error("the deletion is no step")
+		}
+	})
+}
