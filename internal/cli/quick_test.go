@@ -41,11 +41,17 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 // The list of escapes names the faults to try; `make escapes` shows that it is complete.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	t.Setenv(asProgram, "1")
+	o, kind := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}, selftest.Setups[0]
+	if os.Getenv("TRY_ESCAPES") == "" { // the faults take minutes
+		if _, err := selftest.FindEscapes(t.Context(), o, &kind); err != nil {
+			t.Error(err)
+		}
+		return
+	}
 	known, err := selftest.KnownEscapes()
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}
 	for _, f := range fault.All() {
 		if slices.ContainsFunc(f.Breaks, quick.OfBehavior) && known["kind"][f.Name] != "" {
 			o.Faults = append(o.Faults, f)
