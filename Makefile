@@ -110,6 +110,7 @@ selftest-quick: build
 escapes: build
 	$(BIN) selftest escapes --update >bin/escapes.yaml
 	mv bin/escapes.yaml internal/selfcheck/selftest/escapes.yaml
+	TRY_ESCAPES=1 go test ./internal/cli -run SlowChecksRefuseNoFurtherFault
 
 ## escapes-sample: fail on a new escape, in a setup and a sample of faults that rotate with the commit
 COMMITS = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)

@@ -38,10 +38,10 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 }
 
 // Without --slow, a run on kind must pass in full, and refuse each fault of the six behaviors that --slow refuses.
-// The list of escapes names the faults to try; `make escapes` shows that it is complete.
+// Only `make escapes` tries the faults, which it takes from the list that it has just measured.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	t.Setenv(asProgram, "1")
-	o, kind := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}, selftest.Setups[0]
+	o, kind := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}, selftest.Setups()[0]
 	if os.Getenv("TRY_ESCAPES") == "" { // the faults take minutes
 		if _, err := selftest.FindEscapes(t.Context(), o, &kind); err != nil {
 			t.Error(err)
@@ -57,7 +57,6 @@ func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 			o.Faults = append(o.Faults, f)
 		}
 	}
-	kind := selftest.Setups()[0]
 	byDefault, err := selftest.FindEscapes(t.Context(), o, &kind)
 	if err != nil {
 		t.Fatal(err)
