@@ -61,7 +61,7 @@ var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample"
 func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	t.Parallel()
 	// They have cases that expect silence, nodes of their own, SCTP and a second IP family.
-	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains}
+	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains, spec.ProxyEndpointAdded}
 	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
 		for _, c := range withFaults(t, checks, name).Checks {
 			for _, id := range c.Requirements {
