@@ -111,7 +111,7 @@ linters:
           list-mode: lax
           files: ["**/internal/run/**", "!$test"]
           allow:
-            - github.com/service-conformance/conformance/framework
+            - github.com/service-conformance/conformance/framework/
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
@@ -123,7 +123,7 @@ linters:
           list-mode: lax
           files: ["**/internal/selfcheck/**", "!$test"]
           allow:
-            - github.com/service-conformance/conformance/framework
+            - github.com/service-conformance/conformance/framework/
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
@@ -168,7 +168,7 @@ linters:
         differential:
           list-mode: lax
           files: ["**/internal/selfcheck/differential/*.go", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec]
+          allow: [github.com/service-conformance/conformance/framework/candidate/apiclient, github.com/service-conformance/conformance/framework/spec]
           deny: *everything
         differential-planes:
           list-mode: lax

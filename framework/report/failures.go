@@ -77,11 +77,16 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	if spec.Default().Get(id) == nil {
 		return nil, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id)
 	}
-	var failed []*CheckVerdict
+	var failed, blocked []*CheckVerdict
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Failure != nil && c.Violates(id) {
 			failed = append(failed, c.For(id))
+		} else if c.Failure != nil && c.found().Violates(id) {
+			blocked = append(blocked, c.For(id))
 		}
+	}
+	if len(failed) == 0 { // they are listed under another failure
+		failed = blocked
 	}
 	if len(failed) == 0 {
 		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
@@ -95,6 +100,10 @@ func (c *CheckVerdict) effort() int {
 	const withoutScript = 1 << 20
 	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
 		return len(t.Steps)
+	}
+	shrunk := func(o check.Outcome) bool { return o.Context != nil && len(o.Context.Needs) > 0 }
+	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // its scenario has settings that do not matter
+		return 2*withoutScript + len(c.Failure.Message)
 	}
 	return withoutScript + len(c.Failure.Message)
 }
@@ -112,16 +121,16 @@ func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
 	}
 }
 
-// focus returns the --focus patterns that select the checks of a requirement, and those that diagnosed its failure.
+// focus returns the --focus pattern that selects only the check whose failure of a requirement is shown. The requirement's own
+// ID would select every check that can fail it.
 func (r *Report) focus(id spec.ID) []string {
-	patterns := []string{string(id)}
-	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Failure != nil && c.Failure.Diagnosed && c.Requirements[0] != id && c.Violates(id) {
-			// One is enough to reproduce it. A list of patterns is split at commas only if it has no ": ".
-			return append(patterns, strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.TitledCheck(c.Check)))
-		}
+	checks, err := r.FailedChecks(id)
+	if err != nil {
+		return []string{string(id)}
 	}
-	return patterns
+	shown := checks[max(0, slices.IndexFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation == nil }))]
+	// A check of another program has no ID. A list of patterns is split at commas only if it has no ": ".
+	return []string{strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(shown.Check))}
 }
 
 // BreaksMust reports whether the check found a MUST not met that is no known deviation: then the run cannot end well.

@@ -40,6 +40,14 @@ func (n CheckNames) Stable(check string) string {
 	}
 }
 
+// ID is Stable, but with the number 1 for the first check of a requirement, so that it never names the requirement too.
+func (n CheckNames) ID(check string) string {
+	if id, _, _ := strings.Cut(check, ": "); n.Stable(check) == id && id != check {
+		return id + "-1"
+	}
+	return n.Stable(check)
+}
+
 // Complete adds the checks that the list does not hold, in their order.
 func (n CheckNames) Complete(checks []string) {
 	for _, check := range checks {
@@ -92,7 +100,7 @@ func (n CheckNames) Resolve(printed string) string {
 	name := printedCIDR.ReplaceAllString(printed, "")
 	if dash := strings.LastIndex(name, "-"); dash > 0 && Default().Get(ID(name)) == nil {
 		for _, title := range n[ID(name[:dash])] {
-			if check := name[:dash] + ": " + title; n.Stable(check) == name {
+			if check := name[:dash] + ": " + title; n.ID(check) == name {
 				return check
 			}
 		}

@@ -46,3 +46,12 @@ func TestAListThatDiffersFromTheChecksIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIDNamesOneCheck(t *testing.T) {
+	n := CheckNames{"alloc-a": {"one", "two"}}
+	for check, id := range map[string]string{"alloc-a: one": "alloc-a-1", "alloc-a: two": "alloc-a-2"} {
+		if n.ID(check) != id || n.Resolve(id) != check {
+			t.Errorf("%q has the ID %q, and %q resolves to %q", check, n.ID(check), id, n.Resolve(id))
+		}
+	}
+}

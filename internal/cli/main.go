@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
-	_ "github.com/service-conformance/conformance/suites/allocation"
+	_ "github.com/service-conformance/conformance/suites/allocation" // each suite declares its checks when it is imported
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )

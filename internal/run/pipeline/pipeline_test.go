@@ -3,7 +3,6 @@ package pipeline
 import (
 	"io"
 	"testing"
-
 )
 
 func TestWorkersAreLimitedByChecksAndCPUs(t *testing.T) {
