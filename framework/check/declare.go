@@ -249,8 +249,8 @@ func (s *Setup) timeoutOf(d *Declaration) time.Duration {
 	if s.Candidate == nil {
 		return d.Timeout
 	}
-	longerWaits := min((s.MaxWait+ConvergenceBound-1)/ConvergenceBound, 1000) // the limit prevents an overflow
-	return d.Timeout * max(1, time.Duration(s.Candidate.Describe().Patience), longerWaits)
+	longerWaits := int(min((s.MaxWait+ConvergenceBound-1)/ConvergenceBound, 1000)) // the limit prevents an overflow
+	return d.Timeout * time.Duration(max(1, s.Candidate.Describe().Patience, longerWaits))
 }
 
 // declare adds a Ginkgo spec for each Service CIDR on which the run of this turn selects the check.

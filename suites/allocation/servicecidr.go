@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			was, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			wider := append(slices.Clone(was.Spec.CIDRs), "fd00:10:97::/112")
-			a := cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/kubernetes", "application/merge-patch+json", []byte(fmt.Sprintf(`{"spec":{"cidrs":[%q,%q]}}`, wider[0], wider[1])))
+			a := cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/kubernetes", "application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"cidrs":[%q,%q]}}`, wider[0], wider[1]))
 			if a.Accepted() {
 				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeDefault(ctx, cidrs) }) // the one that comes in its place is as configured
 				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultRestored, func(g Gomega) {
