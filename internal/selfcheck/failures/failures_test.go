@@ -1,0 +1,202 @@
+// Package failures_test keeps what a run prints for each fault of the six behaviors.
+package failures_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	_ "github.com/service-conformance/conformance/suites/allocation"
+	_ "github.com/service-conformance/conformance/suites/apischema"
+	_ "github.com/service-conformance/conformance/suites/proxy"
+)
+
+var show = flag.String("show", "", "print the output for these comma-separated faults, and compare nothing")
+
+// The limits of one screen.
+const (
+	maxLines = 60
+	maxWidth = 120
+)
+
+// costly matches the checks that take too long to run for every fault.
+var costly = regexp.MustCompile(`generated: |divides added|two ranges|10\.96\.0\.0/(19|2[0-2])\]`)
+
+// onlyCaughtBy has a part of the name of a costly check, for each fault that needs one.
+var onlyCaughtBy = map[string]string{
+	"band-offset-255":                     "10.96.0.0/20]",
+	"local-host-backend":                  "generated: pairs ",
+	"local-ignored-with-named-udp-target": "generated: routes traffic correctly for the Services of public charts",
+	"third-policy-change-ignored":         "generated: update of spec.internalTrafficPolicy",
+}
+
+// trial is a fault, and what a run of the checks of the requirements that it breaks finds.
+type trial struct {
+	*fault.Fault
+	run     report.Run
+	results []check.Result
+}
+
+func runAll(t *testing.T, trials []*trial) {
+	t.Helper()
+	var turns []runner.Turn
+	for _, x := range trials {
+		faults, err := fault.Parse(x.Name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		candidate, err := reference.New(reference.Options{Faults: faults, Apart: true, Seed: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = candidate.Close(context.Background()) })
+		x.run = report.Run{Candidate: candidate.Describe(), Seed: 1}
+		turns = append(turns, runner.Turn{Only: checksOf(x.Fault), Options: runner.Options{Candidate: candidate, RunID: "golden", Seed: 1, Sink: func(e check.Event) {
+			if e.Result != nil {
+				x.results = append(x.results, *e.Result)
+			}
+		}}})
+	}
+	runner.InTurn(t.Context(), turns)
+}
+
+func checksOf(f *fault.Fault) map[string]bool {
+	names := map[string]bool{}
+	for _, d := range check.All() {
+		breaks := slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(f.Breaks, id) })
+		for _, cidr := range append([]string{""}, d.ServiceCIDRs...) {
+			name, needed := check.DisplayName(d.Name, cidr), onlyCaughtBy[f.Name]
+			names[name] = breaks && (*show != "" || !costly.MatchString(name)) || needed != "" && strings.Contains(name, needed)
+		}
+	}
+	return names
+}
+
+// output returns what the run prints: its failures, and everything.
+func (x *trial) output() (failures, all string) {
+	var live, entries, summary strings.Builder
+	log, sofar := report.Log{Brief: true}, report.NewLive(x.run)
+	for _, result := range x.results {
+		log.Write(&live, sofar.Judge(result))
+	}
+	r := report.Build(x.run, x.results)
+	r.WriteReasons(&live, report.Palette{})
+	r.WriteFailuresOf(&entries, report.Palette{}, "conformance-report", func(ids []string) string { return "conformance run --focus " + strings.Join(ids, ",") })
+	r.WriteSummary(&summary, report.Palette{})
+	return entries.String(), live.String() + entries.String() + summary.String()
+}
+
+// TestFailures compares the failures with testdata, which UPDATE_GOLDEN=1 rewrites.
+func TestFailures(t *testing.T) {
+	var trials []*trial
+	for _, f := range fault.All() {
+		if *show == "" && behaviorOf(f) != "" || slices.Contains(strings.Split(*show, ","), f.Name) {
+			trials = append(trials, &trial{Fault: f})
+		}
+	}
+	if len(trials) == 0 {
+		t.Fatal("no such fault; `conformance selftest --list` lists them")
+	}
+	runAll(t, trials)
+	if *show != "" {
+		for _, x := range trials {
+			_, all := x.output()
+			fmt.Printf("%s%s: %s (%d lines)\n%s", separator, x.Name, x.Description, strings.Count(all, "\n"), all)
+		}
+		return
+	}
+	for _, b := range spec.Behaviors() {
+		t.Run(b.Name, func(t *testing.T) {
+			compare(t, filepath.Join("testdata", b.Name+".golden"), slices.DeleteFunc(slices.Clone(trials), func(x *trial) bool { return behaviorOf(x.Fault) != b.Name }))
+		})
+	}
+}
+
+// behaviorOf returns the behavior that a fault is mainly about, or else one whose defining requirements it breaks, or "".
+func behaviorOf(f *fault.Fault) string {
+	for i, id := range f.Breaks {
+		for _, b := range spec.Behaviors() {
+			if !f.Slow && (i == 0 && b.Includes(id) || slices.Contains(b.DefinedBy, id)) {
+				return b.Name
+			}
+		}
+	}
+	return ""
+}
+
+const separator = "=== "
+
+func compare(t *testing.T, path string, trials []*trial) {
+	t.Helper()
+	data, _ := os.ReadFile(path) // without it, every fault differs
+	golden, update := map[string]string{}, os.Getenv("UPDATE_GOLDEN") != ""
+	for _, section := range strings.Split("\n"+string(data), "\n"+separator)[1:] {
+		name, text, _ := strings.Cut(section, "\n")
+		golden[name] = strings.TrimSpace(text)
+	}
+	var updated []string
+	for _, x := range trials {
+		got, all := x.output()
+		if got = strings.TrimSpace(got); got == "" {
+			t.Errorf("%s: no check failed; if only a costly check catches it, add it to onlyCaughtBy", x.Name)
+		}
+		if n := strings.Count(all, "\n"); n > maxLines {
+			t.Errorf("%s: %d lines:\n%s", x.Name, n, all)
+		}
+		for line := range strings.Lines(got) {
+			if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > maxWidth && !unbreakable.MatchString(line) {
+				t.Errorf("%s: this line is too long:\n%s", x.Name, line)
+			}
+		}
+		if want := golden[x.Name]; alike(want, got) {
+			got = want
+		} else if !update {
+			t.Errorf("%s: got\n%s\n\nwant\n%s", x.Name, got, want)
+		}
+		updated = append(updated, separator+x.Name+"\n"+got+"\n")
+	}
+	if update {
+		if err := os.WriteFile(path, []byte(strings.Join(updated, "\n")), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if len(golden) != len(trials) {
+		t.Errorf("%s has %d faults, want %d", path, len(golden), len(trials))
+	}
+}
+
+var (
+	// unbreakable matches the line of a command or a URL.
+	unbreakable = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
+	varying     = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
+	steps       = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
+	race        = regexp.MustCompile(`concurrent|linearizab`)
+	word        = regexp.MustCompile(`[a-zA-Z]+`)
+)
+
+// alike compares the words of two failures, without what differs between runs: numbers and addresses, and with them the
+// order of backends and the line breaks. The steps of a check with concurrent requests differ too, and so does the outcome
+// of a race.
+func alike(a, b string) bool {
+	gist := func(text string) string {
+		if strings.Contains(a+b, "concurrent") {
+			text = steps.ReplaceAllString(text, "")
+		}
+		words := word.FindAllString(varying.ReplaceAllString(text, " "), -1)
+		slices.Sort(words)
+		return strings.Join(slices.Compact(words), " ")
+	}
+	return a != "" && race.MatchString(steps.ReplaceAllString(a+b, "")) || gist(a) == gist(b)
+}
