@@ -36,6 +36,8 @@ type failureView struct {
 
 	failed  []verdict.Case
 	message string
+	// stopped are the MUSTs that its checks did not reach, if it is no MUST itself.
+	stopped []spec.ID
 	// needs is what a generated scenario passes without.
 	needs string
 	// size rates how much there is to understand, and scripted says that a script can repeat the failure.
@@ -129,6 +131,7 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	slices.SortStableFunc(views, func(a, b failureView) int { return cmp.Compare(a.size, b.size) })
 	v := views[0]
 	for _, other := range views[1:] {
+		v.stopped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.stopped, other.stopped))))
 		if title := spec.CheckTitle(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
@@ -176,7 +179,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated }); i >= 0 {
 		o = c.Outcomes[i]
 	}
-	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence}
+	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence, stopped: c.stoppedMusts()}
 	if q := spec.Default().Get(id); q != nil {
 		v.Requirement = *q
 		if sources := spec.Default().References(q); len(sources) > 0 {
@@ -405,8 +408,8 @@ func (v *failureView) related() (facts []detail) {
 	if n := len(v.OtherChecks); n > 0 {
 		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))
 	}
-	if musts := v.Check.stoppedMusts(); len(musts) > 0 && len(v.Blocked) == 0 {
-		also = append(also, "this failure stopped the check, which leaves MUST requirements inconclusive: "+names(musts))
+	if len(v.stopped) > 0 && len(v.Blocked) == 0 {
+		also = append(also, "this failure stopped a check, which leaves MUST requirements inconclusive: "+names(v.stopped))
 	}
 	return addFact(nil, "Also", also...)
 }

@@ -51,7 +51,7 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 func TestAFailedShouldExplainsAnUnknownMust(t *testing.T) {
 	t.Parallel()
 	stdout, _, code := conformance(t, t.TempDir(), "run", "--fault", "restarted-proxy-flushes", "--focus", "proxy-restart-keeps-traffic")
-	if code != report.ExitUnknown || !regexp.MustCompile(`Also .*inconclusive.*:\s+proxy-config-not-reloaded`).MatchString(stdout) {
+	if code != report.ExitUnknown || !regexp.MustCompile(`leaves MUST requirements inconclusive:\s+proxy-config-not-reloaded`).MatchString(stdout) {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
 }
