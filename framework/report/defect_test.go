@@ -24,7 +24,7 @@ func TestADefectIsToldToItsMaintainers(t *testing.T) {
 	}
 	for _, want := range []string{
 		"# kube-proxy v1.37.1 in nftables mode does not meet: ", "](https://", "reaches itself", "It is dropped.", "Source: proxier.go 12", "https://example.org/1",
-		"kubectl create namespace defect\nkubectl create -n defect -f x\nkubectl get -n defect services\n", "--focus proxy-hairpin", "- etcd: 3.7.0", "- seed: 7",
+		"kubectl create namespace defect\nkubectl create -n defect -f x\nkubectl get -n defect services\n", "--focus 'proxy-hairpin:?reaches itself'", "- etcd: 3.7.0", "- seed: 7",
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("there is no %q in\n%s", want, text)

@@ -84,7 +84,7 @@ func TestFailuresAreListedWithTheCommandThatRunsThemAgain(t *testing.T) {
 	r := Build(Run{Planned: 2}, []check.Result{result(must, "a", check.NonConformant), matrix, result(must, "c", check.Conformant)})
 	var out strings.Builder
 	r.WriteFailures(&out, Palette{}, func(ids []string) string { return "run " + strings.Join(ids, ",") })
-	if text := out.String(); strings.Count(text, "FAILED  ") != 1 || !strings.Contains(text, "failed in 1 more check: b\n") || !strings.Contains(text, "Rerun     run "+string(must)+"\n") {
+	if text := out.String(); strings.Count(text, "FAILED  ") != 1 || !strings.Contains(text, "failed in 1 more check: b\n") || !strings.Contains(text, "Rerun     run "+string(must)+":?a\n") {
 		t.Errorf("got\n%s", text)
 	}
 }
