@@ -42,11 +42,11 @@ func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
 			verdicts{spec.AllocStaticWholeLowerBand: check.NotJudged, spec.AllocStaticUpperBand: check.Conformant},
 		},
 		"a broken path costs only its own requirement": {
-			"--fault external-ips-not-served --focus proxy-service-removed",
+			"--fault external-ips-not-served --focus proxy-service-removed --skip *generated:*",
 			verdicts{spec.ProxyServiceRemoved: check.Conformant, spec.ProxyExternalIPReachable: check.NonConformant},
 		},
 		"a failed set-up blocks the check's own requirement": {
-			"--fault cluster-ip-not-served --focus proxy-service-removed",
+			"--fault cluster-ip-not-served --focus proxy-service-removed --skip *generated:*",
 			verdicts{spec.ProxyServiceRemoved: check.Blocked, spec.ProxyServiceAdded: check.NonConformant},
 		},
 		"an internal client does not decide a requirement about external ones": {

@@ -45,9 +45,9 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 			if !strings.Contains(commands, want.needed) || patches != want.patches*len(c.Failure.Violated) || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
 				t.Errorf("%s: %s:\n%s", fault, c.Check, commands)
 			}
-			if c.Requirements[0] != want.broken && !strings.Contains(stdout, "--focus '"+string(want.broken)+",") {
-				t.Errorf("%s: the rerun command selects no check that diagnosed it:\n%s", fault, stdout)
-			}
+		}
+		if id := r.Focus(want.broken); !strings.Contains(stdout, "--focus "+id+"\n") || !strings.Contains(spec.DefaultCheckNames().Resolve(id), "generated") {
+			t.Errorf("%s: the rerun command selects no check that diagnosed it:\n%s", fault, stdout)
 		}
 	}
 }

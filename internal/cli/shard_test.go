@@ -162,7 +162,8 @@ func decided(t *testing.T, folder string) []byte {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
 		for k := range c.Outcomes {
-			c.Outcomes[k].Evidence, c.Outcomes[k].Cases = "", nil
+			o := &c.Outcomes[k]
+			o.Evidence, o.Cases, o.Observations, o.Context = "", nil, nil, nil
 		}
 		if f := c.Failure; f != nil {
 			f.Message, f.Cases, f.Reproduce, f.Offending, f.Transcript = "", nil, nil, nil, nil
