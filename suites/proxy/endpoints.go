@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/netip"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
@@ -98,13 +99,19 @@ var _ = ginkgo.Describe("endpoints", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			var served []netip.Addr // an address that never worked says nothing about changes
+			for i, kind := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable}[:len(addresses)] {
+				outcomes := net.Expect(ctx, "the Service is created", check.About(kind, toOutside(addresses[i:i+1], check.AnsweredBy(pods[0]), outsiders(net)...)...)...)
+				if !slices.ContainsFunc(outcomes, func(os []candidate.Outcome) bool { return len(os) == 0 }) {
+					served = append(served, addresses[i])
+				}
+			}
 			list := func(what string, deciding spec.ID, listed ...candidate.Pod) {
 				slice.Endpoints = net.Slice(svc, listed...).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
-				check.Deciding(func() { net.Expect(ctx, what, toOutside(addresses, exactlyBy(2, listed...), outsiders(net)...)...) }, deciding)
-			}
-			for i, kind := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable}[:len(addresses)] {
-				net.Expect(ctx, "the Service is created", check.About(kind, toOutside(addresses[i:i+1], check.AnsweredBy(pods[0]), outsiders(net)...)...)...)
+				if len(served) > 0 {
+					check.Deciding(func() { net.Expect(ctx, what, toOutside(served, exactlyBy(2, listed...), outsiders(net)...)...) }, deciding)
+				}
 			}
 			list("a second endpoint is added", spec.ProxyEndpointAdded, pods...)
 			list("the first of two endpoints is removed", spec.ProxyEndpointRemoved, pods[1])
