@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -23,7 +24,7 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range regexp.MustCompile(`spec\.Proxy\w+`).FindAll(source, -1) {
-			if !bytes.Contains(list, append(name[:len(name):len(name)], ',')) {
+			if !bytes.Contains(list, append(slices.Clip(name), ',')) {
 				t.Errorf("%s names %s: add it to Diagnosable", path, name)
 			}
 		}
