@@ -24,7 +24,7 @@ type Selection struct {
 	Quick bool `json:"quick,omitempty"`
 	// Shard is set where the run judged one shard of a run; MergeShards joins them.
 	Shard *Shard `json:"shard,omitempty"`
-	// MaxWaitSeconds replaced the time that the candidate had to follow changes; 0 is the time that each demand has.
+	// MaxWaitSeconds replaced the time that the implementation had to follow changes; 0 is the default of each assertion.
 	MaxWaitSeconds float64 `json:"maxWaitSeconds,omitempty"`
 	// Expectations is the list of known deviations: "published", "none", or the file that was named.
 	Expectations string `json:"expectations"`
