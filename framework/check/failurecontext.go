@@ -117,6 +117,11 @@ func (cp *ControlPlane) requestsBefore(o *Outcome) *verdict.Context {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all, at := j.requests(o.Evidence, false)
+	for _, m := range j.rejected { // the check may have gone on, and failed again in the same way
+		if m.message != "" && strings.Contains(o.Evidence, m.message) {
+			at = slices.Index(all, m.entry)
+		}
+	}
 	if len(o.Observations) > 0 {
 		sent := func(e *entry) bool {
 			return e.method+" "+e.target == o.Observations[0].Request && e.code == o.Observations[0].Observed.Status

@@ -25,6 +25,8 @@ type journal struct {
 	inFlight []*entry      // requests without a response yet
 	polling  time.Duration // the bound of the wait that is under way
 	mismatch mismatch
+	// rejected are all responses that a matcher rejected.
+	rejected []mismatch
 	obstacle string // why no script can repeat the check
 	nodes    []candidate.Node
 	ended    bool
@@ -51,7 +53,7 @@ type entry struct {
 	action   string // something else that the check did, in words
 }
 
-// mismatch is the last response that a matcher rejected.
+// mismatch is a response that a matcher rejected.
 type mismatch struct {
 	entry      *entry
 	message    string
@@ -177,6 +179,7 @@ func noteMismatch(actual any, message string, conditions []transcript.Condition)
 	for _, e := range slices.Backward(j.entries) {
 		if e.code == response.Code && e.method+" "+e.target == response.Request && bytes.Equal(e.response, response.Body) {
 			j.mismatch = mismatch{e, message, conditions}
+			j.rejected = append(j.rejected, j.mismatch)
 			return
 		}
 	}

@@ -45,7 +45,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	b.WriteString("\n## Observed behavior\n")
 	for _, c := range failing[:min(len(failing), shownDefects)] {
 		v := c.failureView(id)
-		fmt.Fprintf(&b, "\n```\n%s\n```\n", fenced(v.text(Palette{}, false)))
+		fmt.Fprintf(&b, "\n```\n%s\n```\n", fenced(v.text(Palette{}, inFull)))
 	}
 	if n := len(failing) - shownDefects; n > 0 {
 		fmt.Fprintf(&b, "\n%s failed.\n", counted(n, "more check"))

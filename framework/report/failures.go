@@ -16,7 +16,10 @@ import (
 
 // Bounds of the list of failures. The reports have more.
 const (
-	failureLines   = 32
+	// screenLines is the room for entries and summary. The rest of 60 lines is for what the run printed before them.
+	screenLines = 53
+	// fewFailures may well be one bug, so their entries take no more than that.
+	fewFailures    = 3
 	listedFailures = 20
 	failureWidth   = 160
 )
@@ -30,7 +33,17 @@ func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) 
 // WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer, and those
 // that do not fit on the screen are left to the report.
 func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
-	views, lines := r.failureViews(), 0
+	views := r.failureViews()
+	if len(views) == 0 {
+		return
+	}
+	var summary strings.Builder
+	r.WriteSummary(&summary, p)
+	room := screenLines - strings.Count(summary.String(), "\n") - 3 // a blank line, and those of the rerun and the reports
+	if len(views) > 1 {
+		room -= 2
+	}
+	oneScreen := path != "" && len(views) <= fewFailures
 	var shown []string // the behaviors that have a full entry
 	rest := 0
 	for i, v := range views {
@@ -41,24 +54,26 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 		if v.scripted && path != "" {
 			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
 		}
-		text, behavior := "\n"+v.text(p, true, script...), behaviorOf(v.Requirement.ID)
-		// Further failures often have the same cause. Those of a proxy are long, so each behavior gets one.
-		fits := lines+strings.Count(text, "\n") <= failureLines || v.Check.Suite == "proxy" && behavior != "" && !slices.Contains(shown, behavior)
+		text, behavior := "\n"+v.text(p, briefly, script...), behaviorOf(v.Requirement.ID)
+		for _, b := range tighter {
+			if i == 0 && oneScreen && strings.Count(text, "\n") > room {
+				text = "\n" + v.text(p, b, script...)
+			}
+		}
+		fits := strings.Count(text, "\n") <= room || !oneScreen && v.Check.Suite == "proxy" && behavior != "" && !slices.Contains(shown, behavior)
 		if i > 0 && !fits && path != "" || i >= listedFailures { // without a stored report, this is all that there is
 			rest++
 			continue
 		}
 		fmt.Fprint(w, text)
-		lines, shown = lines+strings.Count(text, "\n"), append(shown, behavior)
+		room, shown = room-strings.Count(text, "\n"), append(shown, behavior)
 	}
 	if rest > 0 && path != "" {
 		fmt.Fprintf(w, "\n%s; to see one in full: conformance report defect %s REQUIREMENT\n", counted(rest, "more failure"), visible(shellescape.Quote(path)))
 	} else if rest > 0 {
 		fmt.Fprintf(w, "\nand %s\n", counted(rest, "more failure"))
 	}
-	if len(views) > 0 {
-		fmt.Fprintln(w)
-	}
+	fmt.Fprintln(w)
 }
 
 // behaviorOf returns the behavior that a requirement counts toward, or "".

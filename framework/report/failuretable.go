@@ -13,6 +13,8 @@ import (
 type failureTable struct {
 	Header []string
 	Rows   [][]tableCell
+	// Legend explains the wrong cells.
+	Legend []detail
 	// to names the destination, if there is only one.
 	to string
 }
@@ -24,13 +26,6 @@ type tableCell struct {
 
 // fewProbes is too few to tell anything by which backend answered them.
 const fewProbes = 2
-
-// Bounds of a table.
-const (
-	tableRows    = 8
-	tableColumns = 5
-	tableKeys    = 3
-)
 
 func clientLabel(p *verdict.Place) string {
 	label := onNode(p.Kind, p.Node)
@@ -66,9 +61,9 @@ func addressOf(p *verdict.Place) string {
 	return text + ", " + p.Address + inParens(p.Detail)
 }
 
-// tableOf returns the table of the cases of traffic, and the facts that explain it. With one destination, it has a row
+// tableOf returns the table of the cases of traffic. With one destination, it has a row
 // for each client and what was expected. With several, it has a column for each.
-func tableOf(cases []verdict.Case) (*failureTable, []detail) {
+func tableOf(cases []verdict.Case, b bounds) *failureTable {
 	var clients, destinations []verdict.Place
 	for _, c := range cases {
 		if c.Client.Name = ""; !slices.Contains(clients, c.Client) {
@@ -79,20 +74,19 @@ func tableOf(cases []verdict.Case) (*failureTable, []detail) {
 		}
 	}
 	t, columns := &failureTable{}, 0
-	var facts []detail
 	if len(destinations) == 1 {
 		t.to, t.Header = "to the "+addressOf(&destinations[0]), []string{"client", "expected", "observed"}
 		for _, c := range cases {
 			t.add(c.Client, []tableCell{{Text: shortNames(described(&c.Expected))}, {described(&c.Observed), !c.Met}})
 		}
 	} else {
-		facts, columns = t.matrix(cases, clients, destinations)
+		columns = t.matrix(cases, clients, destinations, b)
 	}
-	if rows := len(t.Rows); rows > tableRows || columns > tableColumns {
-		t.Rows = wrongOnesFirst(t.Rows, tableRows, anyWrong)
-		facts = addFact(facts, "Note", "the table shows only some of the clients or destinations; report.json has more")
+	if rows := len(t.Rows); rows > b.rows || columns > b.columns {
+		t.Rows = wrongOnesFirst(t.Rows, b.rows, anyWrong)
+		t.Legend = addFact(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
-	return t, facts
+	return t
 }
 
 func anyWrong(cells []tableCell) bool {
@@ -124,9 +118,9 @@ type tableColumn struct {
 	cells []tableCell
 }
 
-// matrix fills the table with a cell for each client and destination. A wrong one has a key, which one of the returned facts
-// explains. It also returns how many columns there would be without a limit.
-func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verdict.Place) (facts []detail, _ int) {
+// matrix fills the table with a cell for each client and destination. A wrong one has a key, which the legend
+// explains. It returns how many columns there would be without a limit.
+func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verdict.Place, b bounds) int {
 	var kinds []string
 	cell := func(c *verdict.Case) tableCell {
 		if c.Met && len(c.Observed.Results) > 0 && c.Observed.Results[0].Backend == "" {
@@ -135,15 +129,17 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 		} else if c.Met {
 			return tableCell{Text: "ok"}
 		}
-		kind := c.Expected.Text + c.Observed.Text
+		var results []string
 		for _, r := range c.Observed.Results {
-			if kind += fmt.Sprint(r.Result, r.Port); r.Count > fewProbes {
-				kind += r.Backend
+			if r.Count <= fewProbes || len(c.Observed.Results) > 1 { // then chance chose the backends
+				r.Backend = ""
 			}
+			results = append(results, fmt.Sprint(r.Result, r.Port, r.Backend))
 		}
-		if !slices.Contains(kinds, kind) && len(kinds) < tableKeys {
+		kind := fmt.Sprint(c.Expected.Text, c.Observed.Text, slices.Compact(slices.Sorted(slices.Values(results))))
+		if !slices.Contains(kinds, kind) && len(kinds) < b.keys {
 			kinds = append(kinds, kind)
-			facts = addFact(facts, fmt.Sprint("wrong ", len(kinds)), "expected: "+described(&c.Expected), "observed (first cell): "+described(&c.Observed))
+			t.Legend = addFact(t.Legend, fmt.Sprint("wrong ", len(kinds)), "expected: "+described(&c.Expected), "observed (first cell): "+described(&c.Observed))
 		}
 		if key := slices.Index(kinds, kind); key >= 0 {
 			return tableCell{fmt.Sprint("wrong ", key+1), true}
@@ -169,7 +165,7 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 		}
 	}
 	total, several := len(columns), slices.ContainsFunc(destinations, func(to verdict.Place) bool { return to.Name != destinations[0].Name })
-	columns, t.Header = wrongOnesFirst(columns, tableColumns, func(c tableColumn) bool { return anyWrong(c.cells) }), []string{"client"}
+	columns, t.Header = wrongOnesFirst(columns, b.columns, func(c tableColumn) bool { return anyWrong(c.cells) }), []string{"client"}
 	for _, c := range columns {
 		header := onNode(cmp.Or(c.to.Kind, verdict.ToClusterIP), c.to.Node)
 		if several && c.to.Name != "" {
@@ -186,5 +182,5 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 			t.add(client, cells)
 		}
 	}
-	return facts, total
+	return total
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,8 +20,24 @@ import (
 const (
 	textWidth  = 120
 	labelWidth = 10
-	factLines  = 12 // of a brief text
 	blockWidth = 500
+)
+
+// bounds say how much of a failure is shown.
+type bounds struct {
+	factLines, related  int
+	rows, columns, keys int // of the table
+}
+
+var (
+	inFull  = bounds{factLines: math.MaxInt, related: 6, rows: 8, columns: 5, keys: 3}
+	briefly = bounds{factLines: 12, related: 6, rows: 8, columns: 5, keys: 3}
+	// tighter are tried in turn for a failure that does not fit on the screen.
+	tighter = []bounds{
+		{factLines: 8, related: 2, rows: 8, columns: 5, keys: 3},
+		{factLines: 6, related: 2, rows: 6, columns: 3, keys: 2},
+		{factLines: 4, related: 0, rows: 4, columns: 3, keys: 2},
+	}
 )
 
 // heading is the first line of a failure.
@@ -32,14 +49,14 @@ func (v *failureView) heading(p Palette) string {
 	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.Titled())+inParens(string(v.Requirement.Level)))
 }
 
-// text is the whole failure, followed by further facts. If it is brief, long facts are left to the reports.
-func (v *failureView) text(p Palette, brief bool, further ...detail) string {
+// text is the whole failure, followed by further facts. What exceeds the bounds is left to the reports.
+func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 	lines := append([]string{v.heading(p)}, wrapped("  ", "  ", v.Requirement.Statement)...)
 	add := func(facts ...detail) {
 		for _, f := range facts {
 			own := f.text()
-			if n := len(own) - factLines; brief && n > 1 {
-				own = append(own[:factLines], fmt.Sprintf("  %*sand %d more lines in the reports", labelWidth, "", n))
+			if n := len(own) - b.factLines; n > 1 {
+				own = append(own[:b.factLines], fmt.Sprintf("  %*sand %d more lines in the reports", labelWidth, "", n))
 			}
 			lines = append(lines, own...)
 		}
@@ -63,9 +80,11 @@ func (v *failureView) text(p Palette, brief bool, further ...detail) string {
 	lines = append(lines, "")
 	add(v.Facts...)
 	if v.Table != nil {
-		lines = slices.Concat(lines, []string{""}, v.Table.text(p), []string{""})
+		table := tableOf(v.cases, b)
+		lines = slices.Concat(lines, []string{""}, table.text(p), []string{""})
+		add(table.Legend...)
 	}
-	add(slices.Concat(v.Findings, v.related(), further)...)
+	add(slices.Concat(v.Findings, v.related(b), further)...)
 	if v.Rerun != "" {
 		add(detail{"Rerun", []string{v.Rerun}, true})
 	}
@@ -191,7 +210,7 @@ func failureText(c *CheckVerdict) string {
 		if why := c.alsoUnknown(c.Requirements...); why != "" {
 			further = addFact(further, "Also", "inconclusive: "+why)
 		}
-		texts = append(texts, v.text(Palette{}, false, further...))
+		texts = append(texts, v.text(Palette{}, inFull, further...))
 	}
 	if len(c.Failure.Reproduce) > 0 {
 		texts = append(texts, "requests:\n  "+strings.Join(c.Failure.Reproduce, "\n  ")+"\n")

@@ -34,8 +34,9 @@ type failureView struct {
 	// Rerun is the command that tests it again. It lacks the flags that the report does not record.
 	Rerun string
 
-	failed  []verdict.Case
-	message string
+	// cases are those of the table.
+	cases, failed []verdict.Case
+	message       string
 	// stopped are the MUSTs that its checks did not reach, if it is no MUST itself.
 	stopped []spec.ID
 	// needs is what a generated scenario passes without.
@@ -95,7 +96,8 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// sameAs reports whether two requirements failed by one assertion, or by assertions that found the same fault.
+// sameAs reports whether two requirements failed by one assertion, or probably for the same reason: they are rules for one
+// field and got the same status code, or they have the same symptom.
 func (v *failureView) sameAs(other *failureView) bool {
 	if v.Check.Violates(other.Requirement.ID) && v.Check.For(other.Requirement.ID).Failure.Message == v.message ||
 		other.Check.Violates(v.Requirement.ID) && other.Check.For(v.Requirement.ID).Failure.Message == other.message {
@@ -108,6 +110,12 @@ func (v *failureView) sameAs(other *failureView) bool {
 	if a.Client.Kind != "" {
 		behavior := behaviorOf(v.Requirement.ID)
 		return behavior != "" && behavior == behaviorOf(other.Requirement.ID) && trafficSymptom(a) == trafficSymptom(b)
+	}
+	sameField := func(source string) bool {
+		return strings.Contains(source, "#spec.") && slices.Contains(other.Requirement.Sources, source)
+	}
+	if other.Check.Suite != "proxy" && v.Check.Suite != "proxy" && a.Observed.Status == b.Observed.Status && slices.ContainsFunc(v.Requirement.Sources, sameField) {
+		return true
 	}
 	// Only allocation has expectations, such as a band, that are specific enough to tell.
 	return v.Check.Suite == "allocation" && a.Observed.Status == 0 && len(a.Expected.Text) > 30 && kindOf(verdict.Mask(a.Expected.Text)) == kindOf(verdict.Mask(b.Expected.Text))
@@ -210,7 +218,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 		v.Facts = append(v.Facts, detail{"Failure", strings.Split(strings.TrimSpace(o.Evidence), "\n"), len(c.Failure.Cases) > 0})
 	case v.failed[0].Client.Kind != "":
 		v.Facts = addFact(v.Facts, "When", when(&v.failed[0]))
-		v.Table, v.Findings = tableOf(o.Observations)
+		v.cases, v.Table = o.Observations, tableOf(o.Observations, inFull)
 		v.Facts = addFact(v.Facts, "Traffic", v.Table.to)
 	default:
 		v.Facts = append(v.Facts, caseFacts(v.failed, len(o.Observations)-len(v.failed))...)
@@ -389,14 +397,29 @@ func (v *failureView) sentence() string {
 }
 
 // related returns the facts that name what else the failure affects.
-func (v *failureView) related() (facts []detail) {
-	const listed = 6
+func (v *failureView) related(b bounds) (facts []detail) {
+	if b.related == 0 {
+		var counts []string
+		if n := len(v.Also); n > 0 {
+			counts = append(counts, counted(n, "more requirement")+" failed")
+		}
+		if n := max(len(v.Blocked), len(v.stopped)); n > 0 {
+			counts = append(counts, fmt.Sprint(n, " inconclusive"))
+		}
+		if n := len(v.OtherChecks); n > 0 {
+			counts = append(counts, "failed in "+counted(n, "more check"))
+		}
+		if len(counts) == 0 {
+			return nil
+		}
+		return addFact(nil, "Also", strings.Join(counts, ", ")+"; the reports name them")
+	}
 	names := func(ids []spec.ID) string {
 		texts := make([]string, len(ids))
 		for i, id := range ids {
 			texts[i] = string(id)
 		}
-		return shortList(texts, listed)
+		return shortList(texts, b.related)
 	}
 	var also []string
 	if len(v.Also) > 0 {
@@ -405,7 +428,9 @@ func (v *failureView) related() (facts []detail) {
 	if len(v.Blocked) > 0 {
 		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
 	}
-	if n := len(v.OtherChecks); n > 0 {
+	if n := len(v.OtherChecks); n > 0 && b.related < inFull.related {
+		also = append(also, "failed in "+counted(n, "more check"))
+	} else if n > 0 {
 		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))
 	}
 	if len(v.stopped) > 0 && len(v.Blocked) == 0 {

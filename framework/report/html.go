@@ -89,7 +89,10 @@ type pageFailure struct {
 
 func pageFailures(views []failureView) (all []pageFailure) {
 	for _, v := range views[:min(len(views), listedFailures)] {
-		all = append(all, pageFailure{v, v.related(), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
+		if v.Table != nil {
+			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
+		}
+		all = append(all, pageFailure{v, v.related(inFull), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
 	}
 	return all
 }

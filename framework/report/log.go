@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -25,6 +26,33 @@ type Log struct {
 	failures int
 	failed   []spec.ID       // the requirements of the failures that were written
 	told     map[string]bool // by reason
+	// lines counts what a brief log wrote, and last is when. pending are the failures that wait for the next line.
+	lines   int
+	last    time.Time
+	pending []string
+}
+
+// After its first lines, a brief log writes one a minute: one bug can fail many requirements.
+const (
+	promptLines = 3
+	logInterval = time.Minute
+)
+
+// due reports whether the log may write now, and if so counts that many lines.
+func (l *Log) due(lines int) bool {
+	if l.Brief && l.failures > 0 && l.lines+lines > promptLines && time.Since(l.last) < logInterval {
+		return false
+	}
+	l.lines, l.last = l.lines+lines, time.Now()
+	return true
+}
+
+// flush names the pending failures, if it is time.
+func (l *Log) flush(w io.Writer) {
+	if len(l.pending) > 0 && l.due(1) {
+		fmt.Fprintf(w, "%sfailed%s  %s\n", l.Palette.Red, l.Palette.Reset, visible(shortList(l.pending, 2)))
+		l.pending = nil
+	}
 }
 
 // failuresInFull is how many failures a log that is not brief writes as a block.
@@ -33,6 +61,7 @@ const failuresInFull = 10
 // Write writes what there is to say of a check that is not conformant: nothing for a reason that was told before.
 func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	p := l.Palette
+	defer l.flush(w)
 	switch {
 	case c.Verdict == check.NonConformant && c.KnownDeviation != nil:
 		if !l.ShowKnownDeviations {
@@ -48,17 +77,23 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 			}
 			l.failed = append(append(l.failed, id), v.Also...)
 			if l.failures++; l.Brief || l.failures > failuresInFull {
-				fmt.Fprintf(w, "%sfailed%s  %s\n", p.Red, p.Reset, visible(cmp.Or(string(id), c.Titled())+inParens(string(v.Requirement.Level))))
+				l.pending = append(l.pending, cmp.Or(string(id), c.Titled())+inParens(string(v.Requirement.Level)))
+				l.flush(w)
 			} else {
-				fmt.Fprint(w, v.text(p, true))
+				fmt.Fprint(w, v.text(p, briefly))
 			}
 		}
 	case c.Verdict == check.Unknown && !l.told[kindOf(c.Reason)]:
+		const word = "inconclusive"
+		lines := slices.Concat(wrapped(word+"  ", "      ", c.Titled()), wrapped("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
+		if !l.due(len(lines)) { // the summary has the reason
+			return
+		}
 		if l.told == nil {
 			l.told = map[string]bool{}
 		}
 		l.told[kindOf(c.Reason)] = true
-		fmt.Fprintf(w, "%sinconclusive%s  %s\n%s", p.Yellow, p.Reset, visible(c.Titled()), indented(c.Reason))
+		fmt.Fprintln(w, p.Yellow+word+p.Reset+strings.TrimPrefix(strings.Join(lines, "\n"), word))
 	}
 }
 

@@ -71,7 +71,7 @@ var preEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
 func (r *Report) failuresMarkdown(b *strings.Builder) {
 	views := r.failureViews()
 	for i, v := range views[:min(len(views), summaryFailures)] {
-		text := preEscapes.Replace(v.text(Palette{}, true))
+		text := preEscapes.Replace(v.text(Palette{}, briefly))
 		if b.Len()+len(text) > largestMarkdown*2/3 {
 			return
 		}

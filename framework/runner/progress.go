@@ -104,7 +104,7 @@ func (p *Progress) tick() {
 		p.drawn = true
 	} else if time.Since(p.lastLine) >= plainLine {
 		p.lastLine = time.Now()
-		fmt.Fprintln(p.out, p.line(200))
+		fmt.Fprintln(p.out, p.line(logWidth))
 	}
 }
 
@@ -117,6 +117,9 @@ func (p *Progress) width() int {
 	}
 	return 79
 }
+
+// logWidth is the width of a line of progress that is not on a terminal.
+const logWidth = 120
 
 func (p *Progress) line(width int) string {
 	text := fmt.Sprintf("%d/%d checks", p.done, p.total)
@@ -139,7 +142,12 @@ func (p *Progress) line(width int) string {
 	}
 	slices.SortFunc(names, func(a, b string) int { return p.running[a].Compare(p.running[b]) })
 	if len(names) > 0 {
-		text += "; running for " + fmt.Sprintf("%.0f s: ", time.Since(p.running[names[0]]).Seconds()) + names[0]
+		text += fmt.Sprintf("; running for %.0f s: ", time.Since(p.running[names[0]]).Seconds())
+		name := names[0]
+		if len(text)+len(name) > width {
+			name, _, _ = strings.Cut(name, ": ") // its requirement
+		}
+		text += name
 	}
 	if runes := []rune(strings.ReplaceAll(text, "\n", " ")); len(runes) > width {
 		text = string(runes[:width-1]) + "…"

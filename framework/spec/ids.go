@@ -788,6 +788,7 @@ const (
 	ProxyDualStackNodePorts        ID = "proxy-dual-stack-node-ports"
 	ProxyNodePortOtherFamily       ID = "proxy-node-port-other-family"
 	ProxyDualStackPolicies         ID = "proxy-dual-stack-policies"
+	ProxyDualStackAffinity         ID = "proxy-dual-stack-affinity"
 	ProxyDualStackTransition       ID = "proxy-dual-stack-transition"
 	ProxyLargeDatagrams            ID = "proxy-large-datagrams"
 	ProxyLargeStreams              ID = "proxy-large-streams"

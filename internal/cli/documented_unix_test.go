@@ -138,7 +138,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	}
 }
 
-// What the documents show of the reference, and of the catalogue, is run as it stands there.
+// What the documents show of the reference, and of the catalogue, is run as it stands there. The self-test has a CI step of its own.
 func TestDocumentedCommandsWork(t *testing.T) {
 	t.Parallel()
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
@@ -146,8 +146,7 @@ func TestDocumentedCommandsWork(t *testing.T) {
 	for _, d := range documentedCommands(t) {
 		for _, call := range calls(t, d) {
 			text := strings.Join(call, " ")
-			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "doctor", "explain", "version"}, call[1]) ||
-				len(call) > 2 && call[1] == "selftest" && call[2] == "--fault"
+			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "doctor", "explain", "version"}, call[1])
 			if len(call) > 3 && call[1] == "report" { // if an earlier command wrote its input
 				_, err := os.Stat(filepath.Join(dir, call[3]))
 				alone = err == nil

@@ -260,7 +260,7 @@ const withoutKubeProxy = "--proxy-command=exec sleep 1000"
 // TestABrokenConnectionIsNoInterruption sends the signal that a write to a broken connection brings, again and again, to a run whose output is read.
 func TestABrokenConnectionIsNoInterruption(t *testing.T) {
 	t.Parallel()
-	r := startSignalled(t, "run", "--focus", "alloc-*")
+	r := startSignalled(t, "run", "--suite", "apischema")
 	r.awaitLine("checks, suite")
 	for range 5 {
 		if err := r.cmd.Process.Signal(syscall.SIGPIPE); err != nil {

@@ -45,6 +45,12 @@ func TestMain(m *testing.M) {
 
 const asProgram, programDigest = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
 
+// withoutLongChecks skips the few checks that take half the time of a run, for tests that are not about the checks.
+var withoutLongChecks = []string{
+	"--skip", "*-history-explained,alloc-update-frees-own,alloc-cut-update-leaks-nothing",
+	"--skip", "*divides added*", "--skip", "* of 10.96.0.0/19?*", "--skip", "* of 10.96.0.0/20", "--skip", "* of 10.96.0.0/21",
+}
+
 // conformance runs the program in a folder and returns what it printed and its exit code.
 func conformance(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()

@@ -181,8 +181,8 @@ func decided(t *testing.T, folder string) []byte {
 func TestARunInShardsIsTheRun(t *testing.T) {
 	t.Parallel()
 	for name, args := range map[string][]string{
-		"conformant": {"run", "--seed", "7", "--slow=false"},
-		"faulty":     {"run", "--seed", "7", "--fault", "cluster-ip-not-served", "--suite", "proxy", "--max-wait", "1s"},
+		"conformant": slices.Concat([]string{"run", "--seed", "7", "--slow=false"}, withoutLongChecks),
+		"faulty":     {"run", "--seed", "7", "--fault", "cluster-ip-not-served", "--suite", "proxy", "--max-wait", "1s", "--skip", "*generated: *update of*", "--skip", "*generated: triples*", "--slow=false"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

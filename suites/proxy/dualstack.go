@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyDualStackPolicies, "applies session affinity in each IP family of a dual-stack Service", check.KeepsTimeline(), check.DualStack(),
+	check.It(spec.ProxyDualStackAffinity, "applies session affinity in each IP family of a dual-stack Service", check.KeepsTimeline(), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), sticky())

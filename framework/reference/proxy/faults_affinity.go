@@ -19,7 +19,7 @@ var affinityFaults = []wrong{
 		affinityTimeout.In(b).Replace(func(*corev1.ServiceSpec) time.Duration { return time.Hour })
 	}},
 	{rulebook.Fault("no-affinity", "Session affinity is ignored.",
-		spec.ProxyAffinityClientIP, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityTimeoutDefault, spec.ProxyDualStackPolicies),
+		spec.ProxyAffinityClientIP, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityTimeoutDefault, spec.ProxyDualStackAffinity),
 		func(b *book) { affinityAsked.In(b).Off() }},
 	{rulebook.Fault("affinity-of-tcp-only", "Session affinity does not apply to UDP.",
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},

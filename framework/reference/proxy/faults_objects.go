@@ -156,7 +156,7 @@ var announceFaults = []wrong{
 		return sp.service.Spec.Type == corev1.ServiceTypeClusterIP
 	})},
 	{rulebook.Fault("secondary-address-not-served", "Only the primary cluster IP of a Service is proxied.",
-		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies), func(b *book) {
+		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies, spec.ProxyDualStackAffinity), func(b *book) {
 		announces.Find(b, clusterIPServed).Replace(func(o *Objects, sp *servicePort) {
 			for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
 				o.lead(ClusterIP, ip, sp.port.Port, sp)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -170,7 +171,8 @@ func (p *progress) line() string {
 		text += "; waiting for the cluster"
 	case len(running) > 0:
 		oldest := slices.MinFunc(slices.Sorted(maps.Keys(running)), func(a, b string) int { return running[a].Compare(running[b]) })
-		text += fmt.Sprintf("; running for %.0f s: %s", p.now().Sub(running[oldest]).Seconds(), oldest)
+		requirement, _, _ := strings.Cut(oldest, ": ")
+		text += fmt.Sprintf("; running for %.0f s: %s", p.now().Sub(running[oldest]).Seconds(), requirement)
 	}
 	return text
 }
