@@ -18,6 +18,10 @@ import (
 // OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
 const OutageLimit = 5 * time.Minute
 
+// mostOutages ends a run on a cluster in use, because many checks may send the kind of request that causes them. It leaves room to
+// identify two such requests.
+const mostOutages = 5
+
 // heartbeat is the interval at which the API server is asked whether it is up.
 const heartbeat = time.Second
 
@@ -131,6 +135,10 @@ func (c *Cluster) outlast(ctx context.Context) error {
 		case err == nil, errors.As(err, &status) && !candidate.GaveUp(err) && (!down || apierrors.IsNotFound(err) || time.Since(began) > time.Minute):
 			if down {
 				c.disturb(&c.outages, "the API server was down for %s", time.Since(began).Round(100*time.Millisecond))
+			}
+			if what := c.Describe(); down && what.Careful && !what.Disposable && c.Outages() >= mostOutages {
+				return fmt.Errorf("the API server went down %d times, perhaps because of this run, which stops to protect the cluster; "+
+					"the report has the last requests before each outage, and --resume continues", mostOutages)
 			}
 			return nil
 		case time.Since(began) > OutageLimit:

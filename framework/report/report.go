@@ -324,7 +324,7 @@ func (r *Report) verdictLine(line string) string {
 		line += fmt.Sprintf("; interrupted, %s did not finish", counted(n, "check"))
 	}
 	if len(r.Ended) > 0 {
-		line += fmt.Sprintf("; %s exited unexpectedly", r.Ended[0].Program)
+		line += fmt.Sprintf("; %s failed", r.Ended[0].Program)
 	}
 	if n := len(r.Ended) - 1; n > 0 {
 		line += fmt.Sprintf(", and %d more", n)

@@ -152,7 +152,11 @@ func (r *Report) blockedItems() (items []summaryItem) {
 func (r *Report) inconclusiveItems() []summaryItem {
 	var ended, undecided []summaryItem
 	for _, e := range r.Ended {
-		ended = append(ended, summaryItem{Text: words.Say("exited", e.Program, verbatim(e.How), e.Log)})
+		text := words.Say("exited", e.Program, verbatim(e.How), e.Log)
+		if e.Log == "" { // it is no process of ours
+			text = words.Say("labelled", e.Program, verbatim(e.How))
+		}
+		ended = append(ended, summaryItem{Text: text})
 	}
 	ended = atMost(summaryItems, ended)
 	for _, line := range r.ObjectionLines() {

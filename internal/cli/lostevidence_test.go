@@ -18,6 +18,11 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 )
 
 // misbehaving is the reference API server with one misbehavior of a kind that no fault has.
@@ -106,6 +111,27 @@ func TestARequestThatTakesTheServerDownTwiceFailsTheRun(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestARunStopsIfManyChecksTakeTheServerDown(t *testing.T) {
+	t.Parallel()
+	m, sent := startMisbehaving(t), atomic.Int64{}
+	m.create = func(http.ResponseWriter, *http.Request, []byte) {
+		sent.Add(1)
+		m.goDown()
+		panic(http.ErrAbortHandler)
+	}
+	r, stdout := m.run(t, report.ExitUnknown, "--parallel 1 --focus api-port*")
+	if sent.Load() != 5 || r.NotRun == 0 || !strings.Contains(stdout, "stops to protect the cluster") {
+		t.Errorf("%d requests took the server down, and %d checks did not run\n%s", sent.Load(), r.NotRun, stdout)
+	}
+	client, err := apiclient.New(&rest.Config{Host: m.URL(), Transport: m.Server})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left, err := client.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil || len(left.Items) > 0 {
+		t.Errorf("namespaces are left: %v, %v", left, err)
 	}
 }
 
