@@ -127,6 +127,8 @@ var _ = ginkgo.Describe("release", func() {
 		})
 })
 
+const holdFinalizer = "conformance.example.org/hold"
+
 // heldDeleted is a Service with an address and a node port that was deleted and that its finalizer holds.
 func heldDeleted(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
@@ -134,7 +136,7 @@ func heldDeleted(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 		if cp.Claims(spec.FeatureNodePort) {
 			s.Spec.Type = corev1.ServiceTypeNodePort
 		}
-		s.Finalizers = []string{"conformance.example.org/hold"}
+		s.Finalizers = []string{holdFinalizer}
 	}))
 	Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 	return svc

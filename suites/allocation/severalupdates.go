@@ -22,6 +22,8 @@ type returned struct {
 	owner func(cp *check.ControlPlane, which string) []check.ServiceOption
 	next  func(cp *check.ControlPlane, which string) []check.ServiceOption
 	patch string // of the spec, as JSON without braces
+	// held says that the Service is being deleted, and that the update removes its last finalizer instead.
+	held bool
 }
 
 const (
@@ -76,7 +78,15 @@ var _ = ginkgo.Describe("several updates at the same time", func() {
 	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfAlias.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), addressOfAlias.isFreedOnce)
 	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfSecondFamily.what+" only once on concurrent changes to SingleStack", check.DualStack(), addressOfSecondFamily.isFreedOnce)
 	check.It(spec.AllocUpdateFreesOwn, "releases "+portOfOtherType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), portOfOtherType.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", addressOfAlias.byFinalizer().isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), portOfOtherType.byFinalizer().isFreedOnce)
 })
+
+// byFinalizer returns the same value, given back by the removal of a finalizer.
+func (r returned) byFinalizer() returned {
+	r.held = true
+	return r
+}
 
 // loneRounds is how many rounds have a single updater.
 const loneRounds = 16
@@ -93,15 +103,26 @@ func (r returned) round(ctx context.Context, cp *check.ControlPlane, clients int
 		}
 		return a
 	}
-	if !create("owner", r.owner(cp, which)).Accepted() {
+	options := r.owner(cp, which)
+	if r.held {
+		options = append(options, check.With(func(s *corev1.Service) { s.Finalizers = []string{holdFinalizer} }))
+	}
+	if !create("owner", options).Accepted() {
 		return nil, "" // another client has it by now
 	}
 	owner := names[0]
+	if r.held {
+		Expect(cp.Delete(ctx, owner)).To(check.BeAccepted())
+	}
 	var done atomic.Int64
 	check.Concurrently(clients+1, func(i int) {
 		if i < clients {
 			defer done.Add(1)
-			cp.MergePatch(ctx, owner, fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.patch))
+			patch := fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.patch)
+			if r.held {
+				patch = `{"metadata":{"finalizers":null}}`
+			}
+			cp.MergePatch(ctx, owner, patch)
 			return
 		}
 		for last := false; !last && len(names) == 1; {
@@ -112,6 +133,9 @@ func (r returned) round(ctx context.Context, cp *check.ControlPlane, clients int
 	if len(names) > 1 {
 		third = new(create("third", r.next(cp, which)))
 		story = fmt.Sprintf("released %s (%s) of %s; it was then allocated to %s, which still uses it, so a request for it by a third Service must be rejected", r.what, which, owner, names[1])
+	}
+	if r.held { // the owner is gone
+		names = names[1:]
 	}
 	for _, name := range slices.Backward(names) {
 		Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
@@ -130,11 +154,14 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 			}
 		}
 	}
-	decided, tried := 0, 0
+	decided, tried, updates := 0, 0, "updates"
+	if r.held { // kube-apiserver has another race there
+		updates = "removals of the last finalizer"
+	}
 	for began := time.Now(); tried < updateRounds && (decided == 0 || time.Since(began) < roundsTime); tried++ {
 		if third, story := r.round(ctx, cp, updaters); third != nil {
 			decided++
-			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent updates %s", updaters, story)
+			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, story)
 		}
 	}
 	Expect(duplicates).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)

@@ -269,7 +269,7 @@ var (
 	// Whichever request takes the last finalizer away, what the object held is free.
 	lastFinalizerFrees = rulebook.Rule(requestRules, "last-finalizer-frees", func(_ string, release func()) {
 		release()
-	}, spec.AllocFinalizerKeeps, spec.AllocDeleteReleases, spec.AllocNodePortDeleteReleases)
+	}, spec.AllocFinalizerKeeps, spec.AllocDeleteReleases, spec.AllocNodePortDeleteReleases, spec.AllocUpdateFreesOwn)
 
 	// The store sets the resource version.
 	changeStored = rulebook.Rule(requestRules, "change-stored", func(s *Server, res *resource, old *entry, obj object, writes []write) (*entry, error) {
