@@ -194,6 +194,9 @@ type Probe struct {
 	// Reversed sends the packets of each datagram of several (with UDP and Payload) last first, as a network may that reorders them. The answer comes as the network
 	// brings it.
 	Reversed bool `json:"reversed,omitempty"`
+	// Wire is done after each answered request, and outlasts lost packets whatever the Timeout. It excludes Connection, Unconnected,
+	// Path and Payload.
+	Wire Wire `json:"wire,omitempty"`
 	// Interval is the time from one shot to the next; 0 is as fast as answers come.
 	Interval time.Duration `json:"interval,omitempty"`
 	// Timeout is how long silence may last before the outcome is Dropped; 0 is DefaultProbeTimeout.
@@ -246,6 +249,9 @@ type Outcome struct {
 	HTTP *HTTPAnswer `json:"http,omitempty"`
 	// Payload is how many bytes of content came there and back as they were sent.
 	Payload int `json:"payload,omitempty"`
+	// Wire confirms that the probe's Wire was tried. Mishap says for people what went wrong with it, and is empty if nothing did.
+	Wire   Wire   `json:"wire,omitempty"`
+	Mishap string `json:"mishap,omitempty"`
 	// Start is when the shot was sent, Duration how long it took to its result, on the candidate's clock.
 	Start    time.Time     `json:"start"`
 	Duration time.Duration `json:"duration"`

@@ -164,7 +164,7 @@ func (p *polling) scout(ctx context.Context, cases []int) (silent map[int][]cand
 	}
 	scouts := pick(p.probes, cases)
 	for k := range scouts {
-		scouts[k].Count, scouts[k].Timeout = 1, p.scoutTimeout
+		scouts[k].Count, scouts[k].Timeout, scouts[k].Wire = 1, p.scoutTimeout, ""
 	}
 	silent = map[int][]candidate.Outcome{}
 	for k, os := range p.Send(ctx, scouts...) {

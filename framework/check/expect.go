@@ -33,6 +33,7 @@ type Case struct {
 	Payload    int
 	Reversed   bool
 	Rate       int
+	Wire       candidate.Wire
 	// Aside cases tell nothing about what the check is about: that nodes have followed all changes, for example. Its timeline leaves them out.
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
@@ -47,7 +48,7 @@ type Case struct {
 func (c *Case) probe() candidate.Probe {
 	p := candidate.Probe{
 		From: c.From, To: c.To, Protocol: c.Protocol, Count: c.Shots, SourcePort: c.SourcePort, Connection: c.Connection, Path: c.Path, Interval: c.Interval, Payload: c.Payload, Reversed: c.Reversed, Rate: c.Rate,
-		Unconnected: c.Unconnected,
+		Unconnected: c.Unconnected, Wire: c.Wire,
 	}
 	if p.Protocol == "" {
 		p.Protocol = corev1.ProtocolTCP
@@ -167,6 +168,9 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 		for _, o := range os {
 			if o.Result == candidate.Broken {
 				Abort("the test client (%s) could not send to %s/%s: %s", probes[i].From, probes[i].To, probes[i].Protocol, o.Error)
+			}
+			if o.Wire != probes[i].Wire && answeredByPod(o) {
+				Abort("the test client (%s) does not know the probe %q; use an agent of this release", probes[i].From, probes[i].Wire)
 			}
 		}
 	}
@@ -416,6 +420,8 @@ func describe(outcomes []candidate.Outcome) string {
 			text = "answered by an unexpected responder"
 		case byStranger(o):
 			text = "accepted by an unexpected responder, then " + text
+		case o.Mishap != "":
+			text = fmt.Sprintf("by %s, then %s", o.Pod.Name, o.Mishap)
 		case o.Result == candidate.Answered:
 			text = fmt.Sprintf("by %s on %d, seen from %s", o.Pod.Name, o.PodPort, o.Source.Addr())
 		}

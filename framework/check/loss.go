@@ -76,6 +76,9 @@ func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 	if len(rest) == 0 && lost > 0 && c.Payload > 0 && !c.Want.Silent {
 		return true // on a busy machine, a large payload can exceed the default timeout every time
 	}
+	if lost > 0 && c.Wire != "" {
+		return true // it has a single request
+	}
 	unaccepted := 0 // a connection that was accepted and then timed out may have reached a backend that is short of CPU
 	for _, o := range outcomes {
 		if o.Result == candidate.Dropped && !o.Stranger {

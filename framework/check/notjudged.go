@@ -48,6 +48,7 @@ var byCapability = map[spec.Capability]string{
 	spec.ProxyStops:            "--tier lab or kind",
 	spec.ProxyMetrics:          "a proxy whose metrics can be read",
 	spec.NarrowLinks:           "--tier lab or kind",
+	spec.RawSockets:            ByLab,
 	spec.PodObjects:            ByLab,
 	spec.OutsideBackends:       ByOutside,
 	spec.VirtualClock:          "an implementation with a virtual clock",

@@ -73,6 +73,8 @@ func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict
 	for _, o := range outcomes {
 		t := verdict.Tally{Result: string(o.Result), Backend: o.Pod.Name}
 		switch {
+		case o.Mishap != "":
+			t = verdict.Tally{Result: "answered, then " + o.Mishap}
 		case o.Pod.Name != "":
 			t.Node = n.podNamed(o.Pod).Node
 			if want.AboutPort || o.PodPort != BackendPort {

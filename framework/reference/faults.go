@@ -24,7 +24,7 @@ type Faults = fault.Set
 type wrong fault.Edit[book]
 
 // wrongs are all faults of the world itself.
-var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wayFaults, searchFaults)
+var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, wayFaults, searchFaults)
 
 // bookWith makes the rules of one world, with its behaviors and the deliberate bugs that are switched on.
 func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {

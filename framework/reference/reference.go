@@ -80,7 +80,7 @@ func New(options Options) (*Reference, error) {
 			spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers,
 			spec.DataPlane, spec.EndpointControllers, spec.RestartControllers, spec.ClusterDNS, spec.LoadBalancer, spec.NarrowLinks, spec.PodObjects, spec.OutsideBackends, spec.SCTP, spec.VirtualClock,
 			spec.OwnNodes, spec.ProxyConfiguration, spec.ProxyMetrics, spec.KubeProxy, spec.IPTablesMode, spec.NFTablesMode, spec.IPVS,
-			spec.Kubelet, spec.GarbageCollector, spec.DNSSearchList,
+			spec.Kubelet, spec.GarbageCollector, spec.DNSSearchList, spec.RawSockets,
 		},
 		token:  rand.Text(),
 		shared: map[string]*apiserver.Server{},

@@ -35,7 +35,7 @@ var exemptWithout = map[spec.Capability]Exemption{
 	spec.RestartControlPlane: ComponentControl, spec.SeveralAPIServers: ComponentControl,
 	spec.RestartControllers: ComponentControl, spec.ServiceCIDRController: ComponentControl,
 	spec.OwnNodes: ComponentControl, spec.NarrowLinks: ComponentControl, spec.VirtualClock: ComponentControl, spec.PodObjects: ComponentControl,
-	spec.ProxyConfiguration: ComponentControl, spec.ProxyStops: ComponentControl,
+	spec.ProxyConfiguration: ComponentControl, spec.ProxyStops: ComponentControl, spec.RawSockets: ComponentControl,
 }
 
 // Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition

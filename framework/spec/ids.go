@@ -605,6 +605,7 @@ const (
 	ProxyIptablesOverhead         ID = "proxy-iptables-overhead"
 	ProxyIptablesRuleStructure    ID = "proxy-iptables-rule-structure"
 	ProxyIptablesExampleAddress   ID = "proxy-iptables-example-address"
+	ProxyIptablesInvalidSegment   ID = "proxy-iptables-invalid-segment"
 
 	// proxy-ipvs.yaml
 
@@ -792,6 +793,10 @@ const (
 	ProxyDualStackTransition       ID = "proxy-dual-stack-transition"
 	ProxyLargeDatagrams            ID = "proxy-large-datagrams"
 	ProxyLargeStreams              ID = "proxy-large-streams"
+	ProxyPacketSizes               ID = "proxy-packet-sizes"
+	ProxyHalfClose                 ID = "proxy-half-close"
+	ProxySourcePortReused          ID = "proxy-source-port-reused"
+	ProxyLateSegment               ID = "proxy-late-segment"
 	ProxyNarrowLinks               ID = "proxy-narrow-links"
 	ProxyOutsideBackends           ID = "proxy-outside-backends"
 	ProxyEveryWay                  ID = "proxy-every-way"

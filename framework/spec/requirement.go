@@ -77,6 +77,7 @@ const (
 	SCTP                  Capability = "sctp"
 	LoadBalancer          Capability = "load-balancer"    // load-balancer addresses can be given to a Service and routed to a node
 	NarrowLinks           Capability = "narrow-links"     // pods and clients outside can be behind a link that takes smaller packets than others
+	RawSockets            Capability = "raw-sockets"      // backends have the privileges to send TCP segments of their own making
 	PodObjects            Capability = "pod-objects"      // a check says in what state its Pod objects are: no kubelet does
 	OutsideBackends       Capability = "outside-backends" // hosts outside of the cluster can be endpoints
 	ClusterDNS            Capability = "cluster-dns"
@@ -108,7 +109,7 @@ var Capabilities = []Capability{
 	SeveralAPIServers, SmallServiceCIDR, ThreeNodes,
 	EndpointControllers, RestartControllers, GarbageCollector, DNSSearchList, DataPlane, OwnNodes, ProxyConfiguration, ProxyStops, ProxyMetrics,
 	KubeProxy, IPTablesMode, NFTablesMode, IPVS, VirtualClock, SCTP, LoadBalancer, NarrowLinks, PodObjects, OutsideBackends, ClusterDNS, Kubelet,
-	TwoNodes, ExternalClient, RoutedClient, LargeServiceCIDR,
+	TwoNodes, ExternalClient, RoutedClient, LargeServiceCIDR, RawSockets,
 }
 
 // DeviationClass says why an implementation deviates from a requirement.

@@ -284,6 +284,9 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			if p.Brief {
 				want.Shots = min(want.Shots, briefRequests)
 			}
+			if p.Wire != "" {
+				want.Text, want.Shots = want.Text+", then "+p.Wire.Expectation(), 1
+			}
 			if change := m.change(index); change != "" && p.Service == 0 {
 				want.Text += ", as the Service " + change
 			} else if change != "" {
@@ -296,7 +299,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			}
 			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
-				SourcePort: probe.SourcePort, Want: want,
+				SourcePort: probe.SourcePort, Wire: probe.Wire, Want: want,
 			}
 			trials = append(trials, t)
 		}
@@ -361,7 +364,7 @@ func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev
 		for i := range outcomes {
 			o := &outcomes[i]
 			answers[i].Backend, answers[i].Port = st.env.Answerer(o)
-			answers[i].SourceKept = out.KeepsSource && kept(o)
+			answers[i].SourceKept, answers[i].Mishap = out.KeepsSource && kept(o), o.Mishap != ""
 			if o.HTTP != nil {
 				answers[i].Status = o.HTTP.Code
 			}

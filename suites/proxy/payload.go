@@ -10,81 +10,31 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 )
 
-// The sizes of contents: datagrams that take three and six packets, a stream that takes many round trips, and one that is more than a packet.
-const (
-	someFragments = 4000
-	manyFragments = 8000
-	largeStream   = 1 << 20
-	somePackets   = 64 << 10
-)
-
-// carrying are the cases of a protocol, each of whose shots carries one of the contents, in turn. Two shots of each do: nothing is chosen at random.
-func carrying(cases []check.Case, protocol corev1.Protocol, payloads ...int) []check.Case {
-	var loaded []check.Case
-	for _, c := range cases {
-		if c.Protocol != protocol && (c.Protocol != "" || protocol != corev1.ProtocolTCP) {
-			continue
-		}
-		c.Payload = payloads[len(loaded)%len(payloads)]
-		c.Want, c.Shots = check.AllOf(c.Want, check.Carrying(c.Payload)), 2
-		loaded = append(loaded, c)
+var _ = ginkgo.Describe("what clients do on the wire", func() {
+	for _, c := range coverage.WireChecks {
+		ids := c.Requirements()
+		check.It(ids[0], c.Title, check.Also(ids[1:]...), check.Needs(c.Needs...), diagnosing, func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			scenarios, err := c.Scenarios(st.supportsAll)
+			check.Must(err)
+			st.runScenarios(ctx, scenarios, len(scenarios), 0, "")
+		})
 	}
-	return loaded
-}
-
-// toBothNodes are calls to every address of two Services, whose one endpoint is on the first node and on the second. The clients are pods and
-// hosts of three nodes, and hosts outside.
-func toBothNodes(ctx context.Context, net *check.Network) []check.Case {
-	ginkgo.GinkgoHelper()
-	clients := clientPods(ctx, net)
-	var cases []check.Case
-	for i, app := range []string{"first", "second"} {
-		pod := net.Backends(ctx, app, net.Node(i))[0]
-		svc, addresses := exposeOutside(ctx, net, app)
-		want := check.AnsweredBy(pod)
-		cases = append(cases, everyAddress(net, svc, addresses, want, append(clients, hosts(net)...), outsiders(net))...)
-		for k := range 2 { // the other protocol of each node port
-			cases = append(cases, check.Case{From: check.Outside(net.Node(k)), To: onNodePort(net, k, svc, 1-i), Protocol: inTurn(1 - i), Want: want})
-		}
-		local := net.Expose(ctx, exposed(app+"-local", selecting(app), onNodePorts(), externalLocal))
-		cases = append(cases, arrivals(net, i, local, nil, want)...)
-	}
-	return cases
-}
-
-var _ = ginkgo.Describe("a datagram of several packets", func() {
-	check.It(spec.ProxyLargeDatagrams, "forwards fragmented UDP datagrams intact in both directions on every Service address", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			net.Expect(ctx, "Services are created", carrying(toBothNodes(ctx, net), corev1.ProtocolUDP, manyFragments, someFragments)...)
-		})
 })
 
-var _ = ginkgo.Describe("a datagram whose packets come in another order", func() {
-	check.It(spec.ProxyLargeDatagrams, "forwards an external client's UDP datagram intact when its fragments arrive out of order", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			pod := net.Backends(ctx, "app", net.Node(0))[0]
-			svc, addresses := exposeOutside(ctx, net, "app")
-			want := check.AnsweredBy(pod)
-			cases := carrying(append(arrivals(net, 0, svc, addresses, want), arrivals(net, 1, svc, addresses, want)...), corev1.ProtocolUDP, someFragments, manyFragments)
-			for i := range cases {
-				cases[i].Reversed = true
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
-})
-
-var _ = ginkgo.Describe("a stream of a megabyte", func() {
-	check.It(spec.ProxyLargeStreams, "forwards a 1 MiB TCP stream intact in both directions on every Service address", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			net.Expect(ctx, "Services are created", carrying(toBothNodes(ctx, net), corev1.ProtocolTCP, largeStream)...)
-		})
-})
-
-// loaded are cases that carry contents by both protocols.
+// loaded makes each case carry several packets. Two requests of each are enough, because nothing is chosen at random.
 func loaded(cases []check.Case) []check.Case {
-	return append(carrying(cases, corev1.ProtocolTCP, somePackets), carrying(cases, corev1.ProtocolUDP, someFragments)...)
+	for i := range cases {
+		c := &cases[i]
+		if c.Payload = 64 << 10; c.Protocol == corev1.ProtocolUDP {
+			c.Payload = 4000
+		}
+		c.Want, c.Shots = check.AllOf(c.Want, check.Carrying(c.Payload)), 2
+	}
+	return append(connections(cases), slices.DeleteFunc(cases, func(c check.Case) bool { return c.Protocol != corev1.ProtocolUDP })...)
 }
 
 var _ = ginkgo.Describe("a link that takes smaller packets", func() {

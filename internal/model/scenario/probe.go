@@ -32,6 +32,8 @@ type Probe struct {
 	SamePort bool `json:"samePort,omitempty"`
 	// Brief sends a few requests: enough to show that the address works, but not how it chooses among backends.
 	Brief bool `json:"brief,omitempty"`
+	// Wire is what the client goes on to do once it is answered.
+	Wire candidate.Wire `json:"wire,omitempty"`
 }
 
 // From is a kind of client.
@@ -77,6 +79,9 @@ func (p Probe) String() string {
 	if p.SamePort {
 		from += ", always from the same source port,"
 	}
+	if p.Wire != "" {
+		from += " that then " + p.Wire.Expectation() + ","
+	}
 	if p.Former {
 		to = "former " + to
 	}
@@ -93,7 +98,7 @@ func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 		return candidate.Probe{}, false
 	}
 	port, family := svc.Spec.Ports[probe.Port], p.env.Family(probe.Family)
-	out := candidate.Probe{From: p.env.Client(probe.From, probe.Node), Protocol: port.Protocol}
+	out := candidate.Probe{From: p.env.Client(probe.From, probe.Node), Protocol: port.Protocol, Wire: probe.Wire}
 	var address netip.Addr
 	number := port.Port
 	switch probe.To {

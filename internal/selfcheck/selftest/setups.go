@@ -32,7 +32,7 @@ type Setup struct {
 }
 
 var (
-	notOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS}
+	notOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS, spec.RawSockets}
 	// notOnTwoWorkers describes a single-stack cluster with the testing machine as the external client.
 	notOnTwoWorkers = slices.Concat(notOnKind, []spec.Capability{
 		spec.ChosenServiceCIDR, spec.DualStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.RestartControllers, spec.ServiceCIDRController,

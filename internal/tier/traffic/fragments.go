@@ -17,9 +17,9 @@ import (
 // largestPacket is the size of a fragment with its headers, unless the path MTU is lower.
 const largestPacket = 1500
 
-// openRaw opens a socket in the namespace that sends packets with the headers that it is given. It is bound to the address of a connected socket, for routes may
-// go by that.
-func openRaw(in Namespace, connected syscall.RawConn) (*os.File, error) {
+// openRaw opens a socket in the namespace that sends packets of a protocol; with IPPROTO_RAW, also their IP headers. It is bound to the address of a
+// connected socket, for routes may go by that.
+func openRaw(in Namespace, connected syscall.RawConn, protocol int) (*os.File, error) {
 	from, _, err := ends(connected)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func openRaw(in Namespace, connected syscall.RawConn) (*os.File, error) {
 	}
 	fd := -1
 	if err := in.do(func() (err error) {
-		fd, err = unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW)
+		fd, err = unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 		return err
 	}); err != nil {
 		return nil, fmt.Errorf("create a raw socket: %w", err)
@@ -107,7 +107,7 @@ func addrPortOf(a unix.Sockaddr) netip.AddrPort {
 	case *unix.SockaddrInet4:
 		return netip.AddrPortFrom(netip.AddrFrom4(a.Addr), uint16(a.Port))
 	case *unix.SockaddrInet6:
-		return netip.AddrPortFrom(netip.AddrFrom16(a.Addr), uint16(a.Port))
+		return netip.AddrPortFrom(netip.AddrFrom16(a.Addr).Unmap(), uint16(a.Port))
 	}
 	return netip.AddrPort{}
 }
@@ -118,7 +118,7 @@ func fragmentsOf(from, to netip.AddrPort, datagram []byte, id uint32, mtu int) (
 	message = binary.BigEndian.AppendUint16(message, to.Port())
 	message = binary.BigEndian.AppendUint16(message, uint16(8+len(datagram)))
 	message = append(append(message, 0, 0), datagram...)
-	binary.BigEndian.PutUint16(message[6:], checksumOf(from.Addr(), to.Addr(), message))
+	binary.BigEndian.PutUint16(message[6:], checksumOf(from.Addr(), to.Addr(), unix.IPPROTO_UDP, message))
 	headers := 20
 	if to.Addr().Is6() {
 		headers = 48 // with the fragment header
@@ -167,9 +167,9 @@ func fragmentHeaders6(from, to netip.Addr, length, at int, more bool, id uint32)
 	return binary.BigEndian.AppendUint32(h, id)
 }
 
-// checksumOf is that of a datagram of UDP, with the pseudo header of its addresses (RFC 768, RFC 8200 section 8.1).
-func checksumOf(from, to netip.Addr, message []byte) uint16 {
-	sum := uint32(unix.IPPROTO_UDP) + uint32(len(message))
+// checksumOf is that of a UDP datagram or TCP segment, with the pseudo header of its addresses (RFC 768, RFC 8200 section 8.1).
+func checksumOf(from, to netip.Addr, protocol uint32, message []byte) uint16 {
+	sum := protocol + uint32(len(message))
 	for _, b := range [][]byte{from.AsSlice(), to.AsSlice(), message} {
 		for len(b) > 1 {
 			sum += uint32(binary.BigEndian.Uint16(b))

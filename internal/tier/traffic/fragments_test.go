@@ -18,6 +18,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
+
+	"golang.org/x/sys/unix"
 )
 
 // TestFragmentsAreOneDatagram puts the packets together again, in the reversed order, as their headers say.
@@ -49,7 +51,7 @@ func TestFragmentsAreOneDatagram(t *testing.T) {
 			if last != 1 || !bytes.Equal(message[8:], content) {
 				t.Errorf("%d bytes to %s: %d packets say that they are the last, and the content is right: %v", size, to, last, bytes.Equal(message[8:], content))
 			}
-			if sum := checksumOf(from.Addr(), to.Addr(), message); sum != 0 && sum != 0xffff {
+			if sum := checksumOf(from.Addr(), to.Addr(), unix.IPPROTO_UDP, message); sum != 0 && sum != 0xffff {
 				t.Errorf("%d bytes to %s: the checksum does not add up: %#x", size, to, sum)
 			}
 		}

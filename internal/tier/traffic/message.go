@@ -35,6 +35,8 @@ type answer struct {
 	Source    netip.AddrPort `json:"source"`
 	// Payload is how many bytes of content the request carried as they were sent. As many follow the line.
 	Payload int `json:"payload,omitempty"`
+	// Error says why the server could not do what an earlier request of the connection asked for.
+	Error string `json:"error,omitempty"`
 }
 
 // line is the answer as it is sent.
@@ -63,6 +65,20 @@ func (a *answer) fill(o *candidate.Outcome) {
 // sized is what a request begins with that carries content: "SIZED token n", the end of the line, and n bytes. A datagram has n bytes with the line.
 const sized = "SIZED "
 
+// A request on a stream that begins with one of these asks for more than an answer.
+const (
+	echo        = "ECHO "      // "ECHO token n" and the end of the line begin n bytes, which come back as they are, with no answer
+	afterFIN    = "AFTER-FIN " // the answer comes once the client has closed its direction
+	strayBehind = "BEHIND "    // a segment from outside the window comes before the answer
+	strayAhead  = "AHEAD "
+)
+
+// echoMessage is a request of n bytes that comes back.
+func echoMessage(token string, n int) []byte {
+	head := fmt.Sprintf("%s%s %d\n", echo, token, n)
+	return append([]byte(head), content(token, max(0, n-len(head)))...)
+}
+
 // content is n bytes that the text stands for; no part of them is like another.
 func content(text string, n int) []byte {
 	b := make([]byte, n)
@@ -76,10 +92,10 @@ var errAltered = errors.New("the payload was corrupted")
 // sizedHead is the first line of a request with content.
 func sizedHead(token string, n int) string { return fmt.Sprintf("%s%s %d\n", sized, token, n) }
 
-// parseSized reads the first line of a request, without its end. ok is false if it carries no content.
-func parseSized(line string) (token string, n int, ok bool) {
+// parseSized reads the first line of a request, without its end. ok is false unless it begins with the verb and carries content.
+func parseSized(verb, line string) (token string, n int, ok bool) {
 	fields := strings.Split(line, " ")
-	if len(fields) != 3 || fields[0]+" " != sized {
+	if len(fields) != 3 || fields[0]+" " != verb {
 		return "", 0, false
 	}
 	n, err := strconv.Atoi(fields[2])
@@ -114,6 +130,7 @@ func parseAnswer(line []byte) (answer, error) {
 type request struct {
 	text string // the line, the target of HTTP, or the token of one that carries content
 	size int    // of the content
+	echo bool
 	http bool
 	last bool // the connection ends with the answer
 }
@@ -126,8 +143,11 @@ func readRequest(r *bufio.Reader) (request, error) {
 	if err != nil {
 		return request{}, err
 	}
-	if token, n, ok := parseSized(line); ok {
+	if token, n, ok := parseSized(sized, line); ok {
 		return request{text: token, size: n}, nil
+	}
+	if _, n, ok := parseSized(echo, line); ok && n > len(line) {
+		return request{text: line, size: n - len(line) - 1, echo: true}, nil
 	}
 	if !strings.HasPrefix(line, "GET ") {
 		return request{text: line}, nil

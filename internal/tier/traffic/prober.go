@@ -137,6 +137,8 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 		return fmt.Errorf("cannot reverse the fragment order of a %d-byte %s request", probe.Payload, probe.Protocol)
 	case probe.Unconnected && (probe.Protocol != corev1.ProtocolUDP || probe.Reversed):
 		return errors.New("an unconnected socket requires UDP and cannot reverse the fragment order")
+	case probe.Wire != "" && (!probe.Wire.Suits(probe.Protocol) || probe.Connection != "" || probe.Unconnected || probe.Path != "" || probe.Payload > 0):
+		return fmt.Errorf("cannot do %q with %s, or with a named connection, an unconnected socket, a path or a payload", probe.Wire, probe.Protocol)
 	case probe.Rate < 0 || probe.Rate > candidate.MaxRate || probe.Rate > 0 && (probe.Protocol != corev1.ProtocolUDP || probe.Connection == ""):
 		return fmt.Errorf("cannot send %d background datagrams per second over %s on connection %q; this requires UDP, a named connection and a rate up to candidate.MaxRate", probe.Rate, probe.Protocol, probe.Connection)
 	case probe.Path != "" && (probe.Protocol != corev1.ProtocolTCP || !strings.HasPrefix(probe.Path, "/")):
@@ -171,6 +173,9 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 	if c.proved = c.proved || err == nil && (o.Pod.Name != "" || o.HTTP != nil); !c.proved && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classify(err) != candidate.Broken {
 		o.Stranger = true
 		defer p.forsake(c)
+	}
+	if err == nil && probe.Wire != "" {
+		return c.behave(ctx, in, *probe, o)
 	}
 	if probe.Protocol == corev1.ProtocolUDP && aborted(err) {
 		// The socket is of no use any more. What uses UDP opens another one then, as it does after any error.
@@ -348,6 +353,16 @@ func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error
 	if _, err := c.socket.Write(message); err != nil {
 		return err
 	}
+	a, err := c.awaitLine(request)
+	if err != nil {
+		return err
+	}
+	a.fill(o)
+	return c.takeContent(probe, &a, o)
+}
+
+// awaitLine waits for the answer to a request. It skips those of shots that gave up.
+func (c *connection) awaitLine(request string) (answer, error) {
 	for {
 		c.budget = maxResponse
 		line, err := c.reader.ReadSlice('\n')
@@ -355,17 +370,11 @@ func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error
 			c.spoil(err)
 		}
 		if err != nil {
-			return err
+			return answer{}, err
 		}
-		a, err := parseAnswer(line)
-		if err != nil {
-			return err
+		if a, err := parseAnswer(line); err != nil || a.Request == request {
+			return a, err
 		}
-		if a.Request != request { // that of a shot that gave up
-			continue
-		}
-		a.fill(o)
-		return c.takeContent(probe, &a, o)
 	}
 }
 
@@ -424,7 +433,7 @@ const triesForSize = 3
 
 // awaitDatagram waits for the answer to a request.
 func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *candidate.Outcome) error {
-	datagram := make([]byte, maxDatagram)
+	datagram := make([]byte, max(probe.Payload, minDatagram)+maxLine) // a longer one shows as altered
 	for {
 		n, err := c.socket.Read(datagram)
 		if errors.Is(err, io.EOF) { // an empty datagram

@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 // Server answers on the ports of a pod. Its methods are safe for concurrent use.
 type Server struct {
 	identity  candidate.PodName
+	in        Namespace
 	ports     []candidate.PodPort
 	listeners []io.Closer
 	closing   chan struct{}
@@ -55,7 +57,7 @@ func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{identity: identity, closing: make(chan struct{}), connections: map[*net.TCPConn]bool{}}
+	s := &Server{identity: identity, in: in, closing: make(chan struct{}), connections: map[*net.TCPConn]bool{}}
 	for i, f := range files {
 		if err := s.start(ports[i], f); err != nil {
 			s.Close()
@@ -150,32 +152,52 @@ func (s *Server) answerRequests(c *net.TCPConn, port int) {
 	}()
 	r := bufio.NewReaderSize(c, maxLine)
 	source := c.RemoteAddr().(*net.TCPAddr).AddrPort()
+	failure := ""
 	for {
 		q, err := readRequest(r)
 		if err != nil {
 			return
 		}
-		a := s.answer(q.text, port, source)
-		if q.size > 0 {
-			got, err := io.ReadAll(io.LimitReader(r, int64(q.size))) // a claimed size alone must not take memory
-			if err != nil || len(got) < q.size {
-				return
-			}
-			if bytes.Equal(got, content(q.text, q.size)) {
-				a.Payload = q.size
-			}
+		got, err := io.ReadAll(io.LimitReader(r, int64(q.size))) // a claimed size alone must not take memory
+		if err != nil || len(got) < q.size {
+			return
 		}
-		b := a.line()
+		if err := s.beforeAnswer(c, r, q.text); err != nil {
+			failure = err.Error()
+		}
+		a := s.answer(q.text, port, source)
+		a.Error = failure
+		var b []byte
 		switch {
 		case q.http:
 			b = a.http(q.last)
+		case q.echo:
+			b = append([]byte(q.text+"\n"), got...)
 		case q.size > 0:
-			b = append(b, content(backwards(q.text), q.size)...)
+			if bytes.Equal(got, content(q.text, q.size)) {
+				a.Payload = q.size
+			}
+			b = append(a.line(), content(backwards(q.text), q.size)...)
+		default:
+			b = a.line()
 		}
 		if _, err := c.Write(b); err != nil || q.last {
 			return
 		}
 	}
+}
+
+// beforeAnswer does what a request asks for besides its answer.
+func (s *Server) beforeAnswer(c *net.TCPConn, r io.Reader, request string) (err error) {
+	switch {
+	case strings.HasPrefix(request, afterFIN):
+		_, err = io.Copy(io.Discard, r)
+	case strings.HasPrefix(request, strayBehind):
+		err = sendStray(s.in, c, -strayDistance)
+	case strings.HasPrefix(request, strayAhead):
+		err = sendStray(s.in, c, strayDistance)
+	}
+	return err
 }
 
 func (s *Server) answerDatagrams(c *net.UDPConn, port int) {
@@ -199,7 +221,7 @@ func (s *Server) answerDatagrams(c *net.UDPConn, port int) {
 // request, and is not itself a valid request.
 func (s *Server) answerDatagram(datagram []byte, port int, source netip.AddrPort) []byte {
 	head, _, _ := bytes.Cut(datagram[:min(len(datagram), maxLine)], []byte("\n"))
-	token, n, ok := parseSized(string(head))
+	token, n, ok := parseSized(sized, string(head))
 	if !ok {
 		return nil
 	}

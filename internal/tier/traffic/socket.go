@@ -231,8 +231,8 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 	if s.raw, err = s.file.SyscallConn(); err == nil && probe.Protocol != corev1.ProtocolUDP {
 		err = s.established(ctx)
 	}
-	if err == nil && probe.Reversed {
-		s.fragments, err = openRaw(in, s.raw)
+	if err == nil && (probe.Reversed || probe.Wire == candidate.ReversedFragments) {
+		s.fragments, err = openRaw(in, s.raw, unix.IPPROTO_RAW)
 	}
 	if err != nil {
 		s.close()

@@ -20,6 +20,8 @@
 //   - Broken is everything else: what the prober's machine lacks, a source port that is taken, a cancelled context, an answer
 //     without end.
 //
+// With a candidate.Wire, an answered shot goes on to do that, and stays Answered: what goes wrong then is its Mishap.
+//
 // Ask puts a question to a DNS server.
 //
 // A shot is a datagram, a single one unless the probe says otherwise, or a connection of which the kernel repeats what is lost.

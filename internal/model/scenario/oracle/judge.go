@@ -16,6 +16,8 @@ type Answer struct {
 	SourceKept bool
 	// Status is the HTTP status code of a health check.
 	Status int
+	// Mishap means that what the client then did on the wire went wrong.
+	Mishap bool
 }
 
 // Violation returns the requirement that the answers break, or "". previous is the backend for SameBackend.
@@ -48,6 +50,9 @@ func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.
 	if o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || uneven {
 		broken = cmp.Or(broken, o.spread)
 	}
+	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
+		return o.wire
+	}
 	return o.blame(broken)
 }
 
@@ -63,7 +68,7 @@ func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must 
 
 // Requirements lists all that Violation can return, and all that the outcome rests on.
 func (o *Outcome) Requirements() []spec.ID {
-	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source}, o.excluded[:]...)
+	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source, o.wire}, o.excluded[:]...)
 	if o.Port != 0 {
 		ids = append(ids, spec.ProxyTargetPortNumber)
 	}

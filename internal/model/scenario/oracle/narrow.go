@@ -94,6 +94,8 @@ func anyWay(p scenario.Probe) spec.ID {
 // Likewise, a recreated Service or an heir to its addresses costs a core requirement only if it fails on its cluster IP.
 func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 	switch {
+	case p.Wire != "" && broken == WireRequirements[p.Wire]: // which is about every address
+		return broken
 	case p.To != scenario.ToClusterIP && !p.Former && AboutLifecycle(broken):
 		return anyWay(p)
 	case p.To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:

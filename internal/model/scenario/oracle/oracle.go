@@ -62,6 +62,8 @@ type Outcome struct {
 
 	// served is broken by a missing answer, spread by the wrong distribution, and source by the wrong client address.
 	served, spread, source spec.ID
+	// wire is broken by a mishap after the answer.
+	wire spec.ID
 	// preferred, unless it is empty, are backends that may get all the traffic despite Each.
 	preferred Set
 	// needs is a requirement that must apply too, but that no violation names.
@@ -178,6 +180,10 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 	}
 	if len(state.Services) > 1 && a.sharedIn(state, v) {
 		out.Premise = cmp.Or(out.Premise, sharing[p.To])
+	}
+	if p.Wire != "" {
+		out.wire = WireRequirements[p.Wire]
+		return out, out.Backends != 0 && CoversWire(p, port.Protocol)
 	}
 	return out, !p.Flow || out.Backends != 0
 }

@@ -1,0 +1,65 @@
+package candidate
+
+import corev1 "k8s.io/api/core/v1"
+
+// Wire is what a client and a backend go on to do on a connection or UDP socket, once a plain request has been answered on it.
+// The plain request is the control: if it fails, the path is at fault, and the rest is not tried.
+type Wire string
+
+// What clients and backends do on the wire.
+const (
+	// PortReuse closes the connection in order, and at once connects again from the same source port. That must take a single SYN.
+	PortReuse Wire = "port-reuse"
+	// HalfClose sends a request and a FIN. The backend replies only after it has seen the FIN.
+	HalfClose Wire = "half-close"
+	// EachSize exchanges one packet of each size from SmallestPacket to LargestPacket, and around the client's MTU if that is higher.
+	EachSize Wire = "each-size"
+	// Fragments exchanges datagrams of each of the FragmentedSizes.
+	Fragments Wire = "fragments"
+	// ReversedFragments is Fragments with the client's packets in reverse order. The client needs a raw socket.
+	ReversedFragments Wire = "reversed-fragments"
+	// Stream exchanges StreamSize bytes.
+	Stream Wire = "stream"
+	// SegmentBehind and SegmentAhead have the backend send one segment far below or above the client's receive window, and then
+	// use the connection again (capability raw-sockets).
+	SegmentBehind Wire = "segment-behind"
+	SegmentAhead  Wire = "segment-ahead"
+)
+
+// The sizes of EachSize include the IP header. They run from the minimum MTU of IPv6, below that of common overlay networks, to just
+// above the MTU of Ethernet.
+const (
+	SmallestPacket = 1280
+	LargestPacket  = 1512
+)
+
+// StreamSize takes many round trips.
+const StreamSize = 1 << 20
+
+// FragmentedSizes are the payloads of datagrams that take three and six packets.
+func FragmentedSizes() []int { return []int{4000, 8000} }
+
+// Suits reports whether w is known, and can be done with a protocol.
+func (w Wire) Suits(protocol corev1.Protocol) bool {
+	switch w {
+	case PortReuse, HalfClose, Stream, SegmentBehind, SegmentAhead:
+		return protocol == corev1.ProtocolTCP
+	case Fragments, ReversedFragments:
+		return protocol == corev1.ProtocolUDP
+	}
+	return w == EachSize && protocol != corev1.ProtocolSCTP
+}
+
+// Expectation says what must happen, to follow "answered, and then".
+func (w Wire) Expectation() string {
+	return map[Wire]string{
+		PortReuse:         "closes and reconnects from the same port with one SYN",
+		HalfClose:         "gets a reply after a half-close",
+		EachSize:          "exchanges packets of each size around the MTU",
+		Fragments:         "exchanges fragmented datagrams",
+		ReversedFragments: "gets a reply to fragments in reverse order",
+		Stream:            "exchanges 1 MiB",
+		SegmentBehind:     "survives a backend's segment far behind the window",
+		SegmentAhead:      "survives a backend's segment far ahead of the window",
+	}[w]
+}

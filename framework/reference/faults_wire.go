@@ -1,0 +1,38 @@
+package reference
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/reference/proxy"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
+)
+
+// What can be wrong with what clients do on the wire.
+var wireFaults = []wrong{
+	{rulebook.Fault("time-wait-syn-dropped", "The first SYN from a source port whose last connection was closed in order is dropped.",
+		spec.ProxySourcePortReused), func(b *book) { reopenedAtOnce.In(b).Replace(func(*carriage) bool { return false }) }},
+	{rulebook.Fault("half-close-ends-node-port", "Through a node port, a client's FIN ends both directions of the connection.",
+		spec.ProxyHalfClose), func(b *book) {
+		halfCloseKept.In(b).Replace(func(c *carriage) bool { return c.kind != proxy.NodePort })
+	}},
+	{rulebook.Fault("no-room-for-tunnel", "Through a node port to another node, a single TCP segment within 50 bytes of the MTU is dropped.",
+		spec.ProxyPacketSizes), losing(func(c *carriage) bool {
+		size := c.payload + c.headers()
+		return c.kind == proxy.NodePort && c.away && c.protocol == corev1.ProtocolTCP && size > 1450 && size <= 1500
+	})},
+	{rulebook.Fault("full-ipv6-datagram-lost", "An IPv6 datagram of exactly the MTU is dropped.",
+		spec.ProxyPacketSizes), losing(func(c *carriage) bool {
+		return c.six && c.protocol == corev1.ProtocolUDP && c.payload+c.headers() == 1500
+	})},
+	{rulebook.Fault("late-segment-resets", "A backend's segment from behind the window is not translated, and the client resets the connection.",
+		spec.ProxyLateSegment), resetBy(candidate.SegmentBehind)},
+	{rulebook.Fault("invalid-segment-forwarded", "In iptables mode, a segment that conntrack marks invalid is forwarded untranslated, and resets the connection.",
+		spec.ProxyIptablesInvalidSegment), resetBy(candidate.SegmentAhead)},
+}
+
+// resetBy is a fault: one kind of stray segment resets a connection.
+func resetBy(stray candidate.Wire) func(*book) {
+	return func(b *book) { strayHarmless.In(b).Replace(func(w candidate.Wire) bool { return w != stray }) }
+}

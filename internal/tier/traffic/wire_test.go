@@ -1,0 +1,133 @@
+//go:build linux
+
+package traffic
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+func TestWireSucceedsWithoutAProxy(t *testing.T) {
+	_, ports := serve(t, tcp, udp)
+	p := newProber(t)
+	for _, a := range families() {
+		for _, wire := range []candidate.Wire{candidate.PortReuse, candidate.HalfClose, candidate.EachSize, candidate.Fragments, candidate.Stream} {
+			for i, protocol := range []corev1.Protocol{tcp, udp} {
+				o := send(t, p, candidate.Probe{Protocol: protocol, To: to(a, ports[i]), Wire: wire})[0]
+				if !wire.Suits(protocol) {
+					want(t, []candidate.Outcome{o}, candidate.Broken)
+				} else if o.Result != candidate.Answered || o.Pod != pod || o.Wire != wire || o.Mishap != "" {
+					t.Errorf("%s over %s to %s: %+v", wire, protocol, a, o)
+				}
+			}
+		}
+	}
+}
+
+// relay passes connections on to a server. Once the client has sent its FIN, it calls closed.
+func relay(t *testing.T, server int, closed func(client, back *net.TCPConn)) netip.AddrPort {
+	t.Helper()
+	return peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(to(loopback4, server)))
+		if err != nil {
+			return
+		}
+		defer back.Close()
+		var forth sync.WaitGroup
+		forth.Go(func() {
+			if _, err := io.Copy(back, r); err != nil {
+				back.Close()
+				return
+			}
+			closed(c, back)
+		})
+		_, _ = io.Copy(c, back)
+		_ = c.CloseWrite()
+		forth.Wait()
+	})
+}
+
+func TestHalfCloseNoticesAProxyThatClosesBothDirections(t *testing.T) {
+	_, ports := serve(t, tcp)
+	front := relay(t, ports[0], func(client, back *net.TCPConn) { _ = client.CloseWrite(); back.Close() })
+	o := send(t, newProber(t), candidate.Probe{Protocol: tcp, To: front, Wire: candidate.HalfClose})[0]
+	if o.Result != candidate.Answered || o.Mishap != "reply after the half-close: reset" {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
+	_, ports := serve(t, tcp)
+	orderly := make(chan netip.AddrPort, reconnects+1)
+	front := relay(t, ports[0], func(client, back *net.TCPConn) {
+		orderly <- client.RemoteAddr().(*net.TCPAddr).AddrPort()
+		_ = back.CloseWrite()
+	})
+	p := newProber(t)
+	port := int(p.ports().next(candidate.Client{}))
+	o := send(t, p, candidate.Probe{Protocol: tcp, To: front, SourcePort: port, Wire: candidate.PortReuse})[0]
+	if o.Wire != candidate.PortReuse || o.Mishap != "" || len(orderly) == 0 || int((<-orderly).Port()) != port {
+		t.Errorf("from port %d: %+v", port, o)
+	}
+}
+
+func TestEachSizeNamesTheFirstThatFails(t *testing.T) {
+	_, ports := serve(t, tcp)
+	probe := between(t, ports[0], func(b []byte) []byte {
+		if b = bytes.Clone(b); len(b) == 1437 {
+			b[len(b)-1]++
+		}
+		return b
+	})
+	probe.Payload, probe.Wire = 0, candidate.EachSize
+	if o := send(t, newProber(t), probe)[0]; o.Result != candidate.Answered || o.Mishap != "payload of 1437 bytes: altered" {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestSweepCoversTheClientsMTU(t *testing.T) {
+	for _, mtu := range []int{1300, 1450, 1500, 1600, 9001} {
+		sizes := sweptPayloads(mtu, 0)
+		for size := max(candidate.SmallestPacket, mtu-100); size <= mtu+1; size++ {
+			if !slices.Contains(sizes, size) {
+				t.Errorf("MTU %d: no packet of %d bytes", mtu, size)
+			}
+		}
+	}
+	if sizes := sweptPayloads(65536, 0); slices.Max(sizes) != candidate.LargestPacket {
+		t.Errorf("a loopback interface gets packets of %d bytes", slices.Max(sizes))
+	}
+}
+
+// A backend without privileges must not let the probe pass as if it had sent the segment.
+func TestStraySegmentIsSentOrTheProbeIsBroken(t *testing.T) {
+	_, ports := serve(t, tcp)
+	p := newProber(t)
+	for _, a := range families() {
+		for _, wire := range []candidate.Wire{candidate.SegmentBehind, candidate.SegmentAhead} {
+			o := send(t, p, candidate.Probe{Protocol: tcp, To: to(a, ports[0]), Wire: wire})[0]
+			refused := o.Result == candidate.Broken && strings.Contains(o.Error, "operation not permitted")
+			if !refused && (o.Wire != wire || o.Mishap != "") {
+				t.Errorf("%s to %s: %+v", wire, a, o)
+			}
+		}
+	}
+	refusing := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+		for line, err := readLine(r); err == nil; line, err = readLine(r) {
+			a := answer{Request: line, Pod: pod.Name, Port: 1, Source: to(loopback4, 1), Error: "operation not permitted"}
+			_, _ = c.Write(a.line())
+		}
+	})
+	want(t, send(t, p, candidate.Probe{Protocol: tcp, To: refusing, Wire: candidate.SegmentBehind}), candidate.Broken)
+}
