@@ -343,7 +343,7 @@ func ServiceAddress(svc *corev1.Service, port int32) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	a, err := netip.ParseAddr(svc.Spec.ClusterIP)
 	if err != nil {
-		Abort("Service %s has no cluster IP: %v", svc.Name, err)
+		Abort("Service %s has no cluster IP: spec.clusterIP is %q", svc.Name, svc.Spec.ClusterIP)
 	}
 	return netip.AddrPortFrom(a, uint16(port))
 }

@@ -112,7 +112,8 @@ func wrapped(first, rest, text string) (lines []string) {
 	return lines
 }
 
-// wrap breaks a text at spaces into a first line and further lines of at most the given widths. A longer word is not broken.
+// wrap breaks a text at spaces into a first line and further lines of at most the given widths. A longer word is broken
+// only after a comma.
 func wrap(text string, width, further int) (lines []string) {
 	for rest := []rune(strings.TrimRight(text, " ")); len(rest) > 0; width = further {
 		end := len(rest)
@@ -124,6 +125,11 @@ func wrap(text string, width, further int) (lines []string) {
 				if rest[wide] == ' ' && rest[wide-1] == ' ' {
 					end = wide
 					break
+				}
+			}
+			for comma := width; end == 0 && comma > 0; comma-- {
+				if rest[comma-1] == ',' {
+					end = comma
 				}
 			}
 			if end == 0 {

@@ -73,3 +73,23 @@ func TestABriefLogNamesLaterFailuresTogether(t *testing.T) {
 		t.Errorf("a minute later: %q", &out)
 	}
 }
+
+func TestABriefLogNamesTheFirstFailureAtOnce(t *testing.T) {
+	var out strings.Builder
+	log := Log{Brief: true}
+	for _, title := range []string{"a", "b", "c"} {
+		c := result(spec.AllocUnique, title, check.Unknown)
+		c.Reason = title
+		log.Write(&out, &CheckVerdict{Result: c})
+	}
+	log.Write(&out, &CheckVerdict{Result: result(spec.AllocUnique, "d", check.NonConformant)})
+	if want := "inconclusive  alloc-unique: a\n    a\nfailed  alloc-unique (MUST)\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestALongWordIsBrokenAfterAComma(t *testing.T) {
+	if got := strings.Join(wrap(`{"a":1,"b":2,"c":3}`, 14, 14), "\n"); got != "{\"a\":1,\"b\":2,\n\"c\":3}" {
+		t.Errorf("got\n%s", got)
+	}
+}

@@ -38,9 +38,9 @@ const (
 	logInterval = time.Minute
 )
 
-// due reports whether the log may write now, and if so counts that many lines.
+// due reports whether the log may write now, and if so counts that many lines. The first failure never waits.
 func (l *Log) due(lines int) bool {
-	if l.Brief && l.failures > 0 && l.lines+lines > promptLines && time.Since(l.last) < logInterval {
+	if first := l.failures == 1 && len(l.pending) == 1; l.Brief && !first && l.lines+lines > promptLines && time.Since(l.last) < logInterval {
 		return false
 	}
 	l.lines, l.last = l.lines+lines, time.Now()
