@@ -334,6 +334,10 @@ const (
 	Disconnect Interference = "disconnect from the API server"
 	// Reconnect ends CutOff and Disconnect.
 	Reconnect Interference = "reconnect to the API server"
+	// RemoveSecondaryAddresses takes Node.SecondaryAddresses off the node's interface, and AddSecondaryAddresses puts them back.
+	// They need the capability pod-objects, which means that no kubelet runs on the node.
+	RemoveSecondaryAddresses Interference = "remove secondary addresses"
+	AddSecondaryAddresses    Interference = "add secondary addresses"
 	// AddNeighbours gives the node rules of another program in every packet filter that it has: tables, chains, sets, maps, a flowtable and comments.
 	// They refuse TCP connections to NeighbourPorts of the node.
 	AddNeighbours Interference = "add neighbours"

@@ -76,6 +76,16 @@ var (
 
 	addressesAssigned = rulebook.Rule(registry, "load-balancer-addresses-assigned", (*world).assignAddresses, spec.ProxyLoadBalancerCreated)
 
+	// A Service waits for the loadBalancerIP that it requests while another one has it.
+	requestGranted = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
+		for _, other := range w.balancers.of {
+			if slices.Contains(other.addresses, a) {
+				return false
+			}
+		}
+		return true
+	}, spec.ProxyLoadBalancerCreated)
+
 	// A load balancer follows the Nodes and its Service.
 	balancerUpdated = rulebook.Rule(registry, "load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
 		b.nodes, b.ports, b.health = nodes, svc.Spec.Ports, int(svc.Spec.HealthCheckNodePort)
@@ -139,6 +149,12 @@ func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 
 // assignAddresses gives a load balancer an address for each IP family of its Service. Only the secondary one can change.
 func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
+	if a, err := netip.ParseAddr(svc.Spec.LoadBalancerIP); err == nil && len(b.addresses) == 0 && len(svc.Spec.IPFamilies) > 0 && balancerRanges[svc.Spec.IPFamilies[0]].Contains(a) {
+		if !requestGranted.In(w.book).Do(w, b, a) {
+			return
+		}
+		b.addresses = []netip.Addr{a}
+	}
 	b.addresses = b.addresses[:min(len(b.addresses), len(svc.Spec.IPFamilies))]
 	if len(b.addresses) < len(svc.Spec.IPFamilies) {
 		w.balancers.taken++

@@ -129,6 +129,29 @@ var balancerFaults = []wrong{
 			}
 		})
 	}},
+	{rulebook.Fault("load-balancer-ip-not-retried", "A Service whose loadBalancerIP was in use stays pending after the holder is deleted.",
+		spec.ProxyLoadBalancerCreated), func(b *book) {
+		type granting = func(*world, *balancer, netip.Addr) bool
+		refused := map[*balancer]bool{}
+		requestGranted.In(b).Wrap(func(right granting) granting {
+			return func(w *world, b *balancer, a netip.Addr) bool {
+				refused[b] = refused[b] || !right(w, b, a)
+				return !refused[b]
+			}
+		})
+	}},
+	{rulebook.Fault("load-balancer-misses-new-nodes", "With externalTrafficPolicy Local, a load balancer never uses a node that joined after it was provisioned.",
+		spec.ProxyLoadBalancerLocal), func(b *book) {
+		first := map[*balancer][]string{}
+		balancerUpdated.In(b).Wrap(func(right updating) updating {
+			return func(b *balancer, nodes []string, svc *corev1.Service) {
+				if first[b] == nil {
+					first[b] = nodes
+				}
+				right(b, slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return svc.Spec.HealthCheckNodePort != 0 && !slices.Contains(first[b], name) }), svc)
+			}
+		})
+	}},
 	{rulebook.Fault("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.", spec.ProxyLoadBalancerNodeDeleted), func(b *book) {
 		used := map[string]bool{}
 		balancedNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {

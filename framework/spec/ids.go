@@ -717,6 +717,7 @@ const (
 	ProxyTopologyModeAuto                 ID = "proxy-topology-mode-auto"
 	ProxyNodeZoneFollowed                 ID = "proxy-node-zone-followed"
 	ProxySliceZoneFollowed                ID = "proxy-slice-zone-followed"
+	ProxySliceZoneResynced                ID = "proxy-slice-zone-resynced"
 	ProxyExternalLocalClusterIPType       ID = "proxy-external-local-cluster-ip-type"
 
 	// proxy-ports.yaml
@@ -757,6 +758,7 @@ const (
 	ProxyClusterIPSpreads          ID = "proxy-clusterip-spreads"
 	ProxyClusterIPClusterInternal  ID = "proxy-clusterip-cluster-internal"
 	ProxyEqualPortsSeparate        ID = "proxy-equal-ports-separate"
+	ProxyServicesIndependent       ID = "proxy-services-independent"
 	ProxyVIPForEveryType           ID = "proxy-vip-for-every-type"
 	ProxyHeadlessNotProxied        ID = "proxy-headless-not-proxied"
 	ProxyExternalNameNotProxied    ID = "proxy-externalname-not-proxied"

@@ -62,20 +62,4 @@ var _ = ginkgo.Describe("an external IP", func() {
 			net.Expect(ctx, "host processes listen on the nodes", served...)
 			net.Expect(ctx, "the Service is created", cases...)
 		})
-
-	check.It(spec.ProxyExternalIPReachable, "routes each port of a shared external IP to the Service that defines it",
-		func(ctx context.Context, net *check.Network) {
-			one, clients := backendsAndClients(ctx, net, "one", net.Node(0))
-			two := net.Backends(ctx, "two", net.Node(1))
-			shared := net.ExternalAddress()
-			net.Expose(ctx, exposed("one", onExternalIPs(shared)))
-			net.Expose(ctx, check.Service("two", onExternalIPs(shared), check.WithPorts(check.Port("idle", "TCP", 82, 82), check.Port("used", "TCP", 81, check.BackendPort))))
-			var cases []check.Case
-			for _, c := range append(outsiders(net), clients[2]) {
-				cases = append(cases,
-					check.Case{From: c, To: exposedAt(shared), Want: onlyBy(2, one...)},
-					check.Case{From: c, To: netip.AddrPortFrom(shared, 81), Want: onlyBy(2, two...)})
-			}
-			net.Expect(ctx, "Services are created", cases...)
-		})
 })

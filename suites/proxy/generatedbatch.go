@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -177,15 +178,19 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 			for _, m := range active {
 				// Another client may take an address between its release and the request for it.
 				state := &m.States[index]
-				inherits := slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.Inherits != nil })
-				if m.rejected = !st.apply(ctx, m.placement, index, counts && !state.Epilogue && !inherits); m.rejected && counts {
+				if m.rejected = !st.apply(ctx, m.placement, index, counts && !state.Epilogue && !state.Contends()); m.rejected && counts {
 					st.skipped += len(state.Probes)
+				} else if counts {
+					st.handOvers += histories.HandOvers(m.Scenario, index)
 				}
 			}
 		}
-		if st.aroundWrites != nil && !batch[0].control {
+		switch {
+		case st.aroundWrites != nil && !batch[0].control:
 			st.aroundWrites(write)
-		} else {
+		case st.env.Node != nil && !active[0].control:
+			check.Must(st.env.Node.Apply(ctx, active[0].Scenario, index, write))
+		default:
 			write()
 		}
 		what := "the objects are created"
@@ -289,7 +294,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			}
 			if change := m.change(index); change != "" && p.Service == 0 {
 				want.Text += ", as the Service " + change
-			} else if change != "" {
+			} else if change != "" && !st.ofHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
 			// A load balancer's client may have no route to a pod for a control. It was answered just before the deletion.

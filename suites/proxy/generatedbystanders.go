@@ -174,7 +174,7 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 // watch starts to watch the bystanders that every scenario has, and those of a stage that is about them.
 func (st *stage) watch(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	if st.aroundWrites != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
+	if st.aroundWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
 		return
 	}
 	st.others = &bystanders{net: st.net, revisits: st.aboutBystanders}

@@ -83,14 +83,14 @@ func (st *stage) traits(f *finding) []string {
 }
 
 func (st *stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
-	log := recap.Log{Nodes: st.env.Nodes[:]}
+	log := recap.Log{Nodes: st.env.NodesAfter(s)}
 	for _, pod := range st.env.Backends {
 		log.Started(pod)
 	}
 	p.Rehearse(s, func(object metav1.Object, removed bool) {
 		data, _ := json.Marshal(object) // API objects always encode
 		log.Stored(reflect.TypeOf(object).Elem().Name(), object.GetNamespace(), object.GetName(), data, removed)
-	}, func(index int) {
+	}, log.Did, func(index int) {
 		state := &s.States[index]
 		for _, v := range state.Services {
 			if v.Inherits != nil && index > 0 && s.States[index-1].Service(v.ID) == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -34,6 +35,15 @@ type cause struct {
 	symptom spec.ID
 	foundIn int
 	known   bool
+	// original is set in a history. It is the finding as it was found.
+	original *finding
+}
+
+// tookDown reports whether the cause is that a cluster IP did not answer, and f is the same on another address of that Service.
+func (c *cause) tookDown(f *finding) bool {
+	o := c.original
+	return o != nil && o.unanswered && f.unanswered && o.placement == f.placement && len(o.scenario.States) == len(f.scenario.States) &&
+		lastProbe(o.scenario).To == scenario.ToClusterIP && lastProbe(o.scenario).Service == lastProbe(f.scenario).Service && lastProbe(f.scenario).To != scenario.ToClusterIP
 }
 
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
@@ -78,7 +88,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		known := f.known() // every such case is reported, to be compared with the known symptom
 		symptom, phase := f.requirement, f.phase()
 		alike := func(c cause) bool { return c.symptom == symptom }
-		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase }) {
+		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase || c.tookDown(&f) }) {
 			continue
 		}
 		found, reduced := f, false
@@ -110,7 +120,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			check.Inconclusive(id, fmt.Sprintf("a probe failed, and the check cannot tell whether the failure of %s explains it", causes[i].requirement))
 			continue
 		}
-		causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase, known: known})
+		if causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase, known: known}); st.ofHistories {
+			causes[len(causes)-1].original = &found
+		}
 		if id == "" {
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
@@ -177,11 +189,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		if minimal = graver == nil && time.Now().Before(deadline) && st.repeated(&found) == ""; !minimal {
 			return nil
 		}
-		var batch []*member
-		for _, s := range candidates {
-			batch = append(batch, st.member(s, false))
-		}
-		st.play(ctx, batch, false, func(what string, trials []trial) (observations []check.Observation) {
+		batch := st.attempt(ctx, candidates, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need the second turn
 				minimal = minimal && st.sync(ctx)
 				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, func(o check.Observation) bool { return o.Failure != "" }) {
@@ -195,9 +203,9 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		}
 		for _, m := range batch {
 			var result *finding
-			if len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States) {
+			if m.failedLast() {
 				switch g := &m.findings[0]; {
-				case oracle.AboutLifecycle(f.requirement) && g.requirement != f.requirement && len(m.States) > 1: // another failure
+				case oracle.AboutLifecycle(f.requirement) && !oracle.AboutLifecycle(g.requirement) && len(m.States) > 1: // another failure
 				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
 				case g.weight() == f.weight():
 					result = g
@@ -214,7 +222,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		}
 		return results
 	}
-	_, f = scenario.Shrink(f.scenario, f, st.width(), st.admit, try)
+	_, f = scenario.Shrink(f.scenario, f, max(1, st.width()/st.copies), st.admit, try)
 	f.passing = passing
 	if graver != nil {
 		started := time.Now()
@@ -235,20 +243,51 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	if f.unreduced = !minimal; f.unreduced {
 		f.note("the scenario was not fully reduced, so the cause may be another of its settings")
 	}
-	if narrower := oracle.Narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
+	narrow := oracle.Narrow
+	if st.ofHistories {
+		narrow = histories.Narrow
+	}
+	if narrower := narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
 		f.requirement = narrower
 	}
 	return f
 }
 
+// attempt runs scenarios side by side, as far as they have the same events of the node. For each, it returns a copy that failed
+// in the last state, or else the first.
+func (st *stage) attempt(ctx context.Context, all []scenario.Scenario, observe func(string, []trial) []check.Observation) (tried []*member) {
+	ginkgo.GinkgoHelper()
+	var members []*member
+	var batches [][]*member
+	for i := range len(all) * st.copies {
+		m := st.member(all[i/st.copies], false)
+		k := slices.IndexFunc(batches, func(batch []*member) bool { return st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario) })
+		if members = append(members, m); k < 0 {
+			k, batches = len(batches), append(batches, nil)
+		}
+		batches[k] = append(batches[k], m)
+	}
+	for _, batch := range batches {
+		st.play(ctx, batch, false, observe)
+	}
+	for copies := range slices.Chunk(members, st.copies) {
+		tried = append(tried, copies[max(0, slices.IndexFunc(copies, (*member).failedLast))])
+	}
+	return tried
+}
+
+func (m *member) failedLast() bool {
+	return len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States)
+}
+
 // blameAddress marks a finding whose scenario passes on its own. An unanswered probe then counts against its kind of
-// address, unless that would change the level.
+// address, unless that would change the level or the address was handed over.
 func (st *stage) blameAddress(f finding) finding {
 	f.passesAlone, f.passing = true, nil
 	f.note("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 	general := f
 	general.requirement = oracle.Reachable(lastProbe(f.scenario))
-	if f.unanswered && general.weight() == f.weight() && st.supports(general.requirement) {
+	if f.unanswered && f.requirement != spec.ProxyServiceRemoved && general.weight() == f.weight() && st.supports(general.requirement) {
 		return general
 	}
 	return f
@@ -265,7 +304,7 @@ func (st *stage) admit(current, smaller scenario.Scenario) bool {
 	after, specified := expect(smaller)
 	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
 		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current)
-	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) {
+	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.copies > 1 && !histories.Shorter(smaller, current) {
 		return false
 	}
 	return specified && !special && st.supports(after.Requirements()...)

@@ -34,6 +34,10 @@ type stage struct {
 	aroundWrites func(write func())
 	// aboutBystanders adds the bystanders that are too costly to watch in every check.
 	aboutBystanders bool
+	// ofHistories says that all Services of a scenario are under test, and not only Service 0.
+	ofHistories bool
+	// copies is how often shrinking runs each scenario side by side. A race needs several.
+	copies int
 
 	others *bystanders
 	// sourcePorts are those of probes with SamePort, by client and destination. They are consecutive.
@@ -44,10 +48,11 @@ type stage struct {
 	// held counts the probes that passed in the last planned state, later those that passed in an epilogue, and skipped
 	// those that could not be sent.
 	held, later, skipped int
+	handOvers            int // of cluster IPs
 }
 
 func newStage(net *check.Network) *stage {
-	st := &stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, supported: map[spec.ID]bool{}}
+	st := &stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
@@ -172,12 +177,14 @@ func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 		return addresses[source{client, family}]
 	}
 	// Other checks request ports of the static band, and count on them staying free.
+	taken := map[int32]bool{}
 	st.env.FreeNodePort = func() int32 {
 		first, last := st.net.NodePorts()
 		first += check.NodePortBand(first, last)
 		used := st.net.NodePortsInUse(ctx)
 		for _, offset := range st.net.Rand().Perm(last - first + 1) {
-			if port := int32(first + offset); !used[port] {
+			if port := int32(first + offset); !used[port] && !taken[port] {
+				taken[port] = true
 				return port
 			}
 		}

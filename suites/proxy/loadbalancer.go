@@ -34,27 +34,6 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Expect(ctx, "load balancer ingress addresses are set", throughEach(net, addresses, check.AnsweredByEach(all...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerReachable, "routes a load balancer IP to the Service whose status currently lists it", check.Needs(spec.RoutedClient), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			one, two := net.Backends(ctx, "one", net.Node(0), net.Node(1)), net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			first, second := net.Expose(ctx, exposed("one", balanced())), net.Expose(ctx, exposed("two", balanced()))
-			a := []netip.Addr{net.ExternalAddress()}
-			b := []netip.Addr{net.ExternalAddress()}
-			announce(ctx, net, first, a...)
-			announce(ctx, net, second, b...)
-			net.Expect(ctx, "load balancer ingress addresses are set", append(
-				throughEach(net, a, check.AnsweredByEach(one...)), throughEach(net, b, check.AnsweredByEach(two...))...)...)
-			// First both give theirs up: what happens while two Services have one address is nobody's promise.
-			announce(ctx, net, first)
-			announce(ctx, net, second)
-			net.Expect(ctx, "the load balancer ingress addresses are removed", append(
-				throughEach(net, a, notBy(one...)), throughEach(net, b, notBy(two...))...)...)
-			announce(ctx, net, first, b...)
-			announce(ctx, net, second, a...)
-			net.Expect(ctx, "two Services swap their load balancer IPs", append(
-				throughEach(net, b, check.AnsweredByEach(one...)), throughEach(net, a, check.AnsweredByEach(two...))...)...)
-		})
-
 	check.It(spec.ProxyLoadBalancerClientAddressAltered, "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := lopsided(ctx, net, "app")

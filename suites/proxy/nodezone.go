@@ -47,46 +47,59 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		reach("a node's zone label is removed", check.AnsweredByEach(a, b))
 	})
 
-	check.It(spec.ProxySliceZoneFollowed, "updates an endpoint's zone and hints in EndpointSlices when its node's zone label changes", check.Long(), check.Claiming(spec.FeatureEndpointControllers), func(ctx context.Context, net *check.Network) {
-		z := newZones(ctx, net)
-		node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-		toTheZone(ctx, net, node.Name, "")
-		pod := ownBackends(ctx, net, map[string]string{"app": "zoned"}, node.Name)[0]
-		services := make([]*corev1.Service, 8) // a controller that does not look at Nodes may come by one of them for another reason
-		for i := range services {
-			services[i] = net.Expose(ctx, exposed(fmt.Sprintf("zoned-%d", i), selecting("zoned"), check.With(func(s *corev1.Service) {
-				if net.OfVersion(">=1.31") {
-					s.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
-				}
-			})))
-		}
-		each := func(svc *corev1.Service, what, zone string) {
-			ginkgo.GinkgoHelper()
-			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-				e, _ := endpointOf(found, pod)
-				g.Expect(e, check.As("the pod's entry in the EndpointSlices of Service %s", svc.Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
-				said, hints := "", []string{}
-				if e.Zone != nil {
-					said = *e.Zone
-				}
-				g.Expect(said).To(Equal(zone), "zone of the endpoint")
-				if e.Hints == nil || zone == "" {
-					return
-				}
-				for _, h := range e.Hints.ForZones {
-					hints = append(hints, h.Name)
-				}
-				g.Expect(slices.Compact(hints)).To(ConsistOf(zone), "zone hints of the endpoint")
-			})
-		}
-		tells := func(what, zone string) {
-			ginkgo.GinkgoHelper()
-			check.Concurrently(len(services), func(i int) { each(services[i], what, zone) })
-		}
-		tells("a pod is on a node without a zone", "")
-		toTheZone(ctx, net, node.Name, z.names[0])
-		tells("a zone label is added to its node", z.names[0])
-		toTheZone(ctx, net, node.Name, z.names[1])
-		tells("its node's zone label changes", z.names[1])
-	})
+	check.It(spec.ProxySliceZoneFollowed, "updates an endpoint's zone and hints in EndpointSlices when its node's zone label changes", check.Long(), check.Claiming(spec.FeatureEndpointControllers),
+		func(ctx context.Context, net *check.Network) { zonesInSlices(ctx, net, false) })
+
+	check.It(spec.ProxySliceZoneResynced, "updates an endpoint's zone and hints when its Service is updated after the node's zone label changed", check.Claiming(spec.FeatureEndpointControllers),
+		func(ctx context.Context, net *check.Network) { zonesInSlices(ctx, net, true) })
 })
+
+// zonesInSlices changes the zone of a pod's node. touch updates the Services until they follow, because a controller may see the Node late.
+func zonesInSlices(ctx context.Context, net *check.Network, touch bool) {
+	z := newZones(ctx, net)
+	node := net.AddNode(ctx, candidate.ProxyConfiguration{})
+	toTheZone(ctx, net, node.Name, "")
+	pod := ownBackends(ctx, net, map[string]string{"app": "zoned"}, node.Name)[0]
+	services := make([]*corev1.Service, 8) // a controller that does not look at Nodes may come by one of them for another reason
+	if touch {
+		services = services[:1]
+	}
+	for i := range services {
+		services[i] = net.Expose(ctx, exposed(fmt.Sprintf("zoned-%d", i), selecting("zoned"), check.With(func(s *corev1.Service) {
+			if net.OfVersion(">=1.31") {
+				s.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
+			}
+		})))
+	}
+	each := func(svc *corev1.Service, what, zone string) {
+		ginkgo.GinkgoHelper()
+		generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
+			if touch {
+				net.Change(ctx, svc.Name, `{"metadata":{"annotations":{"conformance.example.com/touched":"`+net.Name("time")+`"}}}`)
+			}
+			e, _ := endpointOf(found, pod)
+			g.Expect(e, check.As("the pod's entry in the EndpointSlices of Service %s", svc.Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
+			said, hints := "", []string{}
+			if e.Zone != nil {
+				said = *e.Zone
+			}
+			g.Expect(said).To(Equal(zone), "zone of the endpoint")
+			if e.Hints == nil || zone == "" {
+				return
+			}
+			for _, h := range e.Hints.ForZones {
+				hints = append(hints, h.Name)
+			}
+			g.Expect(slices.Compact(hints)).To(ConsistOf(zone), "zone hints of the endpoint")
+		})
+	}
+	tells := func(what, zone string) {
+		ginkgo.GinkgoHelper()
+		check.Concurrently(len(services), func(i int) { each(services[i], what, zone) })
+	}
+	tells("a pod is on a node without a zone", "")
+	toTheZone(ctx, net, node.Name, z.names[0])
+	tells("a zone label is added to its node", z.names[0])
+	toTheZone(ctx, net, node.Name, z.names[1])
+	tells("its node's zone label changes", z.names[1])
+}

@@ -69,52 +69,6 @@ var _ = ginkgo.Describe("a Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyServiceRemoved, "routes a deleted Service's addresses to the endpoints of the Service that reuses them",
-		func(ctx context.Context, net *check.Network) {
-			old, clients := backendsAndClients(ctx, net, "old", net.Node(0), net.Node(1))
-			next := net.Backends(ctx, "next", net.Node(0), net.Node(1))
-			first, addresses := exposeOutside(ctx, net, "old")
-			inside := slices.Concat(clients, hosts(net))
-			net.Expect(ctx, "the Service is created", everyAddress(net, first, addresses, check.AnsweredBy(old...), inside, outsiders(net))...)
-			net.Unexpose(ctx, first.Name)
-			second := net.Expose(ctx, exposed("next", check.WithClusterIP(first.Spec.ClusterIP), onExternalIPs(addresses[0]), check.With(func(s *corev1.Service) {
-				s.Spec.Type, s.Spec.LoadBalancerClass = first.Spec.Type, first.Spec.LoadBalancerClass
-				for i := range s.Spec.Ports {
-					s.Spec.Ports[i].NodePort = first.Spec.Ports[i].NodePort
-				}
-			})))
-			if len(addresses) > 1 {
-				announce(ctx, net, second, addresses[1])
-			}
-			const what = "another Service reuses its addresses"
-			served := exactlyBy(4, next...)
-			net.Expect(ctx, what, toClusterIP(first, served, inside...)...)
-			byOld := func(o candidate.Outcome) bool {
-				return slices.ContainsFunc(old, func(p candidate.Pod) bool { return p.PodName == o.Pod })
-			}
-			// An optional address that merely stops working costs its own feature.
-			var findings []check.Finding
-			for _, kind := range []struct {
-				requirement spec.ID
-				cases       []check.Case
-			}{
-				{spec.ProxyNodePortReachable, toNodePorts(net, first, served, outsiders(net)...)},
-				{spec.ProxyExternalIPReachable, toOutside(addresses[:1], served, outsiders(net)...)},
-				{spec.ProxyLoadBalancerReachable, toOutside(addresses[1:], served, outsiders(net)...)},
-			} {
-				seen := net.Await(ctx, what, check.ConvergenceBound, kind.cases...)
-				if i := slices.IndexFunc(seen, func(o check.Observation) bool { return o.Failure != "" }); i >= 0 {
-					if slices.ContainsFunc(seen[i].Outcomes, byOld) {
-						kind.requirement = spec.ProxyServiceRemoved
-					}
-					findings = append(findings, check.Finding{Requirement: kind.requirement, Message: seen[i].Failure, Observations: casesSeen(seen)})
-				}
-			}
-			if len(findings) > 0 {
-				check.FailWith(true, findings...)
-			}
-		})
-
 	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"encoding/json"
 	"net/netip"
 	"slices"
 
@@ -22,33 +21,6 @@ func beside(name string, options ...check.ServiceOption) *corev1.Service {
 	return check.Service(name, append([]check.ServiceOption{check.WithPorts(
 		check.Port("tcp", corev1.ProtocolTCP, secondPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, secondPort, check.BackendPort))}, options...)...)
 }
-
-var _ = ginkgo.Describe("two Services on different ports of one external IP", func() {
-	check.It(spec.ProxyExternalIPShared, "keeps the policies, endpoints and deletion of two Services on one external IP independent", check.Needs(spec.RoutedClient), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
-			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			shared := net.ExternalAddress()
-			net.Expose(ctx, exposed("one", onNodePorts(), onExternalIPs(shared), externalLocal, sticky()))
-			second := net.Expose(ctx, beside("two", onNodePorts(), onExternalIPs(shared)))
-			ofSecond := func(want check.Want) []check.Case {
-				return eachWay(netip.AddrPortFrom(shared, secondPort), want, append(outsiders(net), net.ClientPod(ctx, net.Node(2)))...)
-			}
-			net.Expect(ctx, "one Service has externalTrafficPolicy Local and session affinity", slices.Concat(
-				eachWay(exposedAt(shared), onlyBy(2, one[0]), check.Outside(net.Node(0))),
-				eachWay(exposedAt(shared), onlyBy(2, one[1]), check.Outside(net.Node(1))),
-				ofSecond(check.AnsweredByEach(two...)))...)
-			net.Change(ctx, second.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
-			net.Change(ctx, "one", `{"spec":{"externalTrafficPolicy":"Cluster","sessionAffinity":"None"}}`)
-			net.Expect(ctx, "the Services swap their traffic policies", slices.Concat(
-				eachWay(exposedAt(shared), check.AnsweredByEach(one...), outsiders(net)...),
-				eachWay(netip.AddrPortFrom(shared, secondPort), onlyBy(2, two[0]), check.Outside(net.Node(0))))...)
-			net.Change(ctx, second.Name, `{"spec":{"externalTrafficPolicy":"Cluster"}}`)
-			net.Unexpose(ctx, "one")
-			net.Expect(ctx, "one of the Services is deleted", append(ofSecond(check.AnsweredByEach(two...)),
-				once(eachWay(exposedAt(shared), check.NotBy(slices.Concat(one, two)...), outsiders(net)...))...)...)
-		})
-})
 
 var _ = ginkgo.Describe("two Services on different ports of one load-balancer address", func() {
 	check.It(spec.ProxyLoadBalancerAddressShared, "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", check.Needs(spec.RoutedClient), check.Long(),
@@ -74,99 +46,6 @@ var _ = ginkgo.Describe("two Services on different ports of one load-balancer ad
 				once(at(exposedPort, check.NotBy(slices.Concat(one, two)...), clients[:]...))...)...)
 		})
 })
-
-var _ = ginkgo.Describe("two Services of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "routes to the right Service after two Services on one load balancer IP swap ports", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
-			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			shared := net.ExternalAddress()
-			first, second := net.Expose(ctx, exposed("one", balanced())), net.Expose(ctx, beside("two", balanced()))
-			announce(ctx, net, first, shared)
-			announce(ctx, net, second, shared)
-			clients := append(outsiders(net), net.ClientPod(ctx, net.Node(2)))
-			at := func(port uint16, pods []candidate.Pod) []check.Case {
-				return eachWay(netip.AddrPortFrom(shared, port), check.AnsweredByEach(pods...), clients...)
-			}
-			net.Expect(ctx, "the Services get the shared address", append(at(exposedPort, one), at(secondPort, two)...)...)
-			moved := func(svc *corev1.Service, port int32) {
-				ginkgo.GinkgoHelper()
-				ports := slices.Clone(svc.Spec.Ports)
-				for i := range ports {
-					ports[i].Port = port
-				}
-				text, err := json.Marshal(ports)
-				check.Must(err)
-				net.Change(ctx, svc.Name, `{"spec":{"ports":`+string(text)+`}}`)
-			}
-			moved(first, secondPort)
-			moved(second, exposedPort)
-			net.Expect(ctx, "the Services swap their ports", append(at(secondPort, one), at(exposedPort, two)...)...)
-		})
-
-	check.It(spec.ProxyLoadBalancerAddressShared, "serves both Services that share a load balancer IP after the proxy restarts", check.Needs(spec.OwnNodes), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			one, client := net.Backends(ctx, "one", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
-			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			shared := net.ExternalAddress()
-			first, second := net.Expose(ctx, exposed("one", balanced())), net.Expose(ctx, beside("two", balanced()))
-			announce(ctx, net, first, shared)
-			announce(ctx, net, second, shared)
-			all := func() []check.Case {
-				return append(eachWay(exposedAt(shared), check.AnsweredByEach(one...), client, check.Outside(node.Name)),
-					eachWay(netip.AddrPortFrom(shared, secondPort), check.AnsweredByEach(two...), client, check.Outside(node.Name))...)
-			}
-			net.Expect(ctx, "the Services get the shared address", all()...)
-			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-			later := net.Expose(ctx, exposed("later", selecting("one")))
-			net.Expect(ctx, "the proxy is restarted", append(toClusterIP(later, check.AnsweredByEach(one...), client), all()...)...)
-		})
-
-	check.It(spec.ProxyLoadBalancerAddressShared, "serves two new Services that share a load balancer IP while a third Service is deleted", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			old := net.Expose(ctx, exposed("old", balanced(), selecting("app")))
-			announce(ctx, net, old, net.ExternalAddress())
-			clients := append(outsiders(net), net.ClientPod(ctx, net.Node(2)))
-			shared := net.ExternalAddress()
-			first, second := net.Expose(ctx, exposed("one", balanced(), selecting("app"))), net.Expose(ctx, beside("two", balanced(), selecting("app")))
-			announce(ctx, net, first, shared)
-			announce(ctx, net, second, shared)
-			net.Unexpose(ctx, old.Name)
-			each := check.AnsweredByEach(pods...)
-			net.Expect(ctx, "a Service is deleted while others are created", append(eachWay(exposedAt(shared), each, clients...), eachWay(netip.AddrPortFrom(shared, secondPort), each, clients...)...)...)
-		})
-})
-
-var _ = ginkgo.Describe("two Services on one port number of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "serves a TCP and a UDP Service independently on the same load balancer IP and port", check.Claiming(spec.FeatureUDP),
-		func(ctx context.Context, net *check.Network) {
-			one, clients := backendsAndClients(ctx, net, "one", net.Node(0), net.Node(1))
-			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			shared := net.ExternalAddress()
-			first := net.Expose(ctx, check.Service("one", balanced(), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort))))
-			second := net.Expose(ctx, check.Service("two", balanced(), check.WithPorts(check.Port("udp", corev1.ProtocolUDP, exposedPort, check.BackendPort))))
-			announce(ctx, net, first, shared)
-			announce(ctx, net, second, shared)
-			at := func(protocol corev1.Protocol, want check.Want) []check.Case {
-				return fromEachOf(append(outsiders(net), clients[2]), exposedAt(shared), protocol, want)
-			}
-			net.Expect(ctx, "the Services get the shared address", append(at(corev1.ProtocolTCP, check.AnsweredByEach(one...)), at(corev1.ProtocolUDP, check.AnsweredByEach(two...))...)...)
-			net.Unexpose(ctx, first.Name)
-			net.Expect(ctx, "the TCP Service is deleted", append(
-				at(corev1.ProtocolUDP, check.AnsweredByEach(two...)), once(at(corev1.ProtocolTCP, check.NotBy(slices.Concat(one, two)...)))...)...)
-		})
-})
-
-// fromEachOf sends from each of the clients to one destination, with one demand.
-func fromEachOf(clients []candidate.Client, to netip.AddrPort, protocol corev1.Protocol, want check.Want) []check.Case {
-	cases := fromEach(clients, to, protocol)
-	for i := range cases {
-		cases[i].Want = want
-	}
-	return cases
-}
 
 // otherFamilyThan is an address for documentation, of the family that the other address is not of. Nobody sends there.
 func otherFamilyThan(a netip.Addr) netip.Addr {

@@ -169,7 +169,7 @@ var changeFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("slice-zone-of-first", "An endpoint keeps the zone that its Node had when the Pod became an endpoint.",
-		spec.ProxySliceZoneFollowed), func(b *book) {
+		spec.ProxySliceZoneFollowed, spec.ProxySliceZoneResynced), func(b *book) {
 		endpointZone.In(b).Wrap(func(right func(*task, *corev1.Pod) string) func(*task, *corev1.Pod) string {
 			return func(t *task, pod *corev1.Pod) string {
 				for _, slice := range t.Existing {

@@ -116,7 +116,7 @@ var (
 			return node.Labels[corev1.LabelTopologyZone]
 		}
 		return ""
-	}, spec.ProxySliceZoneFollowed)
+	}, spec.ProxySliceZoneFollowed, spec.ProxySliceZoneResynced)
 
 	servingCondition = rule.New("endpoints-serving-as-pod-is-ready", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 		c.Serving = new(isReady(pod))

@@ -29,5 +29,5 @@ type wrong fault.Edit[book]
 var wrongs = slices.Concat(
 	serviceFaults, announceFaults, healthPortFaults, endpointFaults,
 	decideFaults, nodePortFaults, policyFaults, selectFaults, hintFaults, affinityFaults, scheduleFaults, seenFaults, flowFaults,
-	rememberedFaults, updateFaults, lifecycleFaults, startFaults, syncFaults, healthCheckFaults, healthFaults, shapeFaults,
+	rememberedFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, healthFaults, shapeFaults,
 )

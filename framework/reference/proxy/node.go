@@ -38,6 +38,8 @@ type Node struct {
 	expired         bool // its watches, for the API server was started again meanwhile
 	neighbours      bool // rules of another program are there
 	realServers     realServers
+	removed         []netip.Addr // secondary addresses that it does not have at present
+	gainedAt        int          // the value of starts when it last gained an address
 
 	affinity map[affinityKey]*affinityEntry
 	turns    map[*servicePort]int // of rr

@@ -124,7 +124,7 @@ var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, 
 		healthPort.In(o.book).Do(o, s)
 	}
 }, spec.ProxyServiceAdded, spec.ProxyServiceRemoved, spec.ProxyServiceRecreated, spec.ProxyAddressWithdrawn, spec.ProxySliceRelabeled, spec.ProxyFinalizerKeepsTraffic, spec.ProxyManyServices, spec.ProxyVIPForEveryType,
-	spec.ProxyDualStackTransition)
+	spec.ProxyDualStackTransition, spec.ProxyServicesIndependent)
 
 // A slice with the headless label is not looked at.
 var headlessSlice = rulebook.Rule(registry, "proxy-headless-slice-left", func(s *discoveryv1.EndpointSlice) bool {

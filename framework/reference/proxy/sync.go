@@ -122,6 +122,10 @@ func (n *Node) Interfere(what candidate.Interference) {
 		}
 	case candidate.AddNeighbours:
 		n.neighbours = true
+	case candidate.RemoveSecondaryAddresses:
+		n.SecondaryAddresses, n.removed = nil, slices.Concat(n.removed, n.SecondaryAddresses)
+	case candidate.AddSecondaryAddresses:
+		n.SecondaryAddresses, n.removed, n.gainedAt = slices.Concat(n.removed, n.SecondaryAddresses), nil, n.starts
 	}
 }
 

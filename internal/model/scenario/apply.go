@@ -1,12 +1,14 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -39,13 +41,16 @@ type Placement struct {
 	// stored are the Services as the server returned them, and former is stored before the last Apply.
 	stored, former map[int]*corev1.Service
 	nodePorts      map[int]int32
+	addresses      []netip.Addr
+	// granted has the first load balancer IP of each Provisioned Service.
+	granted map[int]string
 }
 
 // Place prepares a scenario without creating anything. Scenarios that exist at the same time need different slots,
 // from which names, default ports and external addresses are derived.
 func (e *Environment) Place(slot int, s Scenario) *Placement {
 	return &Placement{
-		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{}, mirrored: map[int]metav1.Object{},
+		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{}, mirrored: map[int]metav1.Object{}, granted: map[int]string{},
 		services: map[int]*corev1.Service{}, slices: map[int]*discoveryv1.EndpointSlice{}, stored: map[int]*corev1.Service{},
 	}
 }
@@ -57,7 +62,28 @@ func (p *Placement) Stored() map[int]*corev1.Service { return p.stored }
 // it goes on, and returns that error under the ID of the Service. Any other error ends it.
 func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
 	p.former = maps.Clone(p.stored)
-	return p.move(p.scenario.States[index], func(r request) error { return p.send(ctx, r) })
+	previous := p.state
+	if rejected, err = p.move(p.scenario.States[index], func(r request) error { return p.send(ctx, r) }); err != nil {
+		return nil, err
+	}
+	for _, was := range previous.Services {
+		if svc := p.stored[was.ID]; was.Pending && svc != nil { // its address comes without a write
+			p.stored[was.ID] = p.awaitIngress(was.ID, svc)
+		}
+	}
+	return rejected, nil
+}
+
+// awaitIngress returns a Service once it has the load balancer that it is due.
+func (p *Placement) awaitIngress(id int, svc *corev1.Service) *corev1.Service {
+	if v := p.state.Service(id); !v.IsLoadBalancer() || !v.Provisioned || v.Pending || p.env.AwaitIngress == nil {
+		return svc
+	}
+	svc = p.env.AwaitIngress(svc)
+	for _, in := range svc.Status.LoadBalancer.Ingress {
+		p.granted[id] = cmp.Or(p.granted[id], in.IP)
+	}
+	return svc
 }
 
 // StatusOverwritten reports whether something else has set the load balancer IPs of a Service that is not Provisioned.
@@ -87,6 +113,8 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 		if i > 0 {
 			commands = append(commands, "# wait until that has taken effect")
 		}
+		before, after := e.nodeEvents(s.NodeBefore(i), state.Node)
+		commands = append(commands, comments(before)...)
 		_, _ = p.move(state, func(r request) error { // only this function can fail
 			if from := p.inherits(r); from != nil {
 				commands = append(commands, "# add the clusterIPs and the nodePorts that the deleted Service "+p.name(*from)+" had")
@@ -94,20 +122,35 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 			commands = append(commands, r.command())
 			return nil
 		})
+		commands = append(commands, comments(after)...)
 	}
 	return commands
 }
 
+func comments(events []string) (lines []string) {
+	for _, event := range events {
+		lines = append(lines, "# at this point: "+event)
+	}
+	return lines
+}
+
 // Rehearse calls write for each request that would take a scenario through its states under the names and numbers of
-// the placement, and done after each state. It sends nothing.
-func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), done func(index int)) {
+// the placement, event for what happens to the node, and done after each state. It sends nothing.
+func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
-	twin.nodePorts = maps.Clone(p.nodePorts)
+	twin.nodePorts, twin.addresses, twin.granted = maps.Clone(p.nodePorts), p.addresses, p.granted
 	for i, state := range s.States {
+		before, after := p.env.nodeEvents(s.NodeBefore(i), state.Node)
+		for _, text := range before {
+			event(text)
+		}
 		_, _ = twin.move(state, func(r request) error { // only this function can fail
 			write(r.object, r.remove)
 			return nil
 		})
+		for _, text := range after {
+			event(text)
+		}
 		done(i)
 	}
 }
@@ -269,6 +312,9 @@ func (p *Placement) send(ctx context.Context, r request) error {
 	if from := p.inherits(r); from != nil && p.former[*from] != nil {
 		object = withAddressesOf(p.former[*from], object)
 	}
+	if v := p.state.Service(r.id); v != nil && v.Requests != nil && p.state.Service(*v.Requests) == nil && p.env.AwaitGone != nil {
+		p.env.AwaitGone(p.name(*v.Requests)) // which releases its address
+	}
 	svc, err := send(ctx, services, object, r)
 	if apierrors.IsAlreadyExists(err) && p.env.AwaitGone != nil {
 		p.env.AwaitGone(object.Name)
@@ -281,9 +327,7 @@ func (p *Placement) send(ctx context.Context, r request) error {
 		delete(p.stored, r.id)
 		return nil
 	}
-	if v := p.state.Service(r.id); v.IsLoadBalancer() && v.Provisioned && p.env.AwaitIngress != nil {
-		svc = p.env.AwaitIngress(svc)
-	}
+	svc = p.awaitIngress(r.id, svc)
 	// Probes name a port by its index, and a server need not keep the order.
 	sent := func(port corev1.ServicePort) int {
 		return slices.IndexFunc(object.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })

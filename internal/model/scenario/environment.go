@@ -29,6 +29,10 @@ type Environment struct {
 	AddressOf func(candidate.Client, corev1.IPFamily) netip.Addr
 	// FreeNodePort returns an unallocated node port.
 	FreeNodePort func() int32
+	// FreeClusterIPs returns unallocated addresses, for the values of Service.Address from 1 on.
+	FreeClusterIPs func() []netip.Addr
+	// Node is set by ControlNode.
+	Node *NodeControl
 
 	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.
 	LoadBalancerClass       *string

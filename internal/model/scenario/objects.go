@@ -37,6 +37,9 @@ func (p *Placement) name(id int) string {
 	if v.LongName {
 		name += strings.Repeat("x", validation.DNS1035LabelMaxLength-len(name)-1)
 	}
+	if v.PrefixName && !v.LongName {
+		return name + strings.Repeat("0", id+1)
+	}
 	return fmt.Sprint(name, id)
 }
 
@@ -60,7 +63,7 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	case Headless:
 		spec.Type, spec.ClusterIP = corev1.ServiceTypeClusterIP, corev1.ClusterIPNone
 	default:
-		spec.Type = cmp.Or(v.Type, corev1.ServiceTypeClusterIP)
+		spec.Type, spec.ClusterIP = cmp.Or(v.Type, corev1.ServiceTypeClusterIP), p.requestedAddress(v)
 	}
 	spec.IPFamilyPolicy, spec.PublishNotReadyAddresses = new(corev1.IPFamilyPolicySingleStack), v.PublishNotReady
 	if len(v.Families) > 1 {
@@ -159,6 +162,9 @@ func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
 	}
 	if v.Provisioned {
 		spec.LoadBalancerClass, svc.Annotations = p.env.LoadBalancerClass, p.env.LoadBalancerAnnotations
+		if v.Requests != nil {
+			spec.LoadBalancerIP = p.granted[*v.Requests]
+		}
 		return
 	}
 	spec.LoadBalancerClass = new(unimplemented)

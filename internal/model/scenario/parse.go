@@ -62,6 +62,8 @@ func (s *State) validateServices() error {
 			return fmt.Errorf("service %d: it has more than %d ports", v.ID, MaxPorts)
 		case slices.ContainsFunc(v.Ports[min(defaultPorts, len(v.Ports)):], func(p Port) bool { return p.Number == 0 }):
 			return fmt.Errorf("service %d: only the first %d ports may be without a number", v.ID, defaultPorts)
+		case !below(MaxServices+1, v.Address):
+			return fmt.Errorf("service %d: the address must be from 0 to %d", v.ID, MaxServices)
 		case !below(Externals, addresses...):
 			return fmt.Errorf("service %d: external addresses must be below %d", v.ID, Externals)
 		}

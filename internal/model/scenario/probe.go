@@ -88,13 +88,13 @@ func (p Probe) String() string {
 	return fmt.Sprintf("from %s to %s of Service %d, port %d (IPv%d)", from, to, p.Service, p.Port, p.Family)
 }
 
-// Probe resolves a probe of the current state. It returns false if the Service has no such address.
+// Probe resolves a probe of the current state. It returns false if the Service has no such address, or the node has left.
 func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 	svc := p.stored[probe.Service]
 	if probe.Former {
 		svc = p.former[probe.Service]
 	}
-	if svc == nil || probe.Port >= len(svc.Spec.Ports) {
+	if svc == nil || probe.Port >= len(svc.Spec.Ports) || probe.Node == ChangingNode && p.env.Node != nil && p.env.Node.now.Absent {
 		return candidate.Probe{}, false
 	}
 	port, family := svc.Spec.Ports[probe.Port], p.env.Family(probe.Family)

@@ -8,6 +8,7 @@ package scenario
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -48,6 +49,8 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
+	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
+	Node Node `json:"node,omitzero"`
 	// SlicesFirst deletes EndpointSlices before Services. Those of a Service that is replaced are then replaced too.
 	SlicesFirst bool `json:"slicesFirst,omitempty"`
 	// Epilogue marks a state that follows those which the scenario was planned for.
@@ -72,6 +75,8 @@ type Service struct {
 	Incarnation int `json:"incarnation,omitempty"`
 	// Inherits is the ID of a Service of the previous state, whose cluster IPs and node ports this one is created with.
 	Inherits *int `json:"inherits,omitempty"`
+	// Address requests a specific cluster IP if it is not 0. Equal values stand for the same one. See SimilarAddresses.
+	Address int `json:"address,omitempty"`
 	// Type applies to a Virtual Service, and defaults to ClusterIP.
 	Type corev1.ServiceType `json:"type,omitempty"`
 	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
@@ -84,6 +89,8 @@ type Service struct {
 	// Digit starts the name with a digit. LongName pads it to 63 characters, of which only the last is unique.
 	Digit    bool `json:"digit,omitempty"`
 	LongName bool `json:"longName,omitempty"`
+	// PrefixName gives it a name that starts with those of all such Services with a lower ID.
+	PrefixName bool `json:"prefixName,omitempty"`
 	// OtherProxy sets the label service.kubernetes.io/service-proxy-name.
 	OtherProxy bool     `json:"otherProxy,omitempty"`
 	Selector   Selector `json:"selector,omitempty"`
@@ -107,6 +114,10 @@ type Service struct {
 	// Provisioned leaves the load balancer and its status to the implementation. Otherwise the status is Ingress.
 	Provisioned bool      `json:"provisioned,omitempty"`
 	Ingress     []Ingress `json:"ingress,omitempty"`
+	// Requests sets loadBalancerIP to the first address that the Provisioned Service with this ID got.
+	Requests *int `json:"requests,omitempty"`
+	// Pending says that a Provisioned Service need not get an address yet.
+	Pending bool `json:"pending,omitempty"`
 	// Sources are the loadBalancerSourceRanges.
 	Sources []Source `json:"sources,omitempty"`
 	// NoBalancerPorts sets allocateLoadBalancerNodePorts to false.
@@ -276,6 +287,16 @@ func (s *State) Service(id int) *Service {
 		return &s.Services[i]
 	}
 	return nil
+}
+
+// SameObjects reports whether two states have the same Services and EndpointSlices.
+func (s *State) SameObjects(other *State) bool {
+	return reflect.DeepEqual(s.Services, other.Services) && reflect.DeepEqual(s.Slices, other.Slices)
+}
+
+// Contends reports whether the state requests a cluster IP, which another client may take first.
+func (s *State) Contends() bool {
+	return slices.ContainsFunc(s.Services, func(v Service) bool { return v.Inherits != nil || v.Address != 0 })
 }
 
 // IPFamilies returns Families as the numbers 4 and 6.

@@ -44,15 +44,16 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 		}
 		return edits, harmless, len(failures) > 0
 	}
-	if len(s.States) > 2 { // every other edit takes longer with more states
-		if _, _, ok := attempt([]edit{lastStates(1), lastStates(2), lastStates(3)}, false); !ok {
+	for edits := []edit{lastStates(1), lastStates(2), lastStates(3)}; len(s.States) > 2 && len(edits) > 0; { // every other edit takes longer with more states
+		var ok bool
+		if edits, _, ok = attempt(edits, false); !ok {
 			return s, failure
 		}
 	}
 	for pass, progress := 0, true; progress; pass++ {
 		edits := removals(s)
 		if progress = false; pass < 2 { // no longer, because a removal can undo a simplification
-			edits = slices.Concat(simplifications, edits)
+			edits = slices.Concat(withoutEachService(), simplifications, edits)
 		}
 		for len(edits) > 0 {
 			rest, harmless, ok := attempt(edits, false)
@@ -167,6 +168,17 @@ var simplifications = []edit{
 	}),
 }
 
+// withoutEachService has an edit for each Service, which removes it and its EndpointSlices.
+func withoutEachService() (edits []edit) {
+	for id := range MaxServices {
+		edits = append(edits, inEveryState(func(s *State) {
+			s.Services = slices.DeleteFunc(s.Services, func(v Service) bool { return v.ID == id })
+			s.Slices = slices.DeleteFunc(s.Slices, func(l Slice) bool { return l.Service == id })
+		}))
+	}
+	return edits
+}
+
 func lastStates(n int) edit {
 	return func(s Scenario) any { return Scenario{States: s.States[max(0, len(s.States)-n):]} }
 }
@@ -181,10 +193,18 @@ func inEveryState(change func(*State)) edit {
 	}
 }
 
-// removal deletes a key or an element from the JSON form of a scenario. A path consists of keys, indexes and everyState.
+// removal deletes a key or an element from the JSON form of a scenario. A path consists of keys, results of keyOf, and everyState.
 type removal []any
 
 type everyState struct{}
+
+// keyOf identifies an element of a list: by its ID if it has one, because its index differs from state to state.
+func keyOf(index int, element any) any {
+	if object, ok := element.(map[string]any); ok && object["id"] != nil {
+		return fmt.Sprint("id ", object["id"])
+	}
+	return index
+}
 
 // removals lists the largest first: earlier states, then the same part of every state, then parts of single states.
 func removals(s Scenario) (edits []edit) {
@@ -229,7 +249,7 @@ func paths(node any) (all []removal) {
 		}
 	case []any:
 		for i, child := range slices.Backward(node) {
-			add(i, child)
+			add(keyOf(i, child), child)
 		}
 	}
 	return all
@@ -281,7 +301,7 @@ func flatten(path string, node any, values map[string]bool) {
 		}
 	case []any:
 		for i, child := range node {
-			flatten(fmt.Sprint(path, ".", i), child, values)
+			flatten(fmt.Sprint(path, ".", keyOf(i, child)), child, values)
 		}
 	case nil:
 	default:
@@ -300,10 +320,10 @@ func (r removal) from(node any) any {
 		}
 	case []any:
 		for i := range node {
-			switch {
-			case r[0] == i && len(r) == 1:
+			switch key := keyOf(i, node[i]); {
+			case r[0] == key && len(r) == 1:
 				return slices.Delete(node, i, i+1)
-			case r[0] == i, r[0] == everyState{}:
+			case r[0] == key, r[0] == everyState{}:
 				node[i] = r[1:].from(node[i])
 			}
 		}

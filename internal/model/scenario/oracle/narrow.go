@@ -36,6 +36,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		return anyWay(p)
 	}
 	port, inside := v.Ports[min(p.Port, len(v.Ports)-1)], p.To == scenario.ToClusterIP
+	ofOther := func(l scenario.Slice) bool { return l.Service != v.ID }
 	for _, c := range []struct {
 		needed      bool
 		requirement spec.ID
@@ -49,7 +50,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		{p.To == scenario.ToHealth, broken},
 		{v.Mirrored, spec.ProxySelectorlessEndpointsMirrored},
 		{port.TargetByName, spec.ProxyTargetPortName},
-		{len(last.Slices) > 1 && len(last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
+		{len(last.Slices) > 1 && !slices.ContainsFunc(last.Slices, ofOther) && len(last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
 		{port.AppProtocol != "", spec.ProxyAppProtocolForwarded},
 		{v.NoBalancerPorts, spec.ProxyLoadBalancerWithoutNodePorts},
 		{hinted, spec.ProxyTopologyHintsIncomplete},

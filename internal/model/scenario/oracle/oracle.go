@@ -99,6 +99,9 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	if step := lifecycle(s.States[:index+1], p); step != "" {
 		out.restOn(step)
 	}
+	if why := HandOver(previous, state, p); why != "" {
+		out.takeOver(why, p)
+	}
 	if !ok || !slices.Contains(previous.Probes, p) {
 		return out, ok
 	}
@@ -164,8 +167,12 @@ func (o *Outcome) removedAll(backends Set) bool {
 // Against returns the outcome of a probe that takes its destination from one state and is sent in another.
 func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (Outcome, bool) {
 	a, ok := addressOf(addressed.Service(p.Service), p)
-	if !ok || !reaches(p) {
+	if !ok || !reaches(p) || p.To != scenario.ToClusterIP && holder(state, addressed.Service(p.Service), p) != nil {
 		return Outcome{}, false
+	}
+	if state.Node.Moved {
+		c = new(*c)
+		c.Zones[scenario.ChangingNode] = c.Zones[1]
 	}
 	v := state.Service(p.Service)
 	port, claimed := a.on(v)

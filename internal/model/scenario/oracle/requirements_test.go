@@ -16,7 +16,7 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 	}
 	const suite = "../../../../suites/proxy/"
 	for _, path := range []string{
-		"judge.go", "narrow.go", "oracle.go", "route.go", suite + "allfeatures.go",
+		"handover.go", "judge.go", "narrow.go", "oracle.go", "route.go", suite + "allfeatures.go",
 		suite + "generatedbatch.go", suite + "generatedbystanders.go", suite + "generateddiagnosis.go", suite + "generatedexpiry.go",
 	} {
 		source, err := os.ReadFile(path)

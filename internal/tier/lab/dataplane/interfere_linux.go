@@ -25,6 +25,8 @@ func (d *dataPlane) Interfere(ctx context.Context, name string, what candidate.I
 	case candidate.Reconnect:
 		n.network.Reconnect()
 		return nil
+	case candidate.AddSecondaryAddresses, candidate.RemoveSecondaryAddresses:
+		return n.network.SetSecondary(what == candidate.AddSecondaryAddresses)
 	}
 	script := ownproxy.Script(what)
 	if script == "" {

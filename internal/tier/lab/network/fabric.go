@@ -325,6 +325,20 @@ func (n *Node) reply(o *Outside) error {
 	return errors.Join(errs...)
 }
 
+// SetSecondary adds the secondary addresses to the node's interface, or removes them.
+func (n *Node) SetSecondary(present bool) error {
+	var errs []error
+	for _, a := range n.Secondary {
+		alone := netip.PrefixFrom(a, a.BitLen())
+		if present {
+			errs = append(errs, n.address(n.uplink, alone))
+		} else {
+			errs = append(errs, n.netlink(func(h *netlink.Handle) error { return h.AddrDel(n.uplink, &netlink.Addr{IPNet: ipNet(alone)}) }))
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // CutOff keeps everything that the namespace of this process sends from the node, until it is removed.
 func (n *Node) CutOff() error {
 	n.fabric.mu.Lock()

@@ -1,0 +1,148 @@
+package histories
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+const seeds = 20
+
+func world(supported, inherit bool) *World {
+	return &World{
+		Lifecycle: &coverage.Lifecycle{
+			Cluster: &oracle.Cluster{Zones: [...]string{"a", "b", "a"}}, Inherit: inherit, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true },
+		},
+		Supports: func(...spec.ID) bool { return supported }, Machines: supported,
+	}
+}
+
+func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
+
+func TestEveryStepIsValidAndProbesEveryService(t *testing.T) {
+	all := world(true, true).Races()
+	for seed := range uint64(seeds) {
+		w := world(seed%4 != 0, seed%3 != 0)
+		all = slices.Concat(all, w.Colliding(seeded(seed)), w.NodeEvents(seeded(seed)))
+	}
+	for i := range Examples {
+		all = append(all, world(true, true).Written(&Examples[i])...)
+	}
+	for _, s := range all {
+		data, _ := json.Marshal(s)
+		if _, err := scenario.Parse(data); err != nil {
+			t.Fatalf("%v: %s", err, data)
+		}
+		for i, state := range s.States {
+			if oracle.Contested(&state) {
+				t.Fatalf("state %d has an address twice: %s", i, data)
+			}
+			for _, v := range state.Services {
+				probed := slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return p.Service == v.ID && !p.Former })
+				if !probed && !v.Pending && v.Distribution == "" && !state.Node.Absent {
+					t.Fatalf("state %d does not probe Service %d: %s", i, v.ID, data)
+				}
+			}
+		}
+	}
+}
+
+func TestTheSeedDecidesTheHistories(t *testing.T) {
+	w := world(true, true)
+	if one := w.Colliding(seeded(1)); !reflect.DeepEqual(one, w.Colliding(seeded(1))) || reflect.DeepEqual(one, w.Colliding(seeded(2))) {
+		t.Error("want the same histories for the same seed, and others for another")
+	}
+}
+
+// handOvers returns the kinds of address that pass to another Service, each with the requirement behind it.
+func handOvers(all []scenario.Scenario) map[string]bool {
+	kinds := map[string]bool{}
+	for _, s := range all {
+		for i := 1; i < len(s.States); i++ {
+			for _, p := range s.States[i].Probes {
+				if why := oracle.HandOver(&s.States[i-1], &s.States[i], p); why != "" && !p.Former {
+					kinds[string(p.To)+" "+string(why)] = true
+				}
+			}
+		}
+	}
+	return kinds
+}
+
+func TestEveryRunHandsOverClusterIPsAndNodePorts(t *testing.T) {
+	for seed := range uint64(seeds) {
+		kinds := handOvers(world(true, true).Colliding(seeded(seed)))
+		for _, want := range []string{"clusterIP proxy-service-removed", "nodePort proxy-service-removed", "nodePort proxy-address-withdrawn"} {
+			if !kinds[want] {
+				t.Errorf("seed %d: no %s among %v", seed, want, kinds)
+			}
+		}
+	}
+}
+
+func TestAClusterInUseGetsNoRequestForAReleasedAddress(t *testing.T) {
+	for seed := range uint64(seeds) {
+		kinds := handOvers(world(true, false).Colliding(seeded(seed)))
+		if kinds["clusterIP proxy-service-removed"] || kinds["nodePort proxy-service-removed"] || kinds["nodePort proxy-address-withdrawn"] {
+			t.Errorf("seed %d: %v", seed, kinds)
+		}
+	}
+}
+
+func TestHistoriesSideBySideHaveTheSameNodeEvents(t *testing.T) {
+	for seed := range uint64(seeds) {
+		all := world(true, true).NodeEvents(seeded(seed))
+		if len(all) != 3 || slices.ContainsFunc(all, func(s scenario.Scenario) bool { return !s.SameNodeEvents(all[0]) }) {
+			t.Errorf("seed %d: want three histories with the same events, got %v", seed, all)
+		}
+	}
+}
+
+// The documentation states this number, and the bound that follows from it.
+func TestRacesHave96HandOvers(t *testing.T) {
+	n := 0
+	for _, s := range world(true, true).Races() {
+		for i := range s.States {
+			n += HandOvers(s, i)
+		}
+	}
+	if n != 96 {
+		t.Errorf("got %d", n)
+	}
+}
+
+func TestNarrowNamesWhatTheFailureNeeds(t *testing.T) {
+	two := atOnce(put(0, nodePorts(1), pods(0)), put(1, pods(1)))
+	onNode := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToClusterIP, Family: 4}
+	nodePort := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToNodePort, At: scenario.ChangingNode, Family: 4}
+	for name, c := range map[string]struct {
+		steps        []step
+		probe        scenario.Probe
+		minimal      bool
+		broken, want spec.ID
+	}{
+		"another Service changes":  {[]step{two, remove(1)}, onNode, false, spec.ProxyClusterIPReachable, spec.ProxyServicesIndependent},
+		"recreated beside another": {[]step{two, atOnce(remove(1), replace(0))}, onNode, true, spec.ProxyServiceRecreated, spec.ProxyServicesIndependent},
+		"its own change":           {[]step{two, put(0, pods(2))}, onNode, false, spec.ProxyEndpointRemoved, spec.ProxyEndpointRemoved},
+		"one port number":          {[]step{two}, onNode, true, spec.ProxyEndpointRemoved, spec.ProxyEqualPortsSeparate},
+		"a second address":         {[]step{two, gainAddress}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
+		"an earlier event, needed": {[]step{two, gainAddress, nothing}, nodePort, true, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
+		"an earlier event, maybe":  {[]step{two, gainAddress, nothing}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortReachable},
+		"a join":                   {[]step{atOnce(two, leave), join}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode},
+		"a restart":                {[]step{two, restart}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyGapFollowed},
+		"a zone":                   {[]step{put(0, hinted, pods(0, 1)), changeZone}, onNode, true, spec.ProxyTopologyHintsUsed, spec.ProxyNodeZoneFollowed},
+	} {
+		b := world(true, true).history(c.steps...)
+		b.state().Probes = []scenario.Probe{c.probe}
+		if got := Narrow(b.Scenario, c.broken, "", c.minimal); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package histories
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+)
+
+// World is what a cluster lets histories do.
+type World struct {
+	*coverage.Lifecycle
+	// Supports reports whether histories can rely on the requirements.
+	Supports func(...spec.ID) bool
+	// Machines says that the scenario.ChangingNode can leave, join, and gain an address.
+	Machines bool
+}
+
+func (w *World) history(steps ...step) *builder { return (&builder{World: w}).then(steps...) }
+
+var (
+	everyNode = []int{0, 1, 2}
+
+	destinations = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress}
+)
+
+// probed returns the history with probes from some nodes. Each state has them for every address of every Service, and for those
+// that a Service has just given up. variant decides which probes use UDP.
+func (b *builder) probed(variant int, nodes ...int) scenario.Scenario {
+	for index := range b.States {
+		state := &b.States[index]
+		for i := range state.Services {
+			for _, p := range probesOf(&state.Services[i], variant, nodes) {
+				if b.worthSending(index, p) {
+					state.Probes = append(state.Probes, p)
+				}
+			}
+		}
+		if index > 0 {
+			b.probeFormer(index, variant, nodes)
+		}
+	}
+	return b.Scenario
+}
+
+// probeFormer adds one probe for each address that has stopped answering. Each such probe costs a timeout.
+func (b *builder) probeFormer(index, variant int, nodes []int) {
+	state := &b.States[index]
+	for _, v := range b.States[index-1].Services {
+		var done []scenario.To
+		for _, p := range probesOf(&v, variant, nodes) {
+			outside := p.To == scenario.ToExternal || p.To == scenario.ToIngress
+			if p.Former = true; !v.Provisioned && !slices.Contains(done, p.To) && (!outside || p.From.External()) && b.worthSending(index, p) {
+				state.Probes, done = append(state.Probes, p), append(done, p.To)
+			}
+		}
+	}
+}
+
+// probesOf sends enough requests to see every backend from the first client on the first node, and a few from the others.
+func probesOf(v *scenario.Service, variant int, nodes []int) (probes []scenario.Probe) {
+	switch {
+	case v.Pending:
+		return nil
+	case v.Provisioned:
+		return []scenario.Probe{{From: scenario.FromBalancer, Service: v.ID, To: scenario.ToIngress, Family: 4}}
+	}
+	for n, node := range nodes {
+		for _, to := range destinations {
+			clients := []scenario.From{scenario.FromOutside, scenario.FromPod}
+			if to == scenario.ToClusterIP {
+				clients = []scenario.From{scenario.FromPod, scenario.FromHost}
+			} else if v.ExternalLocal {
+				clients = clients[:1] // what the policy means for pods has checks of its own
+			}
+			for k, from := range clients {
+				p := scenario.Probe{From: from, Node: node, Service: v.ID, Port: (variant + node + k) % len(v.Ports), To: to, Family: 4, Brief: n+k > 0}
+				if to == scenario.ToNodePort {
+					p.At = node
+				}
+				probes = append(probes, p)
+			}
+		}
+	}
+	return probes
+}
+
+// worthSending reports whether a probe can be sent and must be answered, or goes to a former address and must not.
+func (b *builder) worthSending(index int, p scenario.Probe) bool {
+	state := &b.States[index]
+	addressed := state
+	if p.Former {
+		addressed = &b.States[index-1]
+	}
+	if !addressed.Has(p) || p.Node == scenario.ChangingNode && (state.Node.Absent || addressed.Service(p.Service).Distribution != "" && !b.zoneKnown(index)) {
+		return false
+	}
+	out, specified := b.Cluster.Expect(b.Scenario, index, p)
+	return specified && (out.Backends == 0) == p.Former && b.CanSend(p, &out)
+}
+
+// zoneKnown reports whether the zone of the node has changed since its proxy started. kube-proxy can miss the zone at startup,
+// which has a check of its own.
+func (b *builder) zoneKnown(index int) bool {
+	for ; index >= 0; index-- {
+		switch was, is := b.NodeBefore(index), b.States[index].Node; {
+		case is.Restart || was.Absent:
+			return false
+		case was.Moved != is.Moved:
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,179 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// ChangingNode is the number of the one node that scenarios can change. It starts in the zone of node 0.
+const ChangingNode = Nodes - 1
+
+// Node is the state of the ChangingNode. Before the first state of a scenario, it is the zero value.
+type Node struct {
+	// Absent means that it has no Node object, no proxy and no rules.
+	Absent bool `json:"absent,omitempty"`
+	// Moved puts it in the zone of node 1.
+	Moved bool `json:"moved,omitempty"`
+	// SecondAddress gives it another address of each family, on its interface and in its Node object.
+	SecondAddress bool `json:"secondAddress,omitempty"`
+	// Restart stops its proxy while the objects of the state are written.
+	Restart bool `json:"restart,omitempty"`
+}
+
+// NodeBefore returns the state of the ChangingNode before the state with an index.
+func (s Scenario) NodeBefore(index int) Node {
+	if index == 0 {
+		return Node{}
+	}
+	return s.States[index-1].Node
+}
+
+// SameNodeEvents reports whether two scenarios can run side by side on one ChangingNode.
+func (s Scenario) SameNodeEvents(other Scenario) bool {
+	return slices.EqualFunc(s.States, other.States, func(a, b State) bool { return a.Node == b.Node })
+}
+
+// NodeControl changes the ChangingNode of an Environment.
+type NodeControl struct {
+	env    *Environment
+	owner  candidate.NodeOwner
+	object *corev1.Node // as it was registered
+	now    Node
+	// fresh is set while nothing has happened to the node since its proxy started.
+	fresh bool
+}
+
+// ControlNode lets scenarios change the ChangingNode, which must be one of the check's own, and starts its proxy.
+// With addresses, the node first loses its secondary addresses, so that it can gain them.
+func (e *Environment) ControlNode(ctx context.Context, owner candidate.NodeOwner, addresses bool) error {
+	object, err := e.API.CoreV1().Nodes().Get(ctx, e.Nodes[ChangingNode].Name, metav1.GetOptions{})
+	if err != nil {
+		return err
+	}
+	e.Node = &NodeControl{env: e, owner: owner, object: object, now: Node{Moved: true, SecondAddress: addresses}} // reset then writes both
+	return e.Node.reset(ctx)
+}
+
+// Apply takes the node to the state of a scenario with an index. It calls write after the Node has changed, and before a proxy starts.
+func (c *NodeControl) Apply(ctx context.Context, s Scenario, index int, write func()) error {
+	if index == 0 {
+		if err := c.reset(ctx); err != nil {
+			return err
+		}
+	}
+	return c.move(ctx, s.States[index].Node, write)
+}
+
+// reset undoes the events of earlier scenarios, and restarts the proxy so that it forgets them.
+func (c *NodeControl) reset(ctx context.Context) error {
+	if c.fresh {
+		return nil
+	}
+	err := c.move(ctx, Node{Restart: true}, func() {})
+	c.fresh = err == nil
+	return err
+}
+
+func (c *NodeControl) move(ctx context.Context, to Node, write func()) error {
+	from, name := c.now, c.object.Name
+	c.now, c.fresh = to, c.fresh && to == Node{}
+	if !from.Absent && (to.Absent || to.Restart) {
+		if err := c.owner.StopProxy(ctx, name); err != nil {
+			return err
+		}
+	}
+	if from.SecondAddress != to.SecondAddress {
+		change := map[bool]candidate.Interference{true: candidate.AddSecondaryAddresses, false: candidate.RemoveSecondaryAddresses}[to.SecondAddress]
+		if err := c.owner.Interfere(ctx, name, change); err != nil {
+			return err
+		}
+	}
+	if err := c.writeObject(ctx, from, to); err != nil {
+		return fmt.Errorf("change node %s: %w", name, err)
+	}
+	write()
+	if !to.Absent && (from.Absent || to.Restart) {
+		return c.owner.StartProxy(ctx, name, candidate.ProxyConfiguration{})
+	}
+	return nil
+}
+
+// writeObject changes the Node as a kubelet would: a new one is registered first, and becomes ready afterwards.
+func (c *NodeControl) writeObject(ctx context.Context, from, to Node) (err error) {
+	nodes, object := c.env.API.CoreV1().Nodes(), c.object.DeepCopy()
+	switch {
+	case to.Absent && from.Absent:
+		return nil
+	case to.Absent:
+		return errors.Join(c.owner.Interfere(ctx, object.Name, candidate.FlushRules), candidate.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
+	case from.Absent:
+		object.ResourceVersion, object.UID, object.Status = "", "", corev1.NodeStatus{}
+		metav1.SetMetaDataLabel(&object.ObjectMeta, corev1.LabelTopologyZone, c.env.zoneIn(to))
+		_, err = candidate.Create(ctx, nodes, object)
+	case from.Moved != to.Moved:
+		err = candidate.Patch(ctx, nodes, object.Name, types.MergePatchType, fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, c.env.zoneIn(to)))
+	}
+	if err != nil || !from.Absent && from.SecondAddress == to.SecondAddress {
+		return err
+	}
+	if object, err = nodes.Get(ctx, object.Name, metav1.GetOptions{}); err != nil {
+		return err
+	}
+	object.Status = *c.object.Status.DeepCopy()
+	for _, a := range c.env.secondAddressesIn(to) {
+		object.Status.Addresses = append(object.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: a.String()})
+	}
+	return candidate.SetStatus(ctx, nodes, object)
+}
+
+// NodesAfter returns the nodes with the zones that they have at the end of a scenario.
+func (e *Environment) NodesAfter(s Scenario) []candidate.Node {
+	nodes := e.Nodes
+	nodes[ChangingNode].Zone = e.zoneIn(s.NodeBefore(len(s.States)))
+	return nodes[:]
+}
+
+func (e *Environment) zoneIn(n Node) string {
+	if n.Moved {
+		return e.Nodes[1].Zone
+	}
+	return e.Nodes[ChangingNode].Zone
+}
+
+func (e *Environment) secondAddressesIn(n Node) []netip.Addr {
+	if n.SecondAddress {
+		return e.Nodes[ChangingNode].SecondaryAddresses
+	}
+	return nil
+}
+
+// nodeEvents describes what Apply does before and after it calls write.
+func (e *Environment) nodeEvents(from, to Node) (before, after []string) {
+	name := e.Nodes[ChangingNode].Name
+	switch {
+	case to.Absent && !from.Absent:
+		return []string{"Node " + name + " left the cluster"}, nil
+	case to.Absent:
+		return nil, nil
+	case from.Absent:
+		before = []string{"Node " + name + " joined the cluster"}
+	case to.Restart:
+		before, after = []string{"stopped the proxy on " + name}, []string{"started the proxy on " + name}
+	}
+	if from.Moved != to.Moved {
+		before = append(before, fmt.Sprintf("labeled Node %s with zone %s", name, e.zoneIn(to)))
+	}
+	if second := nth(e.Nodes[ChangingNode].SecondaryAddresses, e.Family(4), 0); from.SecondAddress != to.SecondAddress {
+		before = append(before, fmt.Sprintf("Node %s %s the second address %s", name, map[bool]string{true: "gained", false: "lost"}[to.SecondAddress], second))
+	}
+	return before, after
+}

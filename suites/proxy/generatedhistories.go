@@ -1,0 +1,117 @@
+package proxy
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+)
+
+// missedRace is the probability with which the stated bound on a race may be wrong.
+const missedRace = 0.01
+
+var _ = ginkgo.Describe("generated histories", func() {
+	narrowing := check.MayFail(histories.Diagnosable...)
+	check.It(spec.ProxyServicesIndependent, "generated: serves every Service while others with similar names and addresses change", diagnosing, narrowing, check.Long(),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			st.runHistories(ctx, st.world().Colliding(net.Rand()))
+		})
+
+	check.It(spec.ProxyServiceRemoved, "generated: serves a cluster IP each time that it passes from a deleted Service to a new one", diagnosing, narrowing,
+		check.Disruptive("it keeps requesting cluster IPs that it has just released"),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			st.copies = coverage.GroupSize
+			st.runHistories(ctx, st.world().Races())
+			check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
+				st.handOvers, 100*check.ShareMissed(st.handOvers, missedRace), 100*missedRace)
+		})
+
+	check.It(spec.ProxyClusterIPOnEveryNode, "generated: serves every Service on a node that changes, and whose proxy restarts", diagnosing, narrowing,
+		check.Also(spec.ProxyNodePortEveryNode), check.Needs(spec.OwnNodes), check.Long(),
+		func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			st.addNode(ctx)
+			st.runHistories(ctx, st.world().NodeEvents(net.Rand()))
+		})
+
+	for _, e := range histories.Examples {
+		check.It(e.Requirement, e.Title, diagnosing, narrowing, check.Needs(e.Needs...), check.Claiming(e.Features...), func(ctx context.Context, net *check.Network) {
+			st := newStage(net)
+			if e.Provisions {
+				st.provision(ctx)
+				st.needRequestsHonored(ctx)
+			}
+			if e.Machines {
+				deletesNode(net)
+			}
+			if slices.Contains(e.Needs, spec.OwnNodes) {
+				st.addNode(ctx)
+			}
+			if !st.supports(e.Requirement) {
+				st.runScenarios(ctx, nil, 1, 1, "") // which says why
+			}
+			st.runHistories(ctx, st.world().Written(&e))
+			check.Shown(e.Requirement)
+		})
+	}
+})
+
+func (st *stage) world() *histories.World {
+	return &histories.World{Lifecycle: st.lifecycle(), Supports: st.supports, Machines: st.net.Has(spec.PodObjects)} // no kubelet minds there
+}
+
+// addNode makes a node of the check's own the one that scenarios change.
+func (st *stage) addNode(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	shared := st.net.Nodes()
+	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
+	st.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], st.net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})}
+	st.withoutZones = st.withoutZones || shared[other].Zone == shared[0].Zone
+	check.Must(st.env.ControlNode(ctx, st.net.OwnNodes(), st.net.Has(spec.PodObjects)))
+}
+
+// needRequestsHonored ends the check if the first Service with a loadBalancerIP gets no address. No document promises that it does.
+func (st *stage) needRequestsHonored(ctx context.Context) {
+	await, honored := st.env.AwaitIngress, false
+	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
+		for waited := time.Duration(0); svc.Spec.LoadBalancerIP != "" && !honored; waited += time.Second {
+			if now := st.net.Get(ctx, svc.Name); now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0 {
+				honored = true
+			} else if st.net.Pass(ctx, time.Second); waited > check.Bounded(st.net.Patiently(st.bound)) {
+				check.LeaveUnjudged("a provider that accepts loadBalancerIP", "a Service that requests the address of a deleted one gets no load balancer")
+			}
+		}
+		return await(svc)
+	}
+}
+
+// runHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
+func (st *stage) runHistories(ctx context.Context, all []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	cidr := st.net.CIDROf(st.net.PrimaryFamily())
+	bands, taken := check.BandsOf(cidr), map[netip.Addr]bool{}
+	st.ofHistories, st.env.FreeClusterIPs = true, func() []netip.Addr {
+		used := st.net.AddressesInUse(ctx, cidr)
+		maps.Copy(used, taken)
+		free := scenario.SimilarAddresses(bands.DynamicFirst, bands.Last, used, st.net.Rand())
+		for _, a := range free {
+			taken[a] = true
+		}
+		return free
+	}
+	st.net.NeedAddresses(ctx, scenario.MaxServices*len(all))
+	st.runScenarios(ctx, all, len(all), 0, "")
+}
