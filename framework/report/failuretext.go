@@ -160,7 +160,7 @@ func (t *failureTable) text(p Palette) (lines []string) {
 		word := 0
 		for _, row := range slices.DeleteFunc(slices.Clone(rows), func(row []tableCell) bool { return k >= len(row) }) {
 			widths[k] = max(widths[k], longest(strings.Split(row[k].Text, "\n"))+gap)
-			word = max(word, longest(strings.Fields(row[k].Text))+gap)
+			word = max(word, longest(strings.Fields(strings.ReplaceAll(row[k].Text, ",", ", ")))+gap)
 		}
 		spare[k], total = widths[k]-word, total+widths[k]
 	}
