@@ -213,7 +213,7 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 			if index == 0 {
 				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
 			}
-			st.others.look(ctx, what)
+			st.others.look(ctx, what, func() []string { return st.servicesOf(active, index) })
 		}
 		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.
 		for _, m := range active {

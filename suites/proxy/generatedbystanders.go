@@ -37,6 +37,7 @@ type bystanders struct {
 	revisits bool
 	sent     int
 	lost     []string
+	suspects []string
 	cases    []verdict.Case // of the lost requests
 }
 
@@ -103,11 +104,14 @@ func (b *bystanders) watchService(ctx context.Context, m *member) {
 	b.ofBatch = b.working(ctx, all)
 }
 
-// look sends a request to each bystander.
-func (b *bystanders) look(ctx context.Context, after string) {
+// look sends a request to each bystander. At the first loss, it keeps the Services that have just changed.
+func (b *bystanders) look(ctx context.Context, after string, changed func() []string) {
 	ginkgo.GinkgoHelper()
-	if b != nil {
-		b.count(ctx, after, slices.Concat(b.lasting, b.ofBatch))
+	if b == nil {
+		return
+	}
+	if b.count(ctx, after, slices.Concat(b.lasting, b.ofBatch)); len(b.lost) > 0 && b.suspects == nil {
+		b.suspects = changed()
 	}
 }
 
@@ -164,10 +168,11 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 		return nil
 	}
 	b.net.PodsLive(ctx)
+	note := fmt.Sprintf("%d of %d such requests were lost, the first when these Services had just changed:", len(b.lost), b.sent)
 	return []check.Finding{{
 		Requirement:  spec.ProxyOtherTrafficUnaffected,
 		Message:      fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lost), b.sent, lossBudget, strings.Join(b.lost, "\n")),
-		Observations: b.cases, Context: &verdict.Context{Notes: []string{fmt.Sprintf("%d of %d such requests were lost while other Services changed", len(b.lost), b.sent)}},
+		Observations: b.cases, Context: &verdict.Context{Notes: append([]string{note}, b.suspects...)},
 	}}
 }
 

@@ -57,7 +57,7 @@ func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
 		}
 	}
 	for _, variant := range f.passing {
-		if lastProbe(variant) != lastProbe(f.scenario) {
+		if lastProbe(variant) != lastProbe(f.scenario) || scenario.LosesEndpoints(f.scenario, variant) {
 			continue
 		}
 		needs := recap.Lacking(context, st.rehearse(f.placement, variant))
@@ -71,6 +71,23 @@ func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
 		}
 	}
 	return context
+}
+
+// servicesOf has a line for each Service of a batch in the state with an index, with the settings that set it apart.
+func (st *stage) servicesOf(batch []*member, index int) (lines []string) {
+	var services []verdict.Service
+	for _, m := range batch {
+		if !m.control && index < len(m.States) && len(m.States[index].Probes) > 0 {
+			services = append(services, st.rehearse(m.placement, scenario.Scenario{States: m.States[:index+1]}).Services...)
+		}
+	}
+	for _, s := range services {
+		own := slices.DeleteFunc(slices.Clone(s.Settings), func(setting string) bool {
+			return len(services) > 1 && !slices.ContainsFunc(services, func(other verdict.Service) bool { return !slices.Contains(other.Settings, setting) })
+		})
+		lines = append(lines, strings.Join(append([]string{"Service " + s.Name}, own...), "  "))
+	}
+	return lines
 }
 
 // traits are the kind of traffic of a finding, and the settings of its Service.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -351,4 +352,14 @@ func (s Scenario) Focus(index int, test any) Scenario {
 		state.Questions = slices.Compact(slices.DeleteFunc(state.Questions, func(q Question) bool { return q != test }))
 	}
 	return s
+}
+
+// LosesEndpoints reports whether a variant renames a port of a Service, but not in its EndpointSlices. Such a variant passes for
+// lack of endpoints, which says nothing about the name.
+func LosesEndpoints(s, variant Scenario) bool {
+	was, is := s.States[len(s.States)-1], variant.States[len(variant.States)-1]
+	return len(is.Slices) > 0 && reflect.DeepEqual(was.Slices, is.Slices) && slices.ContainsFunc(is.Services, func(v Service) bool {
+		old := was.Service(v.ID)
+		return old != nil && len(old.Ports) == len(v.Ports) && !slices.EqualFunc(old.Ports, v.Ports, func(a, b Port) bool { return a.Name == b.Name })
+	})
 }
