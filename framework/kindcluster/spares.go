@@ -90,7 +90,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err := lastingRoutes(ctx, all, spare, pods); err != nil {
 		return nil, err
 	}
-	s := &Spares{nodes: map[string]nodes.Node{}, secondary: map[string][]netip.Addr{}}
+	s := &Spares{nodes: map[string]nodes.Node{}}
 	if err := s.readProxy(plane[0], onPlane); err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if _, err := onPlane(leaveSpares); err != nil {
 		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
-	prepare := stopScript + withoutProxy + resetScript
+	prepare := stopScript + withoutProxy + resetScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareFolder)
 	if s.mode != candidate.IPVS {
 		prepare = neverLoadIPVS + prepare
 	}
@@ -108,25 +108,12 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err != nil {
 		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
 	}
-	var adding []string
 	for i, n := range spare {
 		s.nodes[n.String()] = n
 		s.ipvs, s.ipset = strings.Contains(said[i], "ipvs\n"), strings.Contains(said[i], "ipset\n")
-		further := furtherAddresses(said[i])
-		s.secondary[n.String()] = further
-		var add strings.Builder
-		fmt.Fprintf(&add, "echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareFolder)
-		for _, a := range further {
-			options := ""
-			if a.Is6() { // deprecated, or the kernel may choose it as the node's source address
-				options = "nodad preferred_lft 0"
-			}
-			fmt.Fprintf(&add, "ip addr add %s dev eth0 %s 2>/dev/null || true\n", netip.PrefixFrom(a, a.BitLen()), options)
-		}
-		adding = append(adding, add.String())
 	}
-	if _, err := onNodes(ctx, spare, func(i int) string { return adding[i] }); err != nil {
-		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
+	if s.secondary, err = addSecondaryAddresses(ctx, spare); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
@@ -276,7 +263,6 @@ if ! test -e ` + spareFolder + `/ip6tables; then
 fi
 if test -e /proc/net/ip_vs || PATH=/usr/sbin:/sbin modprobe --dry-run ip_vs 2>/dev/null; then echo ipvs; fi
 if command -v ipset >/dev/null; then echo ipset; fi
-ip -o addr show dev eth0 scope global
 `
 	reconnect = "nft delete table inet conformance-cut 2>/dev/null || true\n"
 	cutOff    = reconnect + `nft -f - <<END
@@ -300,27 +286,6 @@ ip link del kube-ipvs0 2>/dev/null || true
 sysctl -q -w net.ipv4.conf.all.route_localnet=0
 conntrack -F >/dev/null 2>&1 || true
 `
-
-// furtherAddresses finds in what `ip -o addr` prints a second address for the node in each of its networks, which are large: containers have the first ones.
-func furtherAddresses(printed string) (further []netip.Addr) {
-	for line := range strings.Lines(printed) {
-		words := strings.Fields(line)
-		if len(words) < 4 || words[2] != "inet" && words[2] != "inet6" {
-			continue
-		}
-		p, err := netip.ParsePrefix(words[3])
-		if err != nil || p.IsSingleIP() {
-			continue
-		}
-		bytes := p.Addr().AsSlice()
-		if place := len(bytes) - 2; p.Bits() <= 8*place {
-			bytes[place] = 254
-			a, _ := netip.AddrFromSlice(bytes)
-			further = append(further, a)
-		}
-	}
-	return further
-}
 
 // Secondary are the second addresses of each node.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondary }

@@ -39,6 +39,20 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				arrivals(net, 1, svc, addresses, onlyBy(len(all), second...))...)...)
 		})
 
+	check.It(spec.ProxyExternalLocalNodeEndpoints, "sends external traffic to a node-local hostNetwork endpoint with externalTrafficPolicy Local", check.Deepens(),
+		func(ctx context.Context, net *check.Network) {
+			program, number := hostBackend(ctx, net, "program", net.Node(0))
+			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number), check.Port("udp", corev1.ProtocolUDP, exposedPort, number))
+			plain := net.Expose(ctx, exposed("plain", selecting("program"), onNodePorts(), ports))
+			svc, addresses := exposeOutside(ctx, net, "program", ports, externalLocal)
+			want := check.AnsweredBy(program)
+			// If the endpoint is unreachable without the policy too, the policy is not to blame.
+			reached := net.Expect(ctx, "a Service with a host-network endpoint is created", check.About(spec.ProxyNodePortReachable, arrivals(net, 0, plain, nil, want)...)...)
+			if reached[0] != nil {
+				net.Expect(ctx, "a Service with externalTrafficPolicy Local selects the same endpoint", arrivals(net, 0, svc, addresses, want)...)
+			}
+		})
+
 	check.It(spec.ProxyExternalLocalNodeEndpoints, "applies an update of externalTrafficPolicy from Cluster to Local and back", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			first, second, all := lopsided(ctx, net, "app")
@@ -75,6 +89,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				}
 			}
 			net.Expect(ctx, "the Service is created", cases...)
+			preservedOnSecondary(ctx, net, svc, first)
 		})
 
 	check.It(spec.ProxyExternalLocalClientAddress, "preserves the client source IP on a node's secondary IP with externalTrafficPolicy Local", check.Deepens(), check.Needs(spec.ProxyConfiguration), check.Claiming(spec.FeatureNodePort), check.Long(),
@@ -188,6 +203,23 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				clusterIPCalls(local, onlyBy(len(pods), alone), clients[1]), arrivals(net, 1, local, nil, onlyBy(len(pods), alone)))...)
 		})
 })
+
+// preservedOnSecondary tests the client source IP on the secondary IP of the first node, which has the pods. A proxy
+// need not serve node ports there.
+func preservedOnSecondary(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) {
+	ginkgo.GinkgoHelper()
+	node := net.Nodes()[0]
+	secondary := check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
+	if !secondary.IsValid() || !net.Has(spec.RoutedClient) || !net.Claims(spec.FeatureNodePort) {
+		return
+	}
+	from := check.Outside(node.Name)
+	cases := nodePortsAt(secondary, node.Name, svc, check.AllOf(check.AnsweredBy(pods...), check.SeenFrom(ownAddress(ctx, net, from, pods[0]))))
+	if net.Send(ctx, candidate.Probe{From: from, To: cases[0].To, Protocol: corev1.ProtocolTCP})[0][0].Pod.Name != "" {
+		check.Record("secondary IP", "node %s also serves the node port on %s", node.Name, secondary)
+		net.Expect(ctx, "the client uses a secondary IP of the node", cases...)
+	}
+}
 
 // dropped is for cases that reach a node without a usable endpoint under a Local policy. They rule out the node's own
 // pods, which is what the check is about. That no other node answers either counts against the requirement drops.

@@ -48,10 +48,8 @@ kind:
 quick:
   affinity-timeout-capped: "its check passes with this Service CIDR, clock and claim"
   alias-takes-cluster-ip: "Kubernetes shows the same symptom"
-  local-host-backend: "its checks catch it only in some runs"
   node-port-on-alias: "Kubernetes shows the same symptom"
   numberless-port-fails: "only a SHOULD fails"
-  secondary-address-masqueraded: "its check is not selected"
   update-frees-early: "Kubernetes shows the same symptom; its check is not selected"
 in-use:
   added-service-cidr-unserved: "needs manage-service-cidrs"
