@@ -14,6 +14,8 @@ type DataPlaneRequest struct {
 	DualStack bool `json:"dualStack,omitempty"`
 	// LendNamespace asks for a namespace in which pods have been started already, see NamespaceLender and Pod.AnyName. A candidate need not have one.
 	LendNamespace bool `json:"lendNamespace,omitempty"`
+	// LendIfDNSUncached is LendNamespace for a check of the DNS. It holds only where no resolver remembers the names of earlier checks.
+	LendIfDNSUncached bool `json:"lendIfDNSUncached,omitempty"`
 	// OwnNodes is how many nodes the check adds at most (NodeOwner.AddNode). A candidate that has few to add keeps them for the lease.
 	OwnNodes int `json:"ownNodes,omitempty"`
 }
@@ -103,8 +105,10 @@ type Pod struct {
 	// Unready pods start with a Ready condition that is false.
 	Unready bool `json:"unready,omitempty"`
 	// AnyName says that any pod with such labels and ports will do, under whatever name. StartPod may return a running
-	// pod of the lent namespace. The readiness of such a pod cannot be set once it terminates.
+	// pod of the lent namespace, see Reusable. The readiness of such a pod cannot be set once it terminates.
 	AnyName bool `json:"anyName,omitempty"`
+	// ClientOnly says that the check only sends from the pod. StartPod may return one that is lent, as LendPod does.
+	ClientOnly bool `json:"clientOnly,omitempty"`
 	// HostNetwork pods have the addresses of their node.
 	HostNetwork bool `json:"hostNetwork,omitempty"`
 	// Narrow pods are behind a link that takes packets of NarrowMTU bytes at most (capability narrow-links).

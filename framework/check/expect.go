@@ -184,11 +184,12 @@ func (n *Network) control(ctx context.Context, cases []Case) {
 	balancerAnswers := slices.ContainsFunc(cases, func(c Case) bool {
 		return c.From.Balanced && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
 	})
-	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }))
+	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }), true)
 }
 
 // controlUnanswered proves the same for each client that met no answer where answers are demanded. Pods reach each
-// other, and clients outside of the cluster reach the nodes, without anything that the candidate makes.
+// other, and clients outside of the cluster reach the nodes, without anything that the candidate makes. The pod
+// that they try is new, so that a network that is late with new pods is not taken for a broken Service.
 func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var unanswered []Case
@@ -198,7 +199,7 @@ func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes 
 			unanswered = append(unanswered, c)
 		}
 	}
-	n.controlClients(ctx, unanswered)
+	n.controlClients(ctx, unanswered, false)
 	n.controlWay(ctx, unanswered)
 	n.controlFirewall(ctx, cases, outcomes)
 }
@@ -233,7 +234,7 @@ func (n *Network) controlWay(ctx context.Context, unanswered []Case) {
 	}
 }
 
-func (n *Network) controlClients(ctx context.Context, cases []Case) {
+func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled bool) {
 	ginkgo.GinkgoHelper()
 	n.controlDirect(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isDirect(c.From) }))
 	var probes []candidate.Probe
@@ -246,7 +247,7 @@ func (n *Network) controlClients(ctx context.Context, cases []Case) {
 		if protocol == corev1.ProtocolSCTP { // few pods answer it
 			protocol = corev1.ProtocolTCP
 		}
-		pod := n.controlPod(ctx, c.From, protocol)
+		pod := n.controlPod(ctx, c.From, protocol, mayBePooled)
 		to := controlAddress(pod, c.To.Addr())
 		p := candidate.Probe{From: c.From, To: to, Protocol: protocol, Count: 1, Timeout: 10 * time.Second, Repeats: lossRepeats}
 		negative := p
@@ -328,14 +329,14 @@ func byStranger(o candidate.Outcome) bool {
 const closedPort = 9
 
 // controlPod is a pod of the check's own that answers the protocol on BackendPort, on another node than the client. It
-// starts one if there is none. One that is lent would not do: a network may keep namespaces apart, or be late with new
-// pods.
-func (n *Network) controlPod(ctx context.Context, from candidate.Client, protocol corev1.Protocol) candidate.Pod {
+// starts one if there is none. One that is lent would not do: a network may keep namespaces apart.
+func (n *Network) controlPod(ctx context.Context, from candidate.Client, protocol corev1.Protocol, mayBePooled bool) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	own := n.nodeOf(from)
 	n.mu.Lock()
 	i := slices.IndexFunc(n.pods, func(p candidate.Pod) bool {
-		return !n.lent[p.PodName] && !p.HostNetwork && p.Node != own && slices.ContainsFunc(p.Ports, func(q candidate.PodPort) bool { return q.Protocol == protocol && q.Number == BackendPort })
+		return !n.lent[p.PodName] && (mayBePooled || !n.pooled[p.PodName]) && !p.HostNetwork && p.Node != own &&
+			slices.ContainsFunc(p.Ports, func(q candidate.PodPort) bool { return q.Protocol == protocol && q.Number == BackendPort })
 	})
 	var pod candidate.Pod
 	if i >= 0 {
@@ -345,7 +346,7 @@ func (n *Network) controlPod(ctx context.Context, from candidate.Client, protoco
 	if i >= 0 {
 		return pod
 	}
-	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.elsewhere(from), AnyName: true})
+	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.elsewhere(from), AnyName: mayBePooled})
 }
 
 // fail handles the cases of an assertion that do not hold. If each counts against another requirement, it returns their

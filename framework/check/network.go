@@ -40,6 +40,7 @@ type Network struct {
 	nodes         []candidate.Node           // of the check's own
 	ownNodes      int                        // how many these may be
 	lent          map[candidate.PodName]bool // those of them that are not the check's own
+	pooled        map[candidate.PodName]bool // those that Start got from a pool
 	addresses     []netip.Addr               // of ExternalAddress
 	steady        map[string]candidate.Pod   // for controls of During, by node
 	saidOf        map[route]string           // what clients are told of addresses that nobody has
@@ -65,7 +66,7 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Desc
 	return &Network{
 		ControlPlane: cp, plane: plane, what: what, virtual: what.Simulated(), patience: max(1, what.Patience),
 		addresses: slices.Clone(plane.ExternalAddresses()), lent: map[candidate.PodName]bool{}, exposed: map[string]bool{}, saidOf: map[route]string{}, steady: map[string]candidate.Pod{},
-		senders: map[candidate.PodName]bool{}, ending: map[candidate.PodName]bool{},
+		senders: map[candidate.PodName]bool{}, pooled: map[candidate.PodName]bool{}, ending: map[candidate.PodName]bool{},
 	}
 }
 
@@ -162,15 +163,14 @@ func (n *Network) Start(ctx context.Context, pod candidate.Pod) candidate.Pod {
 	}
 	if pod.Ports == nil {
 		pod.Ports = defaultPorts
-	} else {
-		pod.AnyName = false
 	}
-	pod.AnyName = pod.AnyName && !pod.Unready && !pod.HostNetwork && pod.Hostname == "" && pod.Subdomain == "" && pod.Variables == nil && !pod.WithoutServiceLinks
+	pod.AnyName = pod.AnyName && pod.Reusable()
 	started, err := n.plane.StartPod(ctx, pod)
 	mustOffer(err, "start pod %s", pod.PodName)
 	n.notePod(transcript.Start, started)
 	n.mu.Lock()
 	n.pods = append(n.pods, started)
+	n.lent[started.PodName], n.pooled[started.PodName] = started.Namespace != pod.Namespace, started.PodName != pod.PodName
 	n.mu.Unlock()
 	return started
 }
@@ -191,13 +191,13 @@ func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []c
 	return pods
 }
 
-// ClientPod is a pod on the node to send from. On a shared node it is lent: earlier checks may have sent from it, and nothing may be changed about it.
+// ClientPod is a pod on the node to send from. It may be lent: earlier checks may have sent from it, and nothing may be changed about it.
 func (n *Network) ClientPod(ctx context.Context, node string) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if n.shares(node) {
 		return FromPod(n.borrow(ctx, node))
 	}
-	sender := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("client")}, Node: node})
+	sender := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("client")}, Node: node, ClientOnly: true})
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.senders[sender.PodName] = true

@@ -254,7 +254,10 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 // acquire leases what the check needs: a data plane, which is a control plane too, or a control plane.
 func acquire(ctx context.Context, d *Declaration, request candidate.Request) (candidate.ControlPlane, candidate.DataPlane, error) {
 	if d.Traffic {
-		plane, err := setup.Candidate.DataPlane(ctx, candidate.DataPlaneRequest{DualStack: d.dualStack, LendNamespace: d.sharesNamespace(), OwnNodes: d.nodesOfItsOwn()})
+		plane, err := setup.Candidate.DataPlane(ctx, candidate.DataPlaneRequest{
+			DualStack: d.dualStack, OwnNodes: d.nodesOfItsOwn(),
+			LendNamespace: d.sharesNamespace(), LendIfDNSUncached: !setup.KeepFailed && !slices.Contains(d.needs, spec.Kubelet),
+		})
 		return plane, plane, err
 	}
 	cp, err := setup.Candidate.ControlPlane(ctx, request)

@@ -97,24 +97,46 @@ func (d *dataPlane) lendBackend(ctx context.Context, as candidate.Pod) (candidat
 		if !found {
 			p = &pod{Pod: as, cluster: d.cluster, readyBy: readyByGate, lent: true}
 			p.Name = fmt.Sprintf("backend-%s-%d", as.Node, number)
+			if as.Unready { // it starts like any other, and gets its labels once it is unready
+				p.Unready, p.Labels = false, nil
+			}
 			if err := d.pods.AddOwn(p.PodName, p); err != nil { // also while it starts, so that Release finds it
 				return candidate.Pod{}, err
 			}
 			err := p.start(ctx)
+			if err == nil && as.Unready {
+				err = p.become(ctx, &as)
+			}
+			p.ended.Store(err != nil)
 			return p.Pod, err
 		}
 		if err := d.pods.AddOwn(p.PodName, p); err != nil {
 			d.cluster.backends.pods.Return(key, p)
 			return candidate.Pod{}, err
 		}
-		if !p.stillAnswers(ctx) || p.relabel(ctx, as.Labels) != nil { // somebody has ended it
-			d.pods.Forget(p.PodName)
-			_ = p.remove(ctx)
-			continue
+		if p.become(ctx, &as) == nil {
+			return p.Pod, nil
 		}
-		p.Labels = as.Labels
-		return p.Pod, nil
+		d.pods.Forget(p.PodName) // somebody has ended it
+		_ = p.remove(ctx)
 	}
+}
+
+// become gives a ready pod without labels the ports, readiness and labels of another. The labels come last, so that no
+// Service sees anything else. Connections of earlier leases are reset.
+func (p *pod) become(ctx context.Context, as *candidate.Pod) error {
+	asking, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	if err := p.agent.Listen(asking, as.Ports); err != nil {
+		return err
+	}
+	if as.Unready {
+		if err := p.setReady(ctx, false); err != nil {
+			return err
+		}
+	}
+	p.Ports, p.Unready, p.Labels = as.Ports, as.Unready, as.Labels
+	return p.relabel(ctx, as.Labels)
 }
 
 // relabel gives a pod that is lent the labels that a check wants, and takes those of earlier ones away.

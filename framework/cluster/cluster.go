@@ -81,6 +81,10 @@ type Options struct {
 	Controllers Controllers
 	// Spares are nodes that are lent to checks, each with a kube-proxy of the check's own; nil where there are none.
 	Spares SpareNodes
+	// SecondaryAddresses are, by node, addresses that the Node object does not list and that Outside reaches.
+	SecondaryAddresses map[string][]netip.Addr
+	// UncachedDNS says that nothing caches DNS records in the cluster domain, so that DNS checks can reuse namespaces.
+	UncachedDNS bool
 	// Links make the links of pods narrow, and that of one client outside is (candidate.NarrowAddress); nil where nothing does.
 	Links Links
 	// Fenced says that the nodes answer for addresses that nobody has, and have the witnesses, see kindcluster.Fence.
@@ -247,6 +251,9 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	}
 	if c.nodes, err = c.selectNodes(list); err != nil {
 		return err
+	}
+	for i, n := range c.nodes {
+		c.nodes[i].SecondaryAddresses = c.options.SecondaryAddresses[n.Name]
 	}
 	if err := c.measureCapacity(ctx, list); err != nil {
 		return err

@@ -72,7 +72,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		lent.back()
 	}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock, began: began}, nodes: nodes, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
-	if request.LendNamespace && c.reusesBackends() {
+	if (request.LendNamespace || request.LendIfDNSUncached && c.options.UncachedDNS) && c.reusesBackends() {
 		if d.namespace, err = c.backends.namespaces.take(ctx, c, "lent", c.trafficNamespace); err != nil {
 			unlock()
 			return nil, err
@@ -96,6 +96,7 @@ type dataPlane struct {
 	direct    traffic.Prober // sends from this machine
 	lent      *lentNodes     // nil if none were
 
+	senders            sync.Map // the agents that have sent probes, as keys
 	controllersStopped atomic.Bool
 }
 
@@ -154,6 +155,7 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 	if err != nil {
 		return nil, err
 	}
+	d.senders.Store(client, true)
 	answers, err := client.Probe(ctx, d.id, batch)
 	if err != nil {
 		return nil, fmt.Errorf("probe from %s: %w", from, err)
@@ -238,10 +240,10 @@ func (d *dataPlane) Release() {
 	var gone sync.WaitGroup
 	gone.Go(func() { d.lent.reset(ctx) })
 	var back []*pod // into the namespace that was lent
+	agents := d.cluster.sharedAgents()
 	for _, p := range pods {
 		if p.lent && !p.ended.Load() {
-			back = append(back, p)
-			gone.Go(func() { _ = p.agent.End(ctx, d.id) }) // connections that stay open harm nobody
+			back, agents = append(back, p), append(agents, p.agent)
 			continue
 		}
 		gone.Go(func() {
@@ -252,15 +254,27 @@ func (d *dataPlane) Release() {
 	}
 	for _, p := range lent {
 		gone.Go(func() {
-			_ = p.agent.End(ctx, d.id) // connections that stay open harm nobody
+			d.endOn(ctx, p.agent)
 			d.cluster.hosts.idle.Return(p.Node, p)
 		})
 	}
-	gone.Go(func() { d.cluster.endLease(ctx, d.id) })
+	for _, a := range agents {
+		gone.Go(func() { d.endOn(ctx, a) })
+	}
+	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // it may also have backends of the lease
+		gone.Go(func() { _ = o.agent().End(ctx, d.id) })
+	}
 	gone.Wait()
 	if d.namespace != "" {
 		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.unlessDisturbed(func(ctx context.Context) error {
 			return d.cluster.cleanNamespace(ctx, d.namespace, back)
 		}))
+	}
+}
+
+// endOn closes the connections of the lease in a pod that outlives it, if the lease has sent from there.
+func (d *dataPlane) endOn(ctx context.Context, a *agent.Client) {
+	if _, sent := d.senders.Load(a); sent {
+		_ = a.End(ctx, d.id) // connections that stay open harm nobody
 	}
 }

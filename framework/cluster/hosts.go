@@ -79,24 +79,14 @@ func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
 	return c.hosts.namespace.ensure(ctx, c, c.trafficNamespace(c.hostNamespace()))
 }
 
-// endLease tells the agents that leases share to close what a lease has left open.
-func (c *Cluster) endLease(ctx context.Context, lease string) {
+// sharedAgents returns the agents that leases share.
+func (c *Cluster) sharedAgents() (agents []*agent.Client) {
 	c.hosts.mu.Lock()
-	var agents []*agent.Client
+	defer c.hosts.mu.Unlock()
 	for _, s := range c.hosts.agents {
-		if s.agent != nil {
-			agents = append(agents, s.agent)
-		}
+		agents = append(agents, s.agent)
 	}
-	c.hosts.mu.Unlock()
-	if o := c.options.Outside; o != nil && o.Failed == "" {
-		agents = append(agents, c.options.Outside.agent())
-	}
-	var ended sync.WaitGroup
-	for _, a := range agents {
-		ended.Go(func() { _ = a.End(ctx, lease) }) // connections that stay open harm nobody
-	}
-	ended.Wait()
+	return agents
 }
 
 // forgetEvictedAgents drops the shared agents whose pods are gone or going, so that the next use starts others. It returns their names.

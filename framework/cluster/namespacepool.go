@@ -28,18 +28,14 @@ type namespacePool struct {
 	cleaning sync.WaitGroup
 }
 
-// cleanWait is how long a lease waits for a namespace that is being cleaned. Then it gets a new one.
-const cleanWait = 3 * time.Second
-
 // cleanTimeout bounds the cleaning of a namespace. One that does not get clean is deleted.
 const cleanTimeout = 20 * time.Second
 
-// take returns an idle namespace, or creates the one that object returns for a name with the given infix.
+// take returns an idle namespace, or creates the one that object returns for a name with the given infix. It waits for one
+// that is being cleaned, because a new one needs new pods. Leases that follow each other get the same one.
 func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, object func(name string) *corev1.Namespace) (string, error) {
-	waited := time.NewTimer(cleanWait)
-	defer waited.Stop()
 	p.mu.Lock()
-	for late := false; !late && len(p.idle) == 0 && p.busy > 0; p.mu.Lock() {
+	for ; p.busy > 0 && (len(p.idle) == 0 || len(p.idle)+p.busy == len(p.made)); p.mu.Lock() {
 		if p.changed == nil {
 			p.changed = make(chan struct{})
 		}
@@ -47,15 +43,13 @@ func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, obje
 		p.mu.Unlock()
 		select {
 		case <-changed:
-		case <-waited.C:
-			late = true
 		case <-ctx.Done():
 			return "", context.Cause(ctx)
 		}
 	}
-	if len(p.idle) > 0 {
-		name := p.idle[0]
-		p.idle = p.idle[1:]
+	if last := len(p.idle) - 1; last >= 0 {
+		name := p.idle[last]
+		p.idle = p.idle[:last]
 		p.mu.Unlock()
 		return name, nil
 	}

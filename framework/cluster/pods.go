@@ -56,7 +56,10 @@ type pod struct {
 
 // StartPod implements candidate.DataPlane.
 func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate.Pod, err error) {
-	if as.AnyName && as.Namespace == d.namespace && d.namespace != "" {
+	if as.ClientOnly {
+		return d.LendPod(ctx, as.Node, as.Ports)
+	}
+	if as.AnyName && as.Reusable() && as.Namespace == d.namespace && d.namespace != "" {
 		return d.lendBackend(ctx, as)
 	}
 	p := &pod{Pod: as, cluster: d.cluster}
@@ -267,7 +270,11 @@ func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
 		},
 	}
 	gates := as.readyBy.ask(&container, port)
-	for _, p := range as.Ports {
+	declared := as.Ports
+	if as.lent {
+		declared = candidate.ReusablePorts()
+	}
+	for _, p := range declared {
 		container.Ports = append(container.Ports, corev1.ContainerPort{Name: p.Name, Protocol: p.Protocol, ContainerPort: int32(p.Number)})
 	}
 	for _, name := range slices.Sorted(maps.Keys(as.Variables)) {

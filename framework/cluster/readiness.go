@@ -66,13 +66,18 @@ func (p *pod) setGate(ctx context.Context, ready bool) error {
 	return nil
 }
 
-// switchReady makes the pod ready or unready; the kubelet has yet to notice.
-func (p *pod) switchReady(ctx context.Context, ready bool) error {
+// setReady makes the pod ready or unready, and waits until the kubelet has noticed.
+func (p *pod) setReady(ctx context.Context, ready bool) error {
 	p.touched.Store(true)
+	change := p.agent.Ready
 	if p.readyBy == readyByGate {
-		return p.setGate(ctx, ready)
+		change = p.setGate
 	}
-	return p.agent.Ready(ctx, ready)
+	if err := change(ctx, ready); err != nil {
+		return err
+	}
+	_, err := p.wait(ctx, fmt.Sprintf("be ready: %t", ready), func(o *corev1.Pod) (bool, error) { return isReady(o) == ready, nil })
+	return err
 }
 
 // SetReady implements candidate.DataPlane.
@@ -81,11 +86,7 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 	if err != nil {
 		return err
 	}
-	if err := p.switchReady(ctx, ready); err != nil {
-		return err
-	}
-	_, err = p.wait(ctx, fmt.Sprintf("be ready: %t", ready), func(o *corev1.Pod) (bool, error) { return isReady(o) == ready, nil })
-	return err
+	return p.setReady(ctx, ready)
 }
 
 // AnswerReadiness implements candidate.DataPlane. Checks of the kubelet have namespaces, and so pods, of their own: those have a probe.
@@ -105,10 +106,7 @@ func (p *pod) readyAgain(ctx context.Context) error {
 	if !p.touched.Load() {
 		return nil
 	}
-	if err := p.switchReady(ctx, true); err != nil {
-		return err
-	}
-	_, err := p.wait(ctx, "be ready again", func(o *corev1.Pod) (bool, error) { return isReady(o), nil })
+	err := p.setReady(ctx, true)
 	p.touched.Store(err != nil)
 	return err
 }

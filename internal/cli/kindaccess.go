@@ -36,6 +36,12 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 	if !t.disposable {
 		return
 	}
+	if t.deletedAfter && !t.setUp && o.Outside != nil { // what the user installs may cache DNS records, or take any address for the node's own
+		o.UncachedDNS = kindcluster.DNSIsUncached(ctx, t.ofKind)
+		if secondary, err := kindcluster.AddSecondaryAddresses(ctx, t.ofKind); opened("secondary node addresses", err) {
+			o.SecondaryAddresses = secondary
+		}
+	}
 	if controllers, err := kindcluster.OpenControllers(ctx, t.ofKind); opened("controller restarts", err, spec.RestartControllers) {
 		o.Controllers = controllers
 	}

@@ -274,7 +274,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityClientsIndependent, "does not pin all client IPs to the same pod with sessionAffinity ClientIP", check.KeepsTimeline(), check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc, _ := stickyService(ctx, net, "app", pods...) // at no time has it fewer endpoints
+			// No other check uses this name: a proxy may keep the affinities of a deleted Service for a new one with the same name and pods.
+			svc, _ := stickyService(ctx, net, "independent", pods...) // at no time has it fewer endpoints
 			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 				to := onNode(net, 0, svc)
 				if protocol == corev1.ProtocolUDP {

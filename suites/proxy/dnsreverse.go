@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 	check.It(spec.ProxyDNSHeadlessReverse, "answers PTR queries for the endpoints of a headless Service, with or without a hostname",
 		func(ctx context.Context, net *check.Network) {
 			pods := []candidate.Pod{hosted(ctx, net, 0, "app", "web-0"), hosted(ctx, net, 1, "app", "web-1")}
-			pods = append(pods, net.Backends(ctx, "app", net.Node(0))...)
+			pods = append(pods, ownBackends(ctx, net, pods[0].Labels, net.Node(0))...) // the PTR records of a reused address may be cached
 			svc := net.Expose(ctx, headless("app"))
 			ports := net.ExpectRecords(ctx, "the Service is created", resolving(net, svc, pods...),
 				check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))[1]

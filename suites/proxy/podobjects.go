@@ -55,7 +55,7 @@ func podObjects(ctx context.Context, net *check.Network, app string, n int, node
 	for i := range made {
 		made[i] = candidate.Pod{
 			PodName: candidate.PodName{Namespace: net.Namespace(), Name: net.Name(app)}, Node: nodes[i%len(nodes)],
-			Labels: map[string]string{"app": app}, Addresses: []netip.Addr{address},
+			Labels: map[string]string{"app": app}, Addresses: []netip.Addr{address}, AnyName: true,
 		}
 		address = address.Next()
 	}

@@ -31,7 +31,7 @@ func listeningOn(ctx context.Context, net *check.Network, like candidate.Pod, nu
 	pods := make([]candidate.Pod, len(nodes))
 	check.Concurrently(len(nodes), func(i int) {
 		pod := like
-		pod.PodName, pod.Node, pod.Ports = candidate.PodName{Name: net.Name(like.Labels["app"])}, nodes[i], ports
+		pod.PodName, pod.Node, pod.Ports, pod.AnyName = candidate.PodName{Name: net.Name(like.Labels["app"])}, nodes[i], ports, true
 		pods[i] = net.Start(ctx, pod)
 	})
 	return pods

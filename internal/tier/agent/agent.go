@@ -6,7 +6,8 @@
 //
 //   - GET PathReadyz: 200 or 503, what the readiness probe of the pod asks for; GET PathLivez: 200. They need no token.
 //   - POST PathReady {"ready":true}: switches what PathReadyz says.
-//   - POST PathKill: closes the backends. Their ports refuse connections then, established connections are reset. It is final.
+//   - POST PathKill: closes the backends. Their ports refuse connections then, established connections are reset.
+//   - POST PathListen, a list of candidate.PodPort: closes the backends likewise, and answers on these ports instead.
 //   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and answers with a list of outcomes for each.
 //     Named connections belong to the lease.
 //   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and answers with a list of
@@ -55,13 +56,14 @@ const Threads = 1
 type agent struct {
 	tokenDigest string
 	outside     map[string][]netip.Addr
-	backend     *traffic.Server     // nil for a client only
+	pod         candidate.PodName
 	dns         func() (dns, error) // that of the pod
 	ready       atomic.Bool
 	exit        func() // closes ended, may be called more than once
 	ended       chan struct{}
 
 	mu      sync.Mutex
+	backend *traffic.Server                                  // nil for a client only
 	probers map[string]*traffic.Prober                       // by lease
 	hosted  map[string]map[candidate.PodName]*traffic.Server // by lease
 	ports   traffic.Ports
@@ -95,17 +97,27 @@ func Serve(ctx context.Context, config Config, listener net.Listener) error {
 
 // start starts the backends.
 func start(config Config) (*agent, error) {
-	a := &agent{tokenDigest: config.TokenDigest, outside: config.Outside, dns: podDNS, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}
+	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, outside: config.Outside, dns: podDNS, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}
 	a.exit = sync.OnceFunc(func() { close(a.ended) })
 	a.ready.Store(!config.Unready)
 	if len(config.Ports) == 0 {
 		return a, nil
 	}
-	var err error
-	if a.backend, err = traffic.Serve(config.Pod, config.Ports, nil); err != nil {
+	if err := a.listen(config.Ports); err != nil {
 		return nil, err
 	}
 	return a, nil
+}
+
+// listen replaces the backends, and so resets their connections.
+func (a *agent) listen(ports []candidate.PodPort) (err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.backend != nil {
+		a.backend.Close()
+	}
+	a.backend, err = traffic.Serve(a.pod, ports, nil)
+	return err
 }
 
 // serve answers on the listener until the agent is told to exit or the context ends, and closes the listener.
@@ -149,6 +161,8 @@ func (a *agent) close() {
 
 // kill closes the backends. It may be called more than once.
 func (a *agent) kill() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	if a.backend != nil {
 		a.backend.Close()
 	}

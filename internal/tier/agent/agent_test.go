@@ -158,6 +158,25 @@ func TestKillClosesPortsAndResetsConnections(t *testing.T) {
 	}
 }
 
+func TestListenLeavesNoPortOrConnectionOfTheEarlierBackend(t *testing.T) {
+	r := run(t, Config{}, corev1.ProtocolTCP, corev1.ProtocolTCP)
+	kept, dropped := candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP}, candidate.Probe{To: r.to(1), Protocol: corev1.ProtocolTCP}
+	open := kept
+	open.Connection = "c"
+	if o := r.probe(t, "a", open)[0][0]; o.Result != candidate.Answered {
+		t.Fatalf("before: %+v", o)
+	}
+	if err := r.client.Listen(t.Context(), []candidate.PodPort{r.backend.Ports()[0], {Protocol: corev1.ProtocolUDP}}); err != nil {
+		t.Fatal(err)
+	}
+	outcomes := r.probe(t, "a", open, dropped, kept, candidate.Probe{To: r.to(1), Protocol: corev1.ProtocolUDP})
+	for i, want := range []candidate.Result{candidate.Reset, candidate.Refused, candidate.Answered, candidate.Answered} {
+		if o := outcomes[i][0]; o.Result != want || want == candidate.Answered && o.Pod != pod {
+			t.Errorf("probe %d: %+v, want %s", i, o, want)
+		}
+	}
+}
+
 func TestNamedConnectionsBelongToTheirLease(t *testing.T) {
 	r := run(t, Config{}, corev1.ProtocolTCP)
 	named := candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Connection: "c"}

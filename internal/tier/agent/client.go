@@ -24,7 +24,12 @@ func (c *Client) Ready(ctx context.Context, ready bool) error {
 	return c.command(ctx, PathReady, nil, readiness{&ready}, nil)
 }
 
-// Kill closes the backends for good: their ports refuse connections, established ones are reset.
+// Listen makes the pod answer on the ports and no others. Established connections are reset.
+func (c *Client) Listen(ctx context.Context, ports []candidate.PodPort) error {
+	return c.command(ctx, PathListen, nil, ports, nil)
+}
+
+// Kill closes the backends: their ports refuse connections, established ones are reset.
 func (c *Client) Kill(ctx context.Context) error { return c.command(ctx, PathKill, nil, nil, nil) }
 
 // Probe sends probes from the pod, concurrently, and returns the outcomes of each, in order; their times are those of the agent's clock.

@@ -23,6 +23,7 @@ const (
 	PathLivez      = "/livez"
 	PathReady      = "/ready"
 	PathKill       = "/kill"
+	PathListen     = "/listen"
 	PathServe      = "/serve"
 	PathKillHosted = "/kill-hosted"
 	PathProbe      = "/probe"
@@ -73,6 +74,13 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 	PathKill: func(_ context.Context, a *agent, _ url.Values, _ []byte) (any, error) {
 		a.kill()
 		return struct{}{}, nil
+	},
+	PathListen: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
+		var ports []candidate.PodPort
+		if err := decode(body, &ports); err != nil {
+			return nil, refusal(http.StatusBadRequest, "%w", err)
+		}
+		return struct{}{}, a.listen(ports)
 	},
 	PathServe: func(_ context.Context, a *agent, query url.Values, body []byte) (any, error) {
 		var in hosting

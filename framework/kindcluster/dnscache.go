@@ -1,0 +1,36 @@
+package kindcluster
+
+import (
+	"context"
+	"regexp"
+	"slices"
+
+	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
+)
+
+// DNSIsUncached reports whether CoreDNS of a kind cluster is known to cache nothing in the cluster domain, as recent versions of
+// kubeadm configure it.
+func DNSIsUncached(ctx context.Context, cluster string) bool {
+	all, err := NewKind(cluster, "").nodes()
+	if err != nil {
+		return false
+	}
+	planes, err := nodeutils.ControlPlaneNodes(all)
+	if err != nil || len(planes) == 0 {
+		return false
+	}
+	said, err := onNodes(ctx, planes[:1], func(int) string {
+		return "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'"
+	})
+	return err == nil && cachesNoServices(said[0])
+}
+
+var clusterZone = regexp.MustCompile(`(?m)^\s*kubernetes (\S+)`)
+
+// cachesNoServices reports whether a Corefile disables both caches for the cluster domain.
+func cachesNoServices(corefile string) bool {
+	zone := clusterZone.FindStringSubmatch(corefile)
+	return zone != nil && !slices.ContainsFunc([]string{"success", "denial"}, func(cache string) bool {
+		return !regexp.MustCompile(`(?m)^\s*disable ` + cache + ` ` + regexp.QuoteMeta(zone[1]) + `\s*$`).MatchString(corefile)
+	})
+}

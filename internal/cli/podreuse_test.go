@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"encoding/json"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/cluster"
+	"github.com/service-conformance/conformance/internal/tier/agent"
+)
+
+// One pod serves a series of checks. Each must find it as it asked, whatever the one before has left.
+func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	var listening []candidate.PodPort
+	var labeledWhileReady bool
+	var s *standIn
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		pods, _ := s.admin.CoreV1().Pods("").List(r.Context(), metav1.ListOptions{LabelSelector: "unready"})
+		labeledWhileReady = labeledWhileReady || slices.ContainsFunc(pods.Items, podIsReady)
+		var ports []candidate.PodPort
+		if "/"+path.Base(r.URL.Path) != agent.PathListen || json.NewDecoder(r.Body).Decode(&ports) != nil {
+			return false
+		}
+		listening = ports
+		return respond(w, http.StatusOK, struct{}{})
+	}})
+	ctx := t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, err := cluster.Open(ctx, s.tier())
+	must(err)
+	defer func() { must(c.Close(ctx)) }()
+	var first candidate.PodName
+	for i, want := range []candidate.Pod{
+		{Labels: map[string]string{"unready": "new"}, Unready: true, Ports: candidate.ReusablePorts()[:2]},
+		{Labels: map[string]string{"app": "other-port"}, Ports: []candidate.PodPort{{Protocol: corev1.ProtocolUDP, Number: 9090}}},
+		{Labels: map[string]string{"unready": "reused"}, Unready: true, Ports: candidate.ReusablePorts()},
+		{Ports: candidate.ReusablePorts()[:2]},
+		{Ports: []candidate.PodPort{{Name: "web", Protocol: corev1.ProtocolTCP, Number: 8080}}},
+	} {
+		lease, err := c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
+		must(err)
+		want.Namespace, want.Name, want.AnyName, want.Node = lease.(candidate.NamespaceLender).LentNamespace(), "new", true, standInNodes[0]
+		got, err := lease.StartPod(ctx, want)
+		must(err)
+		if i == 0 {
+			first = got.PodName
+		}
+		object, err := s.admin.CoreV1().Pods(got.Namespace).Get(ctx, got.Name, metav1.GetOptions{})
+		must(err)
+		if podIsReady(*object) == want.Unready || object.Labels["app"] != want.Labels["app"] || object.Labels["unready"] != want.Labels["unready"] {
+			t.Errorf("check %d: the pod has the labels %v and the conditions %v", i, object.Labels, object.Status.Conditions)
+		}
+		mu.Lock()
+		if reused := got.PodName == first; reused != (i < 4) || reused && !slices.Equal(listening, want.Ports) || labeledWhileReady {
+			t.Errorf("check %d: pod %s listens on %v; an unready pod was selected while ready: %t", i, got.PodName, listening, labeledWhileReady)
+		}
+		mu.Unlock()
+		lease.Release()
+	}
+}
+
+func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) {
+	t.Parallel()
+	var r recorder
+	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: r.add}).tier())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	for i, sender := range standInNodes[:2] {
+		lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, err := lease.StartPod(t.Context(), candidate.Pod{Node: standInNodes[2], ClientOnly: true})
+		probes := []candidate.Probe{{From: candidate.Client{Node: sender}}, {From: candidate.Client{Pod: client.PodName}}}
+		if err == nil {
+			_, err = lease.Send(t.Context(), probes[:2-i])
+		}
+		if lease.Release(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var ended []string
+	r.mu.Lock()
+	for _, request := range r.sent {
+		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") { // which only tries the route
+			ended = append(ended, strings.Split(request.URI, ":")[1])
+		}
+	}
+	r.mu.Unlock()
+	if slices.Sort(ended); !slices.Equal(ended, []string{"host-node-1", "host-node-2", "node-3-client-1"}) {
+		t.Errorf("the leases were ended in %v", ended)
+	}
+}
+
+func TestADNSCheckReusesANamespaceOnlyIfNothingCachesNames(t *testing.T) {
+	t.Parallel()
+	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).tier()
+	for _, o.UncachedDNS = range []bool{false, true} {
+		c, err := cluster.Open(t.Context(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{LendIfDNSUncached: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if lent := lease.(candidate.NamespaceLender).LentNamespace(); (lent != "") != o.UncachedDNS {
+			t.Errorf("uncached: %t, but the namespace is %q", o.UncachedDNS, lent)
+		}
+		lease.Release()
+		if err := c.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func podIsReady(p corev1.Pod) bool {
+	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
+}
