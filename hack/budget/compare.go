@@ -14,7 +14,11 @@ func compare(out io.Writer, used, budget counts) (exceeded bool) {
 	fmt.Fprintln(table, "group\tquantity\tused\tbudget\ttolerance\t")
 	for _, group := range slices.Sorted(maps.Keys(used)) {
 		for _, q := range quantities {
-			got, allowed := used[group][q.name], budget[group][q.name]
+			got, counted := used[group][q.name]
+			if !counted {
+				continue
+			}
+			allowed := budget[group][q.name]
 			tolerance := q.tolerance
 			if group == racing {
 				tolerance = q.racingTolerance

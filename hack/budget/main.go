@@ -1,4 +1,5 @@
-// Command budget runs all checks against the reference and compares the work that each suite causes with a budget file.
+// Command budget runs all checks against the reference and compares the work that each suite causes, and that of the
+// default matrix on kind, with a budget file.
 // The counts do not depend on the speed of the machine, so CI can enforce them.
 //
 //	budget FILE          exit 1 if a count exceeds the budget
@@ -37,7 +38,7 @@ func run(path string, write bool) error {
 	if err != nil && (!write || !errors.Is(err, os.ErrNotExist)) {
 		return fmt.Errorf("read %s: %w; restore it, or delete it and run `make budget-update`", path, err)
 	}
-	used, err := measure()
+	used, err := measure(os.Stdout)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"runtime/metrics"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/tier/workload"
 
 	_ "github.com/service-conformance/conformance/suites/allocation"
@@ -60,35 +62,54 @@ func bytesAllocated() int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// measure runs the checks one at a time. Each gets its own server, so that its counts do not depend on the checks before it.
-func measure() (used counts, err error) {
-	c, err := reference.New(reference.Options{Seed: seed, Apart: true})
+// measure runs all checks on the reference, and then those of the default matrix on its imitation of kind. They run one at a time.
+// Each gets its own server, so that its counts do not depend on the checks before it.
+func measure(out io.Writer) (counts, error) {
+	options := reference.Options{Seed: seed, Apart: true}
+	whole, err := reference.New(options)
 	if err != nil {
 		return nil, err
 	}
-	used = counts{}
-	before := map[string]int64{}
+	imitation, err := selftest.Setups()[0].Imitate(options)
+	if err != nil {
+		return nil, err
+	}
+	used, matrix := counts{}, newKindModel(imitation)
 	var failed []error
-	sink := func(e check.Event) {
-		r := e.Result
-		if r == nil {
-			for _, q := range quantities {
-				before[q.name] = q.total()
+	counting := func(add func(r *check.Result, spent map[string]int64), passing ...check.Verdict) check.Sink {
+		spent := map[string]int64{}
+		return func(e check.Event) {
+			r := e.Result
+			if r == nil {
+				matrix.begin(e.Check)
+				for _, q := range quantities {
+					spent[q.name] = -q.total()
+				}
+				return
 			}
-			return
+			if !slices.Contains(passing, r.Verdict) {
+				failed = append(failed, fmt.Errorf("%s is %s, so its counts are incomplete; `conformance run` shows why", e.DisplayName(), r.Verdict))
+			}
+			for _, q := range quantities {
+				spent[q.name] += q.total()
+			}
+			add(r, spent)
 		}
-		if r.Verdict != check.Conformant && r.Verdict != check.NotApplicable {
-			failed = append(failed, fmt.Errorf("%s is %s, so its counts are incomplete; `conformance run` shows why", e.DisplayName(), r.Verdict))
-		}
+	}
+	bySuite := func(r *check.Result, spent map[string]int64) {
 		group := groupOf(r)
 		if used[group] == nil {
 			used[group] = map[string]int64{}
 		}
-		for _, q := range quantities {
-			used[group][q.name] += q.total() - before[q.name]
+		for name, n := range spent {
+			used[group][name] += n
 		}
 	}
 	ctx := context.Background()
-	err = runner.Run(ctx, runner.Options{Selection: runner.Selection{Slow: true}, Candidate: c, Parallel: 1, Seed: seed, Sink: sink})
-	return used, errors.Join(append(failed, err, c.Close(ctx))...)
+	runner.InTurn(ctx, []runner.Turn{
+		{Options: runner.Options{Selection: runner.Selection{Slow: true}, Candidate: whole, Seed: seed, Sink: counting(bySuite, check.Conformant, check.NotApplicable)}},
+		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.end, check.Conformant, check.NotApplicable, check.NotJudged)}},
+	})
+	used[onKind] = matrix.totals(out)
+	return used, errors.Join(append(failed, whole.Close(ctx), matrix.Close(ctx))...)
 }

@@ -86,7 +86,8 @@ type imitation struct {
 	description candidate.Description
 }
 
-func (s *Setup) imitate(o reference.Options) (_ *imitation, err error) {
+// Imitate returns the reference as the cluster of the setup.
+func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) {
 	c := &imitation{Setup: s}
 	if c.api, err = reference.New(o); err != nil {
 		return nil, err

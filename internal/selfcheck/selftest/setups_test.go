@@ -35,13 +35,13 @@ func TestSetupsClaimNoCapabilityThatTheRealClusterLacks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := Setups()[i].imitate(reference.Options{})
+		c, err := Setups()[i].Imitate(reference.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close(t.Context())
 		for _, capability := range spec.Capabilities {
-			if c.description.Has(capability) && !published.Candidate.Has(capability) {
+			if what := c.Describe(); what.Has(capability) && !published.Candidate.Has(capability) {
 				t.Errorf("%s has %s", Setups()[i].Name, capability)
 			}
 		}

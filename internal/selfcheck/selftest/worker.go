@@ -78,7 +78,7 @@ func (w *worker) prepare(i int, j *job) (*runner.Turn, error) {
 	if j.Setup != nil {
 		selection = j.Setup.selection()
 		selection.Focus = nil // Only has it
-		work.candidate, err = j.Setup.imitate(o)
+		work.candidate, err = j.Setup.Imitate(o)
 	} else {
 		work.candidate, err = reference.New(o)
 	}
