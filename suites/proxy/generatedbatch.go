@@ -61,6 +61,11 @@ func (m *member) sends(state *scenario.State, p scenario.Probe) bool {
 	return !m.stopped
 }
 
+// lostRace reports whether a hand-over has failed, other than as a known deviation.
+func (m *member) lostRace() bool {
+	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved && !f.known() })
+}
+
 // change says what the state with an index does to Service 0, unless that is an update or its first creation.
 func (m *member) change(index int) string {
 	if index == 0 {
@@ -214,6 +219,9 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
 			}
 			st.others.look(ctx, what, func() []string { return st.servicesOf(active, index) })
+		}
+		if counts && st.copies > 1 && slices.ContainsFunc(active, (*member).lostRace) { // each further loss would cost another full wait
+			break
 		}
 		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.
 		for _, m := range active {
