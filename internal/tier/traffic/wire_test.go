@@ -5,6 +5,7 @@ package traffic
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"net/netip"
@@ -68,17 +69,26 @@ func TestHalfCloseNoticesAProxyThatClosesBothDirections(t *testing.T) {
 }
 
 func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
-	_, ports := serve(t, tcp)
-	orderly := make(chan netip.AddrPort, reconnects+1)
-	front := relay(t, ports[0], func(client, back *net.TCPConn) {
-		orderly <- client.RemoteAddr().(*net.TCPAddr).AddrPort()
-		_ = back.CloseWrite()
+	type end struct {
+		client string
+		err    error
+	}
+	ends := make(chan end, reconnects+1)
+	backend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+		line, err := readLine(r)
+		for ; err == nil; line, err = readLine(r) {
+			a := answer{Request: line, Pod: pod.Name, Port: 1, Source: to(loopback4, 1)}
+			_, _ = c.Write(a.line())
+		}
+		ends <- end{c.RemoteAddr().String(), err}
+		c.Close()
 	})
-	p := newProber(t)
-	port := int(p.ports().next(candidate.Client{}))
-	o := send(t, p, candidate.Probe{Protocol: tcp, To: front, SourcePort: port, Wire: candidate.PortReuse})[0]
-	if o.Wire != candidate.PortReuse || o.Mishap != "" || len(orderly) == 0 || int((<-orderly).Port()) != port {
-		t.Errorf("from port %d: %+v", port, o)
+	o := send(t, newProber(t), candidate.Probe{Protocol: tcp, To: backend, Wire: candidate.PortReuse})[0]
+	if o.Wire != candidate.PortReuse || o.Mishap != "" {
+		t.Fatalf("%+v", o)
+	}
+	if first, second := <-ends, <-ends; !errors.Is(first.err, io.EOF) || first.client != second.client {
+		t.Errorf("the connections ended with %v and %v", first, second)
 	}
 }
 
