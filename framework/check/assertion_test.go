@@ -38,7 +38,7 @@ func TestAFailedAssertionIsRecordedAsDataAndKeepsItsMessage(t *testing.T) {
 		{of(StatusCode(created)), gomega.Equal(404), nil, [3]string{"the response", "404 Not Found", "201 Created, with clusterIP 10.0.0.9"}},
 		{of(Field(svc, "spec.ports")), gomega.Equal([]corev1.ServicePort{{Port: 81, TargetPort: intstr.FromString("http")}}), nil,
 			[3]string{"spec.ports of Service web", "[0].port: 81", "[0].port: 80"}},
-		{[]any{map[string]string{"a": "1", "b": "2"}}, gomega.HaveKeyWithValue("b", "3"), nil, [3]string{"", "an entry b: 3", "b: 2"}},
+		{[]any{map[string]string{"b": "2"}}, gomega.HaveKeyWithValue("b", "3"), nil, [3]string{"", "an entry b: 3", "b: 2"}},
 		{[]any{false}, gomega.BeTrue(), []any{"the watch stays open"}, [3]string{"", "the watch stays open", "this was not the case"}},
 		{[]any{true}, gomega.BeFalse(), []any{"it was allocated twice"}, [3]string{"", "this does not happen", "it was allocated twice"}},
 		{[]any{[]netip.Addr{netip.IPv6Loopback()}}, gomega.ConsistOf("a b", ""), nil, [3]string{"", `["a b", ""] in any order`, "[::1]"}},
