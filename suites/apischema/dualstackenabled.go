@@ -26,7 +26,9 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			before := []*corev1.Service{
 				cp.Arrange(ctx, check.Service("default")),
 				cp.Arrange(ctx, check.Service("prefer", check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))),
-				cp.Arrange(ctx, check.Service("headless", check.Headless())),
+			}
+			if cp.Claims(spec.FeatureHeadlessService) {
+				before = append(before, cp.Arrange(ctx, check.Service("headless", check.Headless())))
 			}
 			becomeDualStack(ctx, cp)
 			for _, old := range before {

@@ -1,6 +1,8 @@
 package histories
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -18,11 +20,17 @@ type Example struct {
 	// Provisions says that the implementation makes the load balancers, and Machines that the history needs World.Machines.
 	Provisions, Machines bool
 	steps                []step
+	// ignores is a kind of address that the Services have and the requirement is not about. It gets no traffic.
+	ignores scenario.To
 }
 
 // Written returns the history of an example.
 func (w *World) Written(e *Example) []scenario.Scenario {
-	return []scenario.Scenario{w.history(e.steps...).probed(0, everyNode...)}
+	s := w.history(e.steps...).probed(0, everyNode...)
+	for i := range s.States {
+		s.States[i].Probes = slices.DeleteFunc(s.States[i].Probes, func(p scenario.Probe) bool { return p.To == e.ignores })
+	}
+	return []scenario.Scenario{s}
 }
 
 var (
@@ -41,11 +49,14 @@ var Examples = []Example{
 	{Requirement: spec.ProxyExternalIPReachable, Title: "routes each port of a shared external IP to the Service that defines it", steps: []step{
 		atOnce(put(0, externalIP(0), pods(0)), put(1, externalIP(0), port(secondPort), idlePortFirst, pods(1))),
 	}},
-	{Requirement: spec.ProxyExternalIPShared, Title: "keeps the policies, endpoints and deletion of two Services on one external IP independent", Needs: routed, steps: []step{
-		atOnce(put(0, nodePorts(1), externalIP(0), local(true), affinity(true), pods(0, 1)), put(1, nodePorts(2), externalIP(0), port(secondPort), pods(1, 2))),
-		atOnce(put(0, local(false), affinity(false)), put(1, local(true))),
-		atOnce(remove(0), put(1, local(false))),
-	}},
+	{
+		Requirement: spec.ProxyExternalIPShared, Title: "keeps the policies, endpoints and deletion of two Services on one external IP independent",
+		Needs: routed, ignores: scenario.ToNodePort, steps: []step{
+			atOnce(put(0, nodePorts(1), externalIP(0), local(true), affinity(true), pods(0, 1)), put(1, nodePorts(2), externalIP(0), port(secondPort), pods(1, 2))),
+			atOnce(put(0, local(false), affinity(false)), put(1, local(true))),
+			atOnce(remove(0), put(1, local(false))),
+		},
+	},
 	{Requirement: spec.ProxyLoadBalancerReachable, Title: "routes a load balancer IP to the Service whose status currently lists it", Needs: routed, steps: []step{
 		atOnce(put(0, ingress(0), pods(0, 1)), put(1, ingress(1), pods(2))),
 		atOnce(put(0, ingress()), put(1, ingress())), // nothing is promised while two Services have the same address
