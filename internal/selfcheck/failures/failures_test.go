@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -137,7 +138,10 @@ func behaviorOf(f *fault.Fault) string {
 	return ""
 }
 
-const separator = "=== "
+const (
+	separator = "=== "
+	tries     = 4
+)
 
 func compare(t *testing.T, path string, trials []*trial) {
 	t.Helper()
@@ -150,6 +154,13 @@ func compare(t *testing.T, path string, trials []*trial) {
 	var updated []string
 	for _, x := range trials {
 		got, all := x.output()
+		// Which client or request fails first can differ between runs. Changed wording differs in every run.
+		for try := 1; try < tries && golden[x.Name] != "" && !alike(golden[x.Name], got); try++ {
+			t.Logf("%s: run %d differs:\n%s", x.Name, try, got)
+			x = &trial{Fault: x.Fault}
+			runAll(t, []*trial{x})
+			got, all = x.output()
+		}
 		if got = strings.TrimSpace(got); got == "" {
 			t.Errorf("%s: no check failed; if only a costly check catches it, add it to onlyCaughtBy", x.Name)
 		}
@@ -184,19 +195,56 @@ var (
 	steps       = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
 	race        = regexp.MustCompile(`concurrent|linearizab`)
 	word        = regexp.MustCompile(`[a-zA-Z]+`)
+	more        = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
 )
 
-// alike compares the words of two failures, without what differs between runs: numbers and addresses, and with them the
-// order of backends and the line breaks. The steps of a check with concurrent requests differ too, and so does the outcome
-// of a race.
+// alike reports whether two outputs have the same failures. How many of them fit on the screen depends on the steps, which
+// differ between runs, as does the outcome of a race.
 func alike(a, b string) bool {
-	gist := func(text string) string {
+	if a != "" && b != "" && race.MatchString(steps.ReplaceAllString(a+b, "")) {
+		return true
+	}
+	as, aTotal := entriesOf(a)
+	bs, bTotal := entriesOf(b)
+	shown := min(len(as), len(bs))
+	return aTotal == bTotal && slices.EqualFunc(as[:shown], bs[:shown], sameWords)
+}
+
+// entriesOf returns the failures that an output shows in full, and the number of all failures.
+func entriesOf(output string) (entries []string, total int) {
+	if m := more.FindStringSubmatch(output); m != nil {
+		total, _ = strconv.Atoi(m[1])
+	}
+	entries = strings.Split("\n"+more.ReplaceAllString(output, ""), "\nFAILED ")[1:]
+	return entries, total + len(entries)
+}
+
+// sameWords compares two failures without numbers and addresses, and therefore without the order of backends and the line
+// breaks. It ignores the steps of a check with concurrent requests.
+func sameWords(a, b string) bool {
+	gist := func(text string) []string {
 		if strings.Contains(a+b, "concurrent") {
 			text = steps.ReplaceAllString(text, "")
 		}
 		words := word.FindAllString(varying.ReplaceAllString(text, " "), -1)
 		slices.Sort(words)
-		return strings.Join(slices.Compact(words), " ")
+		return slices.Compact(words)
 	}
-	return a != "" && race.MatchString(steps.ReplaceAllString(a+b, "")) || gist(a) == gist(b)
+	return slices.Equal(gist(a), gist(b))
+}
+
+func TestAlike(t *testing.T) {
+	const first, second = "FAILED  a (MUST)\n  Observed  3 of 12 timed out\n", "\nFAILED  b (MUST)\n  Observed  refused\n"
+	for other, want := range map[string]bool{
+		strings.Replace(first, "3", "7", 1) + second: true,
+		first + "\n1 more failure; to see one":       true,
+		first + "\n2 more failures; to see one":      false,
+		first:                                        false,
+		"":                                           false,
+		first + strings.Replace(second, "refused", "reset", 1): false,
+	} {
+		if got := alike(first+second, other); got != want {
+			t.Errorf("alike = %v, want %v for\n%s", got, want, other)
+		}
+	}
 }
