@@ -5,7 +5,14 @@ type LoadBalancerSettings struct {
 	// Class is the value of spec.loadBalancerClass. It is empty for the default implementation.
 	Class       string            `json:"class,omitempty"`
 	Annotations map[string]string `json:"annotations,omitempty"`
+	// SingleAddressPool has the annotations that select an address pool with one address of each IP family.
+	SingleAddressPool map[string]string `json:"singleAddressPool,omitempty"`
 }
 
-// IsZero reports whether the implementation needs nothing.
-func (s LoadBalancerSettings) IsZero() bool { return s.Class == "" && len(s.Annotations) == 0 }
+// IsZero reports whether nothing is set.
+func (s LoadBalancerSettings) IsZero() bool {
+	return s.Class == "" && len(s.Annotations) == 0 && len(s.SingleAddressPool) == 0
+}
+
+// SingleAddressPoolAnnotation selects that pool in the lab and on the reference, whatever its value.
+const SingleAddressPoolAnnotation = "conformance.example.com/single-address-pool"

@@ -31,13 +31,24 @@ func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]
 	return class, maps.Clone(n.what.LoadBalancer.Annotations)
 }
 
+// SingleAddressPool returns the annotations that select a pool with one address. If the implementation has no such pool,
+// it ends the check as not applicable.
+func (n *Network) SingleAddressPool() map[string]string {
+	ginkgo.GinkgoHelper()
+	if len(n.what.LoadBalancer.SingleAddressPool) == 0 {
+		DoesNotBind("the implementation file sets no loadBalancer.singleAddressPool")
+	}
+	return maps.Clone(n.what.LoadBalancer.SingleAddressPool)
+}
+
 func withholdLoadBalancer() {
 	ginkgo.GinkgoHelper()
 	LeaveUnjudged(ByDisruptive, "it provisions a load balancer, which may cost money and affect other workloads")
 }
 
 func (n *Network) needsLoadBalancerSettings(svc *corev1.Service) bool {
-	return !n.what.LoadBalancer.IsZero() && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
+	settings := &n.what.LoadBalancer
+	return (settings.Class != "" || len(settings.Annotations) > 0) && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
 }
 
 // withLoadBalancerSettings adds the settings to a copy of a Service that needs them. Its own annotations take precedence.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -76,7 +77,7 @@ var (
 
 	addressesAssigned = rulebook.Rule(registry, "load-balancer-addresses-assigned", (*world).assignAddresses, spec.ProxyLoadBalancerCreated)
 
-	// A Service waits for the loadBalancerIP that it requests while another one has it.
+	// A Service waits for its loadBalancerIP, or for the only address of its pool, while another one has it.
 	requestGranted = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
 		for _, other := range w.balancers.of {
 			if slices.Contains(other.addresses, a) {
@@ -149,7 +150,7 @@ func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 
 // assignAddresses gives a load balancer an address for each IP family of its Service. Only the secondary one can change.
 func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
-	if a, err := netip.ParseAddr(svc.Spec.LoadBalancerIP); err == nil && len(b.addresses) == 0 && len(svc.Spec.IPFamilies) > 0 && balancerRanges[svc.Spec.IPFamilies[0]].Contains(a) {
+	if a := requestedAddress(svc); a.IsValid() && len(b.addresses) == 0 {
 		if !requestGranted.In(w.book).Do(w, b, a) {
 			return
 		}
@@ -165,6 +166,22 @@ func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
 		address, _ := netip.AddrFromSlice(a)
 		b.addresses = append(b.addresses, address)
 	}
+}
+
+// requestedAddress returns the only address that a Service can get in its primary IP family, if there is one.
+// The pool with a single address has the first of each range, which no other Service gets.
+func requestedAddress(svc *corev1.Service) netip.Addr {
+	if len(svc.Spec.IPFamilies) == 0 {
+		return netip.Addr{}
+	}
+	all := balancerRanges[svc.Spec.IPFamilies[0]]
+	if metav1.HasAnnotation(svc.ObjectMeta, candidate.SingleAddressPoolAnnotation) {
+		return all.Addr()
+	}
+	if a, err := netip.ParseAddr(svc.Spec.LoadBalancerIP); err == nil && all.Contains(a) {
+		return a
+	}
+	return netip.Addr{}
 }
 
 // nodesForBalancers are the nodes that load balancers use, in the order of their names.

@@ -130,16 +130,9 @@ var balancerFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("load-balancer-ip-not-retried", "A Service whose loadBalancerIP was in use stays pending after the holder is deleted.",
-		spec.ProxyLoadBalancerCreated), func(b *book) {
-		type granting = func(*world, *balancer, netip.Addr) bool
-		refused := map[*balancer]bool{}
-		requestGranted.In(b).Wrap(func(right granting) granting {
-			return func(w *world, b *balancer, a netip.Addr) bool {
-				refused[b] = refused[b] || !right(w, b, a)
-				return !refused[b]
-			}
-		})
-	}},
+		spec.ProxyLoadBalancerCreated), neverRetried(false)},
+	{rulebook.Fault("load-balancer-pool-not-retried", "A Service that found its address pool exhausted stays pending after an address is released.",
+		spec.ProxyLoadBalancerCreated), neverRetried(true)},
 	{rulebook.Fault("load-balancer-misses-new-nodes", "With externalTrafficPolicy Local, a load balancer never uses a node that joined after it was provisioned.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
 		first := map[*balancer][]string{}
@@ -335,4 +328,19 @@ const packetRoom, streamRoom = 1472, 64 << 10
 // losing is a fault: some of what Services redirect is lost.
 func losing(lost func(*carriage) bool) func(*book) {
 	return func(b *book) { payloadCarried.In(b).Replace(func(c *carriage) bool { return !c.served || !lost(c) }) }
+}
+
+// neverRetried keeps a load balancer waiting once it was refused an address, either that of the single-address pool or another.
+func neverRetried(ofPool bool) func(*book) {
+	return func(b *book) {
+		type granting = func(*world, *balancer, netip.Addr) bool
+		refused := map[*balancer]bool{}
+		requestGranted.In(b).Wrap(func(right granting) granting {
+			return func(w *world, b *balancer, a netip.Addr) bool {
+				inPool := a == balancerRanges[corev1.IPv4Protocol].Addr() || a == balancerRanges[corev1.IPv6Protocol].Addr()
+				refused[b] = refused[b] && inPool == ofPool || !right(w, b, a)
+				return !refused[b]
+			}
+		})
+	}
 }

@@ -139,6 +139,9 @@ func (r *Reference) Describe() candidate.Description {
 		Faults:     r.options.Faults.Names(),
 	}
 	maps.Copy(what.Declarations, r.options.Behaviors)
+	if what.Declarations[spec.LoadBalancers] != "none" {
+		what.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
+	}
 	return what
 }
 

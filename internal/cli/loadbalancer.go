@@ -17,9 +17,11 @@ func readLoadBalancer(n *yaml.Node) (settings candidate.LoadBalancerSettings, er
 		case "class":
 			settings.Class, err = readClass(value)
 		case "annotations":
-			settings.Annotations, err = readAnnotations(value)
+			settings.Annotations, err = readAnnotations(value, key.Value)
+		case "singleAddressPool":
+			settings.SingleAddressPool, err = readAnnotations(value, key.Value)
 		default:
-			err = wrong(key, "unknown field %q of loadBalancer; valid fields are class and annotations", key.Value)
+			err = wrong(key, "unknown field %q of loadBalancer; valid fields are class, annotations and singleAddressPool", key.Value)
 		}
 		return err
 	})
@@ -42,9 +44,9 @@ func readClass(n *yaml.Node) (string, error) {
 	return n.Value, nil
 }
 
-func readAnnotations(n *yaml.Node) (map[string]string, error) {
+func readAnnotations(n *yaml.Node, field string) (map[string]string, error) {
 	annotations := map[string]string{}
-	err := fields(n, "annotations", func(key, value *yaml.Node) error {
+	err := fields(n, field, func(key, value *yaml.Node) error {
 		if problems := validation.IsQualifiedName(strings.ToLower(key.Value)); len(problems) > 0 {
 			return wrong(key, "invalid annotation key %q: %s", key.Value, problems[0])
 		}

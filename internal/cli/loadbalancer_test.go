@@ -11,7 +11,7 @@ import (
 
 func TestLoadBalancerSettingsAreRead(t *testing.T) {
 	i, err := parseImplementation("i.yaml", []byte(`declarations: {load-balancers: another-way}
-loadBalancer: {class: example.com/lb, annotations: {Example.com/internal: true, weight: 1.10, empty: ""}}`))
+loadBalancer: {class: example.com/lb, annotations: {Example.com/internal: true, weight: 1.10, empty: ""}, singleAddressPool: {pool: one}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,6 +20,7 @@ loadBalancer: {class: example.com/lb, annotations: {Example.com/internal: true, 
 		t.Fatal(err)
 	}
 	want := candidate.LoadBalancerSettings{Class: "example.com/lb", Annotations: map[string]string{"Example.com/internal": "true", "weight": "1.10", "empty": ""}}
+	want.SingleAddressPool = map[string]string{"pool": "one"}
 	for _, got := range []candidate.LoadBalancerSettings{declared{c, i}.Describe().LoadBalancer, i.claim().LoadBalancer} {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, want %v", got, want)
@@ -38,6 +39,7 @@ func TestLoadBalancerSettingsAreValidated(t *testing.T) {
 		"{annotations: {a/b/c: d}}":         `invalid annotation key "a/b/c"`,
 		"{annotations: {a: {b: c}}}":        "annotation a must be a string",
 		"{annotations: {a: b, a: c}}":       "a appears twice",
+		"{singleAddressPool: one}":          "singleAddressPool must be a mapping",
 		"{class: lb}":                       "loadBalancer has no effect unless",
 		"{class: lb}\nfeatures: [NodePort]": "loadBalancer is set, but the feature",
 	} {

@@ -179,6 +179,10 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 		if len(active) == 0 {
 			break
 		}
+		if idle := slices.MaxFunc(active, func(a, b *member) int { return cmp.Compare(a.IdleBefore(index), b.IdleBefore(index)) }).IdleBefore(index); idle > 0 {
+			st.others.endBatch() // no document promises that an idle connection lasts
+			st.net.Pass(ctx, idle)
+		}
 		write := func() {
 			for _, m := range active {
 				// Another client may take an address between its release and the request for it.

@@ -231,7 +231,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		}
 	}
 	// Its settings explain the failure only if they suffice for it.
-	deadline = time.Now().Add(shrinkEach)
+	deadline, minimal = time.Now().Add(shrinkEach), minimal && !st.takesMinutes(f.scenario)
 	for passes := 1; minimal && graver == nil && st.sync(ctx); passes++ { // the sync settles the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
@@ -253,7 +253,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	return f
 }
 
-// attempt runs scenarios side by side, as far as they have the same events of the node. For each, it returns a copy that failed
+// attempt runs scenarios side by side, as far as they have the same waits and events of the node. For each, it returns a copy that failed
 // in the last state, or else the first.
 func (st *stage) attempt(ctx context.Context, all []scenario.Scenario, observe func(string, []trial) []check.Observation) (tried []*member) {
 	ginkgo.GinkgoHelper()
@@ -261,7 +261,9 @@ func (st *stage) attempt(ctx context.Context, all []scenario.Scenario, observe f
 	var batches [][]*member
 	for i := range len(all) * st.copies {
 		m := st.member(all[i/st.copies], false)
-		k := slices.IndexFunc(batches, func(batch []*member) bool { return st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario) })
+		k := slices.IndexFunc(batches, func(batch []*member) bool {
+			return batch[0].Idles() == m.Idles() && (st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
+		})
 		if members = append(members, m); k < 0 {
 			k, batches = len(batches), append(batches, nil)
 		}
@@ -307,8 +309,10 @@ func (st *stage) admit(current, smaller scenario.Scenario) bool {
 	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.copies > 1 && !histories.Shorter(smaller, current) {
 		return false
 	}
-	return specified && !special && st.supports(after.Requirements()...)
+	return specified && !special && !st.takesMinutes(smaller) && st.supports(after.Requirements()...)
 }
+
+func (st *stage) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !st.net.Simulated() }
 
 // hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
 // no simplification.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -48,11 +49,18 @@ var _ = ginkgo.Describe("generated histories", func() {
 		})
 
 	for _, e := range histories.Examples {
-		check.It(e.Requirement, e.Title, diagnosing, narrowing, check.Needs(e.Needs...), check.Claiming(e.Features...), func(ctx context.Context, net *check.Network) {
+		options := []any{diagnosing, narrowing, check.Needs(e.Needs...), check.Claiming(e.Features...)}
+		if e.Idles() {
+			options = append(options, check.Long())
+		}
+		check.It(e.Requirement, e.Title, append(options, func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
 			if e.Provisions {
 				st.provision(ctx)
 				st.needRequestsHonored(ctx)
+			}
+			if e.ExhaustsPool() {
+				st.useSingleAddressPool()
 			}
 			if e.Machines {
 				deletesNode(net)
@@ -65,7 +73,7 @@ var _ = ginkgo.Describe("generated histories", func() {
 			}
 			st.runHistories(ctx, st.world().Written(&e))
 			check.Shown(e.Requirement)
-		})
+		})...)
 	}
 })
 
@@ -95,6 +103,19 @@ func (st *stage) needRequestsHonored(ctx context.Context) {
 			}
 		}
 		return await(svc)
+	}
+}
+
+// useSingleAddressPool ends the check if two Services get different addresses from the pool, which is then not exhausted.
+func (st *stage) useSingleAddressPool() {
+	await, only := st.env.AwaitIngress, netip.Addr{}
+	st.env.SingleAddressPool, st.env.AwaitIngress = st.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
+		svc = await(svc)
+		got := ingressIPs(svc)[0]
+		if only = cmp.Or(only, got); got != only {
+			check.LeaveUnjudged(check.ByImplementation, "loadBalancer.singleAddressPool must select a pool with one address, but Services got %s and %s", only, got)
+		}
+		return svc
 	}
 }
 

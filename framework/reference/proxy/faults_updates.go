@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -78,6 +79,27 @@ var updateFaults = []wrong{
 			next.Spec.LoadBalancerSourceRanges = nil
 		}
 	})},
+	{rulebook.Fault("old-service-keeps-endpoints", "On its cluster IP, a Service keeps the endpoints that it had in its first three minutes.",
+		spec.ProxyEndpointRemoved, spec.ProxyEndpointAdded), func(b *book) {
+		type key struct {
+			target
+			service types.UID
+		}
+		born, last := map[types.UID]time.Time{}, map[key]*destination{}
+		claims.In(b).Wrap(func(right claiming) claiming {
+			return func(c *connection, t target) *destination {
+				d := right(c, t)
+				if d == nil || d.kind != ClusterIP {
+					return d
+				}
+				k := key{t, d.port.service.UID}
+				if born[k.service] = cmp.Or(born[k.service], c.now); last[k] == nil || c.now.Sub(born[k.service]) < 3*time.Minute {
+					last[k] = d
+				}
+				return last[k]
+			}
+		})
+	}},
 	{rulebook.Fault("slice-stays-with-first-service", "An EndpointSlice keeps serving the first Service that its label named.",
 		spec.ProxySliceRelabeled), func(b *book) {
 		owners := map[types.UID]string{}

@@ -136,7 +136,7 @@ func (s skip) holds(code verdict.Reason) bool {
 			cidrs = strings.Split(shared.ServiceCIDRs, ",")
 		}
 		return slices.ContainsFunc(cidrs, func(cidr string) bool { return try(skip.unusableCIDR, cidr) || try(skip.noBands, cidr) }) ||
-			s.invalidCIDRs() || s.noLoadBalancers() || try(skip.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.gatesUnsupported() ||
+			s.invalidCIDRs() || s.noLoadBalancers() || try(skip.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.noSingleAddressPool() || s.gatesUnsupported() ||
 			try(observedBy("alloc-node-port-")) || try(observedBy("alloc-upper-band-first")) || try(observedBy("proxy-loadbalancer-node-"))
 	default:
 		return false
@@ -250,6 +250,10 @@ func (s skip) declaredOtherwise() bool {
 }
 
 func (s skip) noLoadBalancers() bool { return s.observe(s.declared(spec.LoadBalancers, "none")) }
+
+func (s skip) noSingleAddressPool() bool {
+	return len(s.Candidate.LoadBalancer.SingleAddressPool) == 0 && s.check.Stable == "proxy-loadbalancer-created-8"
+}
 
 func (s skip) hasLoadBalancerClass() bool {
 	return s.values[0] != "" && s.values[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")

@@ -230,7 +230,8 @@ func ofClaim(files Files, r *report.Report, suite Suite) (findings []string) {
 	if p := claim.ControlPlane; p.Name != "" && (p.Name != c.Implementation || p.Version != "" && p.Version != c.Version) || claim.DataPlane.Name != "" && claim.DataPlane != c.DataPlane {
 		find("the control plane or data plane differs between the report and %s", ImplementationFile)
 	}
-	if claim.LoadBalancer.Class != c.LoadBalancer.Class || !maps.Equal(claim.LoadBalancer.Annotations, c.LoadBalancer.Annotations) {
+	if claim.LoadBalancer.Class != c.LoadBalancer.Class || !maps.Equal(claim.LoadBalancer.Annotations, c.LoadBalancer.Annotations) ||
+		!maps.Equal(claim.LoadBalancer.SingleAddressPool, c.LoadBalancer.SingleAddressPool) {
 		find("the load balancer settings differ between the report and %s", ImplementationFile)
 	}
 	declared := map[string]string{}

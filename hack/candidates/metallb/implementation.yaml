@@ -10,3 +10,5 @@ declarations:
   # Of kube-proxy in iptables mode, which is beside it.
   proxy-health: port-10256
   node-port-loopback: served
+loadBalancer:
+  singleAddressPool: {metallb.io/address-pool: single}

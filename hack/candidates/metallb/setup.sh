@@ -19,12 +19,12 @@ done
 sed "s#image: quay.io/metallb/#image: metallb.local/#" "$home/src/config/manifests/metallb-native.yaml" | kubectl apply -f - >/dev/null
 kubectl -n metallb-system rollout status deployment/controller daemonset/speaker --timeout=180s
 
-pool() { # the last addresses of each subnet
+pool() { # FROM TO: these addresses of each subnet, counted from its end
   docker network inspect kind -f '{{range .IPAM.Config}}{{.Subnet}} {{end}}' | python3 -c '
 import ipaddress, sys
 for subnet in sys.stdin.read().split():
-    last = ipaddress.ip_network(subnet)[-2]
-    print("  - %s-%s" % (last - 250, last))'
+    addresses = ipaddress.ip_network(subnet)
+    print("  - %s-%s" % tuple(addresses[-int(n)] for n in sys.argv[1:]))' "$@"
 }
 cat >"$home/pool.yaml" <<EOF
 apiVersion: metallb.io/v1beta1
@@ -32,7 +32,15 @@ kind: IPAddressPool
 metadata: {name: link, namespace: metallb-system}
 spec:
   addresses:
-$(pool)
+$(pool 252 2)
+---
+apiVersion: metallb.io/v1beta1
+kind: IPAddressPool
+metadata: {name: single, namespace: metallb-system}
+spec:
+  autoAssign: false
+  addresses:
+$(pool 253 253)
 ---
 apiVersion: metallb.io/v1beta1
 kind: L2Advertisement

@@ -113,7 +113,7 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 		if i > 0 {
 			commands = append(commands, "# wait until that has taken effect")
 		}
-		before, after := e.nodeEvents(s.NodeBefore(i), state.Node)
+		before, after := e.events(s, i)
 		commands = append(commands, comments(before)...)
 		_, _ = p.move(state, func(r request) error { // only this function can fail
 			if from := p.inherits(r); from != nil {
@@ -127,6 +127,15 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 	return commands
 }
 
+// events describes what happens before and after the objects of the state with an index are written.
+func (e *Environment) events(s Scenario, index int) (before, after []string) {
+	before, after = e.nodeEvents(s.NodeBefore(index), s.States[index].Node)
+	if idle := s.IdleBefore(index); idle > 0 {
+		before = slices.Insert(before, 0, fmt.Sprintf("left the Services unchanged for %.0f seconds", idle.Seconds()))
+	}
+	return before, after
+}
+
 func comments(events []string) (lines []string) {
 	for _, event := range events {
 		lines = append(lines, "# at this point: "+event)
@@ -135,12 +144,12 @@ func comments(events []string) (lines []string) {
 }
 
 // Rehearse calls write for each request that would take a scenario through its states under the names and numbers of
-// the placement, event for what happens to the node, and done after each state. It sends nothing.
+// the placement, event for what else happens, and done after each state. It sends nothing.
 func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
 	twin.nodePorts, twin.addresses, twin.granted = maps.Clone(p.nodePorts), p.addresses, p.granted
 	for i, state := range s.States {
-		before, after := p.env.nodeEvents(s.NodeBefore(i), state.Node)
+		before, after := p.env.events(s, i)
 		for _, text := range before {
 			event(text)
 		}

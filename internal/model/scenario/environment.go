@@ -37,6 +37,8 @@ type Environment struct {
 	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.
 	LoadBalancerClass       *string
 	LoadBalancerAnnotations map[string]string
+	// SingleAddressPool has the further annotations that Service.SingleAddressPool stands for.
+	SingleAddressPool map[string]string
 	// AwaitIngress waits until a Provisioned Service has an address, and returns the Service.
 	AwaitIngress func(*corev1.Service) *corev1.Service
 	// AwaitGone waits until finalizers no longer hold a deleted Service.

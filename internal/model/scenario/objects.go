@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
@@ -162,6 +163,9 @@ func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
 	}
 	if v.Provisioned {
 		spec.LoadBalancerClass, svc.Annotations = p.env.LoadBalancerClass, p.env.LoadBalancerAnnotations
+		if v.SingleAddressPool {
+			svc.Annotations = labels.Merge(svc.Annotations, p.env.SingleAddressPool)
+		}
 		if v.Requests != nil {
 			spec.LoadBalancerIP = p.granted[*v.Requests]
 		}

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -51,6 +52,8 @@ type State struct {
 	Questions []Question `json:"questions,omitempty"`
 	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
 	Node Node `json:"node,omitzero"`
+	// IdleSeconds pass between the previous state and this one.
+	IdleSeconds int `json:"idleSeconds,omitempty"`
 	// SlicesFirst deletes EndpointSlices before Services. Those of a Service that is replaced are then replaced too.
 	SlicesFirst bool `json:"slicesFirst,omitempty"`
 	// Epilogue marks a state that follows those which the scenario was planned for.
@@ -116,6 +119,8 @@ type Service struct {
 	Ingress     []Ingress `json:"ingress,omitempty"`
 	// Requests sets loadBalancerIP to the first address that the Provisioned Service with this ID got.
 	Requests *int `json:"requests,omitempty"`
+	// SingleAddressPool takes the address of a Provisioned Service from a pool that has only one.
+	SingleAddressPool bool `json:"singleAddressPool,omitempty"`
 	// Pending says that a Provisioned Service need not get an address yet.
 	Pending bool `json:"pending,omitempty"`
 	// Sources are the loadBalancerSourceRanges.
@@ -280,6 +285,19 @@ const (
 	OtherNode   NodeName = "other"
 	UnknownNode NodeName = "unknown"
 )
+
+// IdleBefore returns the time that passes before the state with an index is written.
+func (s Scenario) IdleBefore(index int) time.Duration {
+	if index == 0 {
+		return 0
+	}
+	return time.Duration(s.States[index].IdleSeconds) * time.Second
+}
+
+// Idles reports whether time passes between any two states.
+func (s Scenario) Idles() bool {
+	return slices.ContainsFunc(s.States[1:], func(state State) bool { return state.IdleSeconds > 0 })
+}
 
 // Service returns the Service with an ID, or nil.
 func (s *State) Service(id int) *Service {

@@ -34,6 +34,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Declarations = map[spec.Declarable]string{}
 	if programs.HasServiceController(l.Binaries) {
 		d.Declarations[spec.LoadBalancers] = "service-controller"
+		d.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
 	} else if !l.Binaries.Lacks(programs.ServiceController) { // a failed build leaves the checks not tested
 		d.Declarations[spec.LoadBalancers] = "none"
 	}

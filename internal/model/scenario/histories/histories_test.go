@@ -131,6 +131,7 @@ func TestNarrowNamesWhatTheFailureNeeds(t *testing.T) {
 		"another Service changes":  {[]step{two, remove(1)}, onNode, false, spec.ProxyClusterIPReachable, spec.ProxyServicesIndependent},
 		"recreated beside another": {[]step{two, atOnce(remove(1), replace(0))}, onNode, true, spec.ProxyServiceRecreated, spec.ProxyServicesIndependent},
 		"its own change":           {[]step{two, put(0, pods(2))}, onNode, false, spec.ProxyEndpointRemoved, spec.ProxyEndpointRemoved},
+		"its first endpoint":       {[]step{put(0), put(0, pods(2))}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyEndpointAdded},
 		"one port number":          {[]step{two}, onNode, true, spec.ProxyEndpointRemoved, spec.ProxyEqualPortsSeparate},
 		"a second address":         {[]step{two, gainAddress}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
 		"an earlier event, needed": {[]step{two, gainAddress, nothing}, nodePort, true, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},

@@ -41,7 +41,7 @@ func (b *builder) then(steps ...step) *builder {
 		if len(b.States) > 0 {
 			next = scenario.Clone(*b.state())
 		}
-		next.Node.Restart = false
+		next.Node.Restart, next.IdleSeconds = false, 0
 		b.States = append(b.States, next)
 		do(b)
 	}
@@ -97,6 +97,9 @@ func restart(b *builder)     { b.state().Node.Restart = true }
 func changeZone(b *builder)  { b.state().Node.Moved = !b.state().Node.Moved }
 func gainAddress(b *builder) { b.state().Node.SecondAddress = true }
 func loseAddress(b *builder) { b.state().Node.SecondAddress = false }
+
+// idle is as long as the longest wait of any other check in a default run, so that the run gets no longer.
+func idle(b *builder) { b.state().IdleSeconds = 200 }
 
 func podsOf(s *scenario.State, id int) (pods []int) {
 	for _, l := range s.Slices {
@@ -209,5 +212,7 @@ func provisioned(d *draft) {
 
 // requesting sets loadBalancerIP to the address that another Service got first.
 func requesting(id int) setting { return func(d *draft) { d.Requests = &id } }
+
+func singleAddressPool(d *draft) { d.SingleAddressPool = true }
 
 func pending(on bool) setting { return func(d *draft) { d.Pending = on } }

@@ -33,6 +33,19 @@ func (w *World) Written(e *Example) []scenario.Scenario {
 	return []scenario.Scenario{s}
 }
 
+// Idles reports whether the history of an example waits for minutes.
+func (e *Example) Idles() bool { return e.draft().Idles() }
+
+// ExhaustsPool reports whether it needs scenario.Environment.SingleAddressPool.
+func (e *Example) ExhaustsPool() bool {
+	return slices.ContainsFunc(e.draft().States[0].Services, func(v scenario.Service) bool { return v.SingleAddressPool })
+}
+
+// draft returns the history without probes and optional features.
+func (e *Example) draft() scenario.Scenario {
+	return (&World{Supports: func(...spec.ID) bool { return false }}).history(e.steps...).Scenario
+}
+
 var (
 	routed   = []spec.Capability{spec.RoutedClient}
 	ownNodes = []spec.Capability{spec.OwnNodes, spec.TwoNodes}
@@ -86,5 +99,14 @@ var Examples = []Example{
 		// Service 1 is written last, so the provider has seen Service 0 by the time that the new port is served.
 		atOnce(put(0, provisioned, requesting(2), pending(true), pods(2)), put(1, port(secondPort))),
 		atOnce(remove(1), put(0, pending(false))),
+	}},
+	{Requirement: spec.ProxyLoadBalancerCreated, Title: "generated: provisions a Service that found the address pool exhausted once an address is released", Provisions: true, steps: []step{
+		put(1, provisioned, singleAddressPool, pods(1)),
+		atOnce(put(0, provisioned, singleAddressPool, pending(true), pods(2)), put(1, port(secondPort))),
+		atOnce(remove(1), put(0, pending(false))),
+	}},
+	{Requirement: spec.ProxyEndpointRemoved, Title: "generated: follows updates of Services that have been unchanged for minutes", steps: []step{
+		atOnce(put(0, pods(0, 1)), put(1, nodePorts(1), externalIP(0), pods(1)), put(2, ingress(1), pods(2))),
+		atOnce(idle, put(0, pods(1, 2)), put(1, nodePorts(2), port(secondPort)), remove(2)),
 	}},
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"os"
 	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // ServiceController makes load balancers: it is the controller of k8s.io/cloud-provider, which clouds run, with a cloud of the lab's own. Unlike the other
@@ -51,6 +53,7 @@ type cloud struct {
 	apply string // a command that has what the file says done; empty where its reader looks at it each time
 
 	mu        sync.Mutex
+	single    map[v1.IPFamily]netip.Addr // the pool with one address
 	next      map[v1.IPFamily]netip.Addr
 	balancers map[types.UID]*balancer
 }
@@ -79,6 +82,14 @@ func (c *cloud) EnsureLoadBalancer(_ context.Context, _ string, svc *v1.Service,
 	b := c.balancers[svc.UID]
 	if b == nil {
 		b = &balancer{}
+		if a := c.requested(svc); a.IsValid() {
+			for _, other := range c.balancers {
+				if other.Addresses[0] == a {
+					return nil, fmt.Errorf("address %s is in use", a)
+				}
+			}
+			b.Addresses = []netip.Addr{a}
+		}
 		c.balancers[svc.UID] = b
 	}
 	b.Addresses = b.Addresses[:min(len(b.Addresses), len(svc.Spec.IPFamilies))] // only the secondary family can change
@@ -88,6 +99,19 @@ func (c *cloud) EnsureLoadBalancer(_ context.Context, _ string, svc *v1.Service,
 	}
 	b.use(svc, nodes)
 	return b.status(), c.write()
+}
+
+// requested returns the only address that a Service can get in its primary IP family, if there is one.
+func (c *cloud) requested(svc *v1.Service) netip.Addr {
+	family := svc.Spec.IPFamilies[0]
+	if _, ok := svc.Annotations["` + candidate.SingleAddressPoolAnnotation + `"]; ok {
+		return c.single[family]
+	}
+	// Only an address that was handed out before, so that the next new one is always free.
+	if a, err := netip.ParseAddr(svc.Spec.LoadBalancerIP); err == nil && c.single[family].Less(a) && a.Less(c.next[family]) {
+		return a
+	}
+	return netip.Addr{}
 }
 
 func (c *cloud) UpdateLoadBalancer(_ context.Context, _ string, svc *v1.Service, nodes []*v1.Node) error {
@@ -162,6 +186,10 @@ func run() error {
 	c := &cloud{file: *file, apply: *apply, balancers: map[types.UID]*balancer{}, next: map[v1.IPFamily]netip.Addr{
 		v1.IPv4Protocol: netip.MustParseAddr(*four), v1.IPv6Protocol: netip.MustParseAddr(*six),
 	}}
+	c.single = map[v1.IPFamily]netip.Addr{}
+	for family, first := range c.next {
+		c.single[family] = first.Prev()
+	}
 	ctx := context.Background()
 	// Older controllers ask for a gate that the programs of clouds register (v0.28.15, controllers/service/controller.go line 700).
 	_ = utilfeature.DefaultMutableFeatureGate.Add(map[featuregate.Feature]featuregate.FeatureSpec{"StableLoadBalancerNodeSet": {Default: true}})
