@@ -40,10 +40,10 @@ type progress struct {
 
 	mu           sync.Mutex
 	left         []work
-	begun, ended int                          // clusters
-	since        time.Time                    // from when on some cluster has been under test; zero while none is
-	running      map[int]map[string]time.Time // by cluster and check
-	section      string                       // the heading of the cluster that has written last
+	begun, ended int                        // clusters
+	since        time.Time                  // from when on some cluster has been under test; zero while none is
+	running      map[int]*durations.Running // by cluster
+	section      string                     // the heading of the cluster that has written last
 	done         int
 	outcomes     map[string]int
 	// spent is the time that clusters were tested for before since, and expected the time that all finished checks were to take.
@@ -52,7 +52,7 @@ type progress struct {
 }
 
 func newProgress(out io.Writer, terminal bool, planned []work, now func() time.Time) *progress {
-	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]map[string]time.Time{}, outcomes: map[string]int{}}
+	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]*durations.Running{}, outcomes: map[string]int{}}
 }
 
 // show displays the progress until the returned function is called.
@@ -88,7 +88,7 @@ func (p *progress) begin(i int) {
 	if p.begun == p.ended {
 		p.since = p.now()
 	}
-	p.begun, p.running[i] = p.begun+1, map[string]time.Time{}
+	p.begun, p.running[i] = p.begun+1, &durations.Running{}
 }
 
 // end notes that they have ended, with or without all results.
@@ -110,9 +110,9 @@ func (p *progress) record(i int, r record) {
 	case r.Planned > 0:
 		w.checks = r.Planned
 	case r.Started != "":
-		p.running[i][r.Started] = p.now()
+		p.running[i].Start(r.Started, p.now())
 	case r.Stopped != "":
-		delete(p.running[i], r.Stopped)
+		p.running[i].Stop(r.Stopped)
 	case r.Check != "":
 		p.done++
 		w.checks, w.seconds = max(0, w.checks-1), max(0, w.seconds-w.each[r.Check])
@@ -139,8 +139,12 @@ func (p *progress) timeLeft() time.Duration {
 	if !p.since.IsZero() {
 		spent += p.now().Sub(p.since).Seconds()
 	}
+	var unfinished time.Duration
+	for _, running := range p.running {
+		unfinished += running.Spent(p.now()) / time.Duration(len(p.running))
+	}
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-	return durations.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent)) + seconds(float64(clusters*clusterSeconds))
+	return durations.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent), unfinished) + seconds(float64(clusters*clusterSeconds))
 }
 
 func (p *progress) line() string {
@@ -164,7 +168,7 @@ func (p *progress) line() string {
 	text += fmt.Sprintf(", about %.0f min left", max(1, math.Round(p.timeLeft().Minutes())))
 	running := map[string]time.Time{}
 	for _, checks := range p.running {
-		maps.Copy(running, checks)
+		maps.Copy(running, checks.Since)
 	}
 	switch {
 	case p.since.IsZero():

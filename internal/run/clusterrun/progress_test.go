@@ -37,10 +37,10 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 
 	p.begin(0)
 	child.Event(check.Event{Check: "a"})
-	now = now.Add(6 * time.Minute) // with the prior, half the expected pace
+	now = now.Add(6 * time.Minute) // half of which counts for a, so the pace is 5/4
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
-	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 6m0s, about 17 min left; running for 360 s: a")
+	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 6m0s, about 8 min left; running for 360 s: a")
 
 	p.end(0) // without a result for a
 	cluster = 1

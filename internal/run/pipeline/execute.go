@@ -149,6 +149,9 @@ func (e *execution) record(event check.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.progress.Event(event)
+	if e.outlook != nil {
+		e.outlook.track(event)
+	}
 	if e.OnProgress != nil {
 		e.OnProgress(event)
 	}

@@ -18,6 +18,7 @@ import (
 type outlook struct {
 	run             *report.Run
 	pending         map[string]durations.Item
+	running         durations.Running
 	remaining, done time.Duration
 }
 
@@ -49,6 +50,15 @@ func (o *outlook) first() (keys []string) {
 	return keys
 }
 
+// track notes the start or the end of an attempt at a check.
+func (o *outlook) track(e check.Event) {
+	if e.Result == nil && e.Postponed == "" {
+		o.running.Start(e.Titled(), time.Now())
+	} else {
+		o.running.Stop(e.Titled())
+	}
+}
+
 // add notes the last of the results, and prints each behavior whose first checks it completes.
 func (o *outlook) add(w io.Writer, results []check.Result) {
 	last := &results[len(results)-1]
@@ -72,5 +82,5 @@ func (o *outlook) add(w io.Writer, results []check.Result) {
 }
 
 func (o *outlook) timeLeft() time.Duration {
-	return durations.TimeLeft(o.remaining, o.done, time.Since(o.run.Started))
+	return durations.TimeLeft(o.remaining, o.done, time.Since(o.run.Started), o.running.Spent(time.Now()))
 }
