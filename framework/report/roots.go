@@ -40,6 +40,9 @@ func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
 	}
 	one, failure := *c, *c.Failure
 	one.Failure, failure.Message = &failure, c.Outcomes[i].Evidence
+	if context := c.Outcomes[i].Context; context != nil && len(context.Commands) > 0 {
+		failure.Reproduce = context.Commands
+	}
 	one.Requirements = slices.DeleteFunc(slices.Clone(c.Requirements), func(other spec.ID) bool {
 		return slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool {
 			return o.Requirement == other && o.State == verdict.Violated && o.Evidence != failure.Message

@@ -104,6 +104,26 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 	}
 }
 
+// Without its port name, a scenario would show the second fault, which these scenarios do not reach.
+func TestShrinkingDoesNotTradeAFailureForThatOfAPortName(t *testing.T) {
+	t.Parallel()
+	stdout, _, _ := conformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,unnamed-service-port-matches-any", "--focus", "proxy-every-way-26")
+	if !strings.Contains(stdout, "FAILED  "+string(spec.ProxyLoadBalancerSourceRangesInCluster)) {
+		t.Error(stdout)
+	}
+}
+
+func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	conformance(t, dir, "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,external-ips-not-served,no-affinity", "--focus", "proxy-every-way-4", "--report-dir", "out")
+	for _, id := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyAffinityClientIP} {
+		if stdout, stderr, _ := conformance(t, dir, "report", "defect", "out", string(id)); strings.Count(stdout, "# then connect") != 1 {
+			t.Errorf("%s:\n%s%s", id, stdout, stderr)
+		}
+	}
+}
+
 // The second fault needs another Service, so its scenarios pass on their own. Both faults leave a load balancer IP unanswered.
 func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	t.Parallel()

@@ -80,7 +80,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 				Observations: []verdict.Case{f.seen},
 			})
 			if first { // the report has one context for each requirement
-				diagnosed[len(diagnosed)-1].Context = st.contextOf(&f, all)
+				d := &diagnosed[len(diagnosed)-1]
+				d.Context = st.contextOf(&f, all)
+				d.Context.Commands = d.Commands
 			}
 		}
 	}
@@ -305,7 +307,8 @@ func (st *stage) admit(current, smaller scenario.Scenario) bool {
 	before, _ := expect(current)
 	after, specified := expect(smaller)
 	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
-		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current)
+		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current) ||
+		slices.Contains(after.Requirements(), spec.ProxyEndpointPortNameMatched) && !slices.Contains(before.Requirements(), spec.ProxyEndpointPortNameMatched)
 	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.copies > 1 && !histories.Shorter(smaller, current) {
 		return false
 	}

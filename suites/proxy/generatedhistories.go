@@ -86,7 +86,7 @@ func (st *stage) addNode(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	shared := st.net.Nodes()
 	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
-	st.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], st.net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})}
+	st.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], st.net.AddNode(ctx, candidate.ProxyConfiguration{})}
 	st.withoutZones = st.withoutZones || shared[other].Zone == shared[0].Zone
 	check.Must(st.env.ControlNode(ctx, st.net.OwnNodes(), st.net.Has(spec.PodObjects)))
 }

@@ -52,15 +52,16 @@ type NodeControl struct {
 	fresh bool
 }
 
-// ControlNode lets scenarios change the ChangingNode, which must be one of the check's own, and starts its proxy.
-// With addresses, the node first loses its secondary addresses, so that it can gain them.
+// ControlNode lets scenarios change the ChangingNode, which must be one of the check's own. It leaves the node alone until
+// the first Apply, because some proxies must be ready for pods to start. With addresses, the node then loses its secondary addresses, so
+// that it can gain them.
 func (e *Environment) ControlNode(ctx context.Context, owner candidate.NodeOwner, addresses bool) error {
 	object, err := e.API.CoreV1().Nodes().Get(ctx, e.Nodes[ChangingNode].Name, metav1.GetOptions{})
 	if err != nil {
 		return err
 	}
 	e.Node = &NodeControl{env: e, owner: owner, object: object, now: Node{Moved: true, SecondAddress: addresses}} // reset then writes both
-	return e.Node.reset(ctx)
+	return nil
 }
 
 // Apply takes the node to the state of a scenario with an index. It calls write after the Node has changed, and before a proxy starts.

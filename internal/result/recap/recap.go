@@ -395,5 +395,11 @@ func Lacking(whole, variant *verdict.Context) string {
 	if !slices.Equal(backends, keptBackends) || len(whole.Services) != len(variant.Services) {
 		return ""
 	}
-	return strings.Join(slices.Compact(lacking), " and ")
+	var distinct []string // several endpoints can have the same settings
+	for _, setting := range lacking {
+		if !slices.Contains(distinct, setting) {
+			distinct = append(distinct, setting)
+		}
+	}
+	return strings.Join(distinct, " and ")
 }

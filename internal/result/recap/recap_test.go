@@ -80,6 +80,9 @@ func TestOnlyASettingThatIsMissingIsNamed(t *testing.T) {
 	if got := Lacking(context("a: 1", "b: 2"), context("a: 1")); got != "b: 2" {
 		t.Errorf("without b: %q", got)
 	}
+	if got := Lacking(context("a: 1", "b: 2", "a: 1", "b: 2"), context()); got != "a: 1 and b: 2" {
+		t.Errorf("without two of each: %q", got)
+	}
 	if got := Lacking(context("a: 1", "b: 2"), context("a: 3")); got != "" {
 		t.Errorf("with another a: %q", got)
 	}

@@ -86,6 +86,8 @@ type Context struct {
 	// Needs are settings or steps without which a generated scenario passes.
 	Needs []string `json:"needs,omitempty"`
 	Notes []string `json:"notes,omitempty"`
+	// Commands reproduce a generated scenario. A check that finds several failures has a scenario for each.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // Service is a Service with its settings that are not the default, each as "field: value" in the spelling of the API.
