@@ -169,9 +169,12 @@ func (p *polling) scout(ctx context.Context, cases []int) (silent map[int][]cand
 	silent = map[int][]candidate.Outcome{}
 	for k, os := range p.Send(ctx, scouts...) {
 		i := cases[k]
-		if os[0].Result == candidate.Dropped {
+		still, ok := p.cases[i].Want.again()
+		switch {
+		case ok && still.Met(os): // also by a timeout, as on the former address of a load balancer
+		case os[0].Result == candidate.Dropped:
 			silent[i], unmet = os, append(unmet, i)
-		} else if still, ok := p.cases[i].Want.again(); ok && !still.Met(os) {
+		case ok:
 			unmet = append(unmet, i)
 		}
 	}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"time"
 	"context"
 	"net/netip"
 
@@ -39,6 +40,22 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		cases, before := lagging(net, "backend")
 		net.Expect(ctx, "the endpoint is replaced", cases...)
 		gomega.Expect(before[second.Port()]).To(gomega.BeNumerically("<", before[vip.Port()]-1))
+	}, judged{verdict: Conformant})
+
+	it("does not poll a case that a timeout meets", func(ctx context.Context, net *Network) {
+		net.virtual = false
+		requests := 0
+		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To != vip {
+				return script.honest(p)
+			}
+			requests++
+			return met(candidate.Dropped)
+		}
+		want := NotBy(podNamed("backend"))
+		want.Silent = false
+		net.ExpectWithin(ctx, "the Service is deleted", 5*time.Second, Case{From: Host("node-0"), To: vip, Want: want})
+		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // a scout, the poll and the second look
 	}, judged{verdict: Conformant})
 
 	it("fails a case that was not polled", func(ctx context.Context, net *Network) {

@@ -242,11 +242,13 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 
 func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 	t.Parallel()
+	const swapped = "*: routes to the right Service after two Services on one load balancer IP swap ports"
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "lb.yaml"), []byte("profiles: [LoadBalancer, HealthCheckNodePort, NodePort]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stdout, stderr, code := conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *", "--report-dir", "out")
+	stdout, stderr, code := conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *",
+		"--focus", swapped, "--focus", "*: routes a load balancer IP to the Service whose status*", "--report-dir", "out")
 	r, err := report.Open(filepath.Join(dir, "out"))
 	if code != report.ExitConformant || err != nil || len(r.Checks) == 0 {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
@@ -255,5 +257,9 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 		if c.Verdict != check.Conformant {
 			t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 		}
+	}
+	stdout, _, code = conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", swapped, "--fault", "swapped-ports-stale", "--report-dir", "out")
+	if code != report.ExitNonConformant || !strings.Contains(stdout, "FAILED  "+string(spec.ProxyLoadBalancerAddressShared)) {
+		t.Errorf("with a fault: exit code %d\n%s", code, stdout)
 	}
 }

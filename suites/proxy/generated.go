@@ -162,7 +162,7 @@ func dualStackFor(id spec.ID) []any {
 func (st *stage) provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	needBalancers(st.net)
-	st.bound = balancersBound
+	st.bound, st.subject = balancersBound, spec.ProxyLoadBalancerCreated
 	st.env.LoadBalancerClass, st.env.LoadBalancerAnnotations = st.net.LoadBalancerSettings()
 	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
 		throughBalancer(balancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // it needs an IP address

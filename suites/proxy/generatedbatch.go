@@ -329,8 +329,8 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 	switch {
 	case o.Failure != "":
 		requirement := t.broken(o.Outcomes)
-		if st.env.AwaitIngress != nil && !st.net.CanTest(requirement) { // the load balancer's scenarios rely on it, but it is not under test
-			requirement = spec.ProxyLoadBalancerCreated
+		if st.subject != "" && !st.net.CanTest(requirement) {
+			requirement = st.subject
 		}
 		f := finding{
 			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control, seen: t.described(o.Case, index, requirement), placement: t.placement,

@@ -249,7 +249,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	if st.ofHistories {
 		narrow = histories.Narrow
 	}
-	if narrower := narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) {
+	if narrower := narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) && st.net.CanTest(narrower) {
 		f.requirement = narrower
 	}
 	return f

@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("generated histories", func() {
 		}
 		check.It(e.Requirement, e.Title, append(options, func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
-			if e.Provisions {
+			if st.subject = e.Requirement; e.Provisions {
 				st.provision(ctx)
 				st.needRequestsHonored(ctx)
 			}

@@ -28,6 +28,8 @@ type stage struct {
 	bound time.Duration
 	// plain is the requirement that is broken if a plain Service is unreachable.
 	plain spec.ID
+	// subject, if set, lets scenarios rely on the core profile although it is not claimed. It then takes the blame for those failures.
+	subject spec.ID
 	// withoutZones leaves out topology hints.
 	withoutZones bool
 	// aroundWrites, if set, is called with a function that writes the last state of a batch.
@@ -77,7 +79,7 @@ func (st *stage) supports(ids ...spec.ID) bool {
 			continue
 		}
 		if _, known := st.supported[id]; !known {
-			ok := st.net.CanTest(id) || st.env.AwaitIngress != nil && st.net.CanRelyOn(id)
+			ok := st.net.CanTest(id) || st.subject != "" && st.net.CanRelyOn(id)
 			switch spec.Default().Get(id).Feature {
 			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 				ok = ok && len(st.env.Externals) > 0
