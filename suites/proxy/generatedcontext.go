@@ -70,6 +70,9 @@ func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
 			context.Needs = append(context.Needs, needs)
 		}
 	}
+	if f.unreduced && len(context.Needs) > 0 { // the report would call it the smallest scenario
+		context.Needs, context.Notes = nil, append(context.Notes, "it passes without "+strings.Join(context.Needs, ", or without "))
+	}
 	return context
 }
 
