@@ -1,9 +1,9 @@
 package check
 
 import (
-	"time"
 	"context"
 	"net/netip"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
