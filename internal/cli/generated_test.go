@@ -248,7 +248,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 		t.Fatal(err)
 	}
 	stdout, stderr, code := conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *",
-		"--focus", swapped, "--focus", "*: routes a load balancer IP to the Service whose status*", "--report-dir", "out")
+		"--focus", swapped, "--focus", "proxy-loadbalancer-without-node-ports-1", "--focus", "*: routes a load balancer IP to the Service whose status*", "--report-dir", "out")
 	r, err := report.Open(filepath.Join(dir, "out"))
 	if code != report.ExitConformant || err != nil || len(r.Checks) == 0 {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)

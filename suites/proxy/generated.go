@@ -95,6 +95,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 	for _, c := range coverage.Examples {
 		check.It(c.Requirement, c.Title, diagnosing, check.Needs(c.Needs...), func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
+			st.subject = c.Requirement
 			scenarios, err := coverage.Written(st.supportsAll, c.Rows...)
 			check.Must(err)
 			st.runScenarios(ctx, scenarios, len(c.Rows), len(c.Rows)-len(scenarios), "")

@@ -81,14 +81,17 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 
 	check.It(spec.ProxyHealthCheckPortCloses, "stops returning 200 on open healthCheckNodePort connections when the Service is deleted",
 		func(ctx context.Context, net *check.Network) {
-			lopsided(ctx, net, "app")
+			pods, _, _ := lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+			// Until a proxy has caught up, the port may still be open for a deleted Service, whose connections then break.
+			settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)))
+			net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1)...)
 			asked := func(i int, want check.Want) check.Case {
 				c := healthAt(net, i, svc, want)
 				c.Connection, c.Shots = "held", 1
 				return c
 			}
-			net.Expect(ctx, "the Service is created", asked(0, health(2)), asked(1, health(1)))
+			net.Expect(ctx, "connections are opened", asked(0, health(2)), asked(1, health(1)))
 			net.Unexpose(ctx, svc.Name)
 			net.Expect(ctx, "the Service is deleted", healthOfAll(net, svc, false, 2, 1)...)
 			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notWell(svc)), asked(1, notWell(svc)))
