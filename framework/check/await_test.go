@@ -58,6 +58,24 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // a scout, the poll and the second look
 	}, judged{verdict: Conformant})
 
+	it("fails such a case if a backend answers after a timeout", func(ctx context.Context, net *Network) {
+		net.virtual = false
+		script.virtualIPs = []string{vip.Addr().String()}
+		requests := 0
+		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To != vip {
+				return script.honest(p)
+			}
+			if requests++; requests == 1 {
+				return met(candidate.Dropped)
+			}
+			return by("backend")
+		}
+		want := NotBy(podNamed("backend"))
+		want.Silent = false
+		net.ExpectWithin(ctx, "the Service is deleted", 10*pacedBound, Case{From: Host("node-0"), To: vip, Want: want})
+	}, judged{verdict: NonConformant, message: []string{"by backend"}})
+
 	it("fails a case that was not polled", func(ctx context.Context, net *Network) {
 		cases, _ := lagging(net, "old")
 		net.ExpectWithin(ctx, "the endpoint is replaced", 10*pacedBound, cases...)

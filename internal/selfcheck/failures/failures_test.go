@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -138,6 +139,38 @@ func behaviorOf(f *fault.Fault) string {
 	return ""
 }
 
+// rerunFault names the fault that a child process runs. The checks can run only once in a process.
+const rerunFault = "RERUN_FAULT"
+
+// rerun returns the output of another run of a fault.
+func rerun(t *testing.T, name string) (failures, all string) {
+	t.Helper()
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRerun$")
+	child.Env = append(os.Environ(), rerunFault+"="+name)
+	out, err := child.Output()
+	parts := strings.Split(string(out), "\x00")
+	if err != nil || len(parts) != 4 {
+		t.Fatalf("rerun %s: %v\n%s", name, err, out)
+	}
+	return parts[1], parts[2]
+}
+
+// TestRerun is also the child process of rerun.
+func TestRerun(t *testing.T) {
+	name := os.Getenv(rerunFault)
+	if name == "" {
+		if failures, _ := rerun(t, "type-change-not-held"); !strings.Contains(failures, "FAILED") {
+			t.Errorf("got %q", failures)
+		}
+		return
+	}
+	faults := fault.All()
+	x := &trial{Fault: faults[slices.IndexFunc(faults, func(f *fault.Fault) bool { return f.Name == name })]}
+	runAll(t, []*trial{x})
+	failures, all := x.output()
+	fmt.Print("\x00", failures, "\x00", all, "\x00")
+}
+
 const (
 	separator = "=== "
 	tries     = 4
@@ -157,9 +190,7 @@ func compare(t *testing.T, path string, trials []*trial) {
 		// Which client or request fails first can differ between runs. Changed wording differs in every run.
 		for try := 1; try < tries && golden[x.Name] != "" && !alike(golden[x.Name], got); try++ {
 			t.Logf("%s: run %d differs:\n%s", x.Name, try, got)
-			x = &trial{Fault: x.Fault}
-			runAll(t, []*trial{x})
-			got, all = x.output()
+			got, all = rerun(t, x.Name)
 		}
 		if got = strings.TrimSpace(got); got == "" {
 			t.Errorf("%s: no check failed; if only a costly check catches it, add it to onlyCaughtBy", x.Name)
