@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"k8s.io/client-go/tools/clientcmd"
-	"sigs.k8s.io/kind/pkg/cluster/nodes"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -34,7 +33,7 @@ func fakeCommands(t *testing.T, scripts map[string]string) {
 // fakeNode installs a Docker with one node, named "node", which has only the given commands.
 func fakeNode(t *testing.T, commands map[string]string) {
 	t.Helper()
-	commands["docker"] = `case $1 in ps) echo node;; inspect) echo worker;; exec) for script; do :; done; exec /bin/sh -ec "$script";; esac`
+	commands["docker"] = `case $1 in ps) echo node;; inspect) echo worker;; exec) while test $1 != sh; do shift; done; shift; exec /bin/sh "$@";; esac`
 	fakeCommands(t, commands)
 	t.Setenv("KIND_EXPERIMENTAL_PROVIDER", "docker")
 }
@@ -66,12 +65,7 @@ func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 		grep        string // succeeds if there are virtual servers
 		unavailable bool
 	}{{candidate.FlushRules, "exit 1", false}, {candidate.FlushRules, "exit 0", true}, {candidate.DropRealServers, "exit 1", true}} {
-		fakeNode(t, map[string]string{"grep": c.grep})
-		all, err := NewKind("x", "").nodes()
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := &Spares{nodes: map[string]nodes.Node{"node": all[0]}}
+		s := &Spares{nodes: map[string]*shells{"node": fakeShells(t, map[string]string{"grep": c.grep})}}
 		if err := s.Interfere(t.Context(), "node", c.what); candidate.IsUnavailable(err) != c.unavailable || !c.unavailable && err != nil {
 			t.Errorf("%+v: got %v", c, err)
 		}

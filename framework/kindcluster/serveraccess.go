@@ -59,7 +59,7 @@ func (s *Servers) connect(name string, port int64) (c connection, err error) {
 	host := netip.AddrPortFrom(s.address, uint16(port)).String()
 	if s.tunneled {
 		c.tunnel, err = openTunnel(func(ctx context.Context) *exec.Cmd {
-			return s.engine.Command(ctx, "exec", "-i", s.node.String(), "bash", "-c", relayScript(port))
+			return s.engine.Command(ctx, "exec", "-i", s.shells.node.String(), "bash", "-c", relayScript(port))
 		})
 		if err != nil {
 			return c, err

@@ -18,7 +18,6 @@ import (
 	"al.essio.dev/pkg/shellescape"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/kind/pkg/cluster/constants"
-	"sigs.k8s.io/kind/pkg/cluster/nodes"
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -34,9 +33,9 @@ import (
 // or changed. Their methods are safe for concurrent use.
 type Servers struct {
 	engine   containerengine.Engine
-	tunneled bool   // this machine cannot reach the node's address
-	etcd     string // URL
-	node     nodes.Node
+	tunneled bool       // this machine cannot reach the node's address
+	etcd     string     // URL
+	shells   shells     // of the control-plane node
 	address  netip.Addr // of the node
 	version  spec.Version
 	api      bool // the API has ServiceCIDR and IPAddress objects
@@ -79,16 +78,16 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 	s := &Servers{engine: k.engine, folder: folder, prefix: serverPrefix + run + "-"}
 	for _, n := range all {
 		if role, err := n.Role(); err == nil && role == constants.ControlPlaneNodeRoleValue {
-			s.node = n
+			s.shells.node = n
 			break
 		}
 	}
-	if s.node == nil {
+	if s.shells.node == nil {
 		return nil, fmt.Errorf("cluster %s has no control-plane node", cluster)
 	}
-	four, six, err := s.node.IP()
+	four, six, err := s.shells.node.IP()
 	if err != nil {
-		return nil, fmt.Errorf("address of node %s: %w", s.node, explained(err, nil))
+		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, explained(err, nil))
 	}
 	for _, text := range []string{four, six} {
 		if a, err := netip.ParseAddr(text); err == nil && !s.address.IsValid() {
@@ -115,7 +114,7 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 		}
 	}
 	if err := s.chooseRoute(ctx); err != nil {
-		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.node, s.engine, err)
+		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.shells.node, s.engine, err)
 	}
 	if err := s.removeAll(ctx, serverPrefix); err != nil {
 		return nil, err
@@ -200,8 +199,7 @@ var withoutServiceCIDRs = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServ
 
 // on runs a script in the shell of the node, and returns what it printed.
 func (s *Servers) on(ctx context.Context, script string) (string, error) {
-	said, err := onNodes(ctx, []nodes.Node{s.node}, func(int) string { return script })
-	return said[0], err
+	return s.shells.run(ctx, script)
 }
 
 // Capabilities are what a cluster can be asked for with the servers.
@@ -243,6 +241,7 @@ func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candid
 
 // Close ends all servers, and removes what they have stored.
 func (s *Servers) Close(ctx context.Context) error {
+	defer s.shells.close()
 	s.pool.Close()
 	return errors.Join(s.removeAll(ctx, s.prefix), s.removeKeys(ctx))
 }
@@ -332,7 +331,7 @@ func (s *Servers) startOn(ctx context.Context, r apiservers.Ranges, prefix strin
 	}
 	if err != nil {
 		v.Stop()
-		return nil, fmt.Errorf("start kube-apiserver %s for %s on node %s: %w", s.version, r, s.node, err)
+		return nil, fmt.Errorf("start kube-apiserver %s for %s on node %s: %w", s.version, r, s.shells.node, err)
 	}
 	return v, nil
 }

@@ -21,7 +21,7 @@ import (
 // Spares are the workers of a cluster that its kube-proxy leaves to checks (candidate.SpareLabel). The program there is the cluster's own, taken from the pod that ran on
 // the node at first, and so are its configuration and its rights. Their methods are safe for concurrent use.
 type Spares struct {
-	nodes       map[string]nodes.Node
+	nodes       map[string]*shells
 	secondary   map[string][]netip.Addr
 	config      []byte // of the cluster's proxies
 	mode        string
@@ -90,7 +90,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err := lastingRoutes(ctx, all, spare, pods); err != nil {
 		return nil, err
 	}
-	s := &Spares{nodes: map[string]nodes.Node{}}
+	s := &Spares{nodes: map[string]*shells{}}
 	if err := s.readProxy(plane[0], onPlane); err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
 	}
 	for i, n := range spare {
-		s.nodes[n.String()] = n
+		s.nodes[n.String()] = &shells{node: n}
 		s.ipvs, s.ipset = strings.Contains(said[i], "ipvs\n"), strings.Contains(said[i], "ipset\n")
 	}
 	if s.secondary, err = addSecondaryAddresses(ctx, spare); err != nil {
@@ -299,8 +299,7 @@ func (s *Spares) on(ctx context.Context, node, script string) (string, error) {
 	if n == nil {
 		return "", errors.New("unknown spare node " + node)
 	}
-	said, err := onNodes(ctx, []nodes.Node{n}, func(int) string { return script })
-	return said[0], err
+	return n.run(ctx, script)
 }
 
 // Start starts kube-proxy as a check wants it, instead of a running one.
@@ -345,7 +344,7 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, spareSynced, fmt.Errorf("its health endpoint did not return 200 within %s", spareSynced))
 	defer cancel()
-	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.05; done\n", candidate.ProxyHealthPort, spareFolder))
+	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareFolder))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}

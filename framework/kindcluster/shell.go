@@ -1,0 +1,140 @@
+package kindcluster
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"al.essio.dev/pkg/shellescape"
+	"sigs.k8s.io/kind/pkg/cluster/nodes"
+)
+
+// shells run scripts on one node, as onNodes does, for callers that run many. Entering a container costs far more CPU
+// time than most scripts, so a shell stays open for the next one. It is safe for concurrent use.
+type shells struct {
+	node nodes.Node
+
+	mu   sync.Mutex
+	idle []*shell
+}
+
+// shellIdleTimeout is how long an unused shell stays open.
+const shellIdleTimeout = 30 * time.Second
+
+// run runs a script in a process of its own, and returns its standard output.
+func (s *shells) run(ctx context.Context, script string) (string, error) {
+	sh, err := s.take()
+	if err != nil {
+		return "", fmt.Errorf("node %s: %w", s.node, err)
+	}
+	stop := context.AfterFunc(ctx, sh.close)
+	stdout, stderr, err := sh.run(script)
+	if stop() && !sh.ended {
+		s.put(sh)
+	} else {
+		sh.close()
+	}
+	if err != nil {
+		err = fmt.Errorf("node %s: %w: %s", s.node, cmp.Or(ctx.Err(), err), strings.TrimSpace(stderr))
+	}
+	return stdout, err
+}
+
+func (s *shells) take() (*shell, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.idle) > 0 {
+		sh := s.idle[len(s.idle)-1]
+		if s.idle = s.idle[:len(s.idle)-1]; sh.expiry.Stop() {
+			return sh, nil
+		}
+	}
+	return openShell(s.node)
+}
+
+func (s *shells) put(sh *shell) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sh.expiry = time.AfterFunc(shellIdleTimeout, sh.close)
+	s.idle = append(s.idle, sh)
+}
+
+// close ends the idle shells. They also end with this process, which holds their standard input.
+func (s *shells) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sh := range slices.Backward(s.idle) {
+		sh.close()
+	}
+	s.idle = nil
+}
+
+// shell reads commands from its standard input. A line with a random marker ends the output of each, on both streams.
+type shell struct {
+	stdin          io.Writer
+	stdout, stderr *bufio.Reader
+	marker         string
+	close          func()
+	expiry         *time.Timer
+	ended          bool
+}
+
+func openShell(node nodes.Node) (*shell, error) {
+	commands, stdin, err := os.Pipe() // with any other reader, Run would wait for the next command after the shell has ended
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	stdout, toStdout := io.Pipe()
+	stderr, toStderr := io.Pipe()
+	go func() {
+		err := exitStatus(node.CommandContext(ctx, "sh").SetStdin(commands).SetStdout(toStdout).SetStderr(toStderr).Run())
+		commands.Close()
+		toStdout.CloseWithError(cmp.Or(err, errors.New("the shell has ended")))
+		toStderr.Close()
+	}()
+	return &shell{stdin: stdin, stdout: bufio.NewReader(stdout), stderr: bufio.NewReader(stderr), marker: rand.Text(), close: func() {
+		stdin.Close()
+		cancel()
+		stdout.Close()
+		stderr.Close()
+	}}, nil
+}
+
+func (sh *shell) run(script string) (stdout, stderr string, err error) {
+	var both sync.WaitGroup
+	both.Go(func() { // if this fails, so does reading
+		fmt.Fprintf(sh.stdin, "\"$0\" -ec %s </dev/null; printf '\\n%[2]s%%d\\n' $?; printf '\\n%[2]s\\n' >&2\n", shellescape.Quote(script), sh.marker)
+	})
+	both.Go(func() { stderr, _, _ = sh.read(sh.stderr) })
+	stdout, status, err := sh.read(sh.stdout)
+	both.Wait()
+	if sh.ended = err != nil; !sh.ended && status != "0" {
+		err = errors.New("exit status " + status)
+	}
+	return stdout, stderr, err
+}
+
+// read returns the output up to the marker, and the rest of the marker's line.
+func (sh *shell) read(stream *bufio.Reader) (output, rest string, err error) {
+	var lines strings.Builder
+	for {
+		line, err := stream.ReadString('\n')
+		if err != nil {
+			return lines.String() + line, "", err
+		}
+		if rest, found := strings.CutPrefix(line, sh.marker); found {
+			return strings.TrimSuffix(lines.String(), "\n"), strings.TrimSpace(rest), nil
+		}
+		lines.WriteString(line)
+	}
+}
