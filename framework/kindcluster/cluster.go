@@ -64,7 +64,7 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	var mounts []v1alpha4.Mount
 	if o.Isolated && !o.Lasting { // a node does not restart once a mounted file is gone
 		var err error
-		if mounts, err = bootMounts(ctx, k.engine, dir); err != nil {
+		if mounts, err = bootMounts(ctx, k.engine, dir, o.bootFiles()); err != nil {
 			return nil, fmt.Errorf("create cluster %s: %w", o.Name, err)
 		}
 	}

@@ -63,27 +63,6 @@ var (
 // many /24.
 const maxWorkers = 255
 
-// No check reads statistics of pods, which took a third of the processor time of a cluster with 80 pods. containerd 2.3
-// collects them each second; older ones do not know the key, and ignore it. The kubelet asks for them every ten seconds
-// to limit local storage.
-const (
-	fewContainerdStats = `[plugins."io.containerd.cri.v1.runtime"]
-  stats_collect_period = "1h"
-  stats_retention_period = "2h"
-`
-	fewKubeletStats = `apiVersion: kubelet.config.k8s.io/v1beta1
-kind: KubeletConfiguration
-localStorageCapacityIsolation: false
-`
-)
-
-// etcdInMemory has etcd keep its data in a folder that nodes of kind have in memory.
-const etcdInMemory = `kind: ClusterConfiguration
-etcd:
-  local:
-    dataDir: /tmp/etcd
-`
-
 // unscheduled keeps pods of the cluster off a spare node. Those of checks are bound to their node.
 const unscheduled = `kind: JoinConfiguration
 nodeRegistration:
@@ -91,44 +70,6 @@ nodeRegistration:
   - key: ` + candidate.SpareLabel + `
     effect: NoSchedule
 `
-
-// noLeaderElection keeps the only controller manager and scheduler from exiting when a loaded machine delays their leases, and from waiting
-// for the old lease after a restart. kind converts extraArgs to the form of the node's kubeadm API.
-const noLeaderElection = `kind: ClusterConfiguration
-controllerManager:
-  extraArgs: {leader-elect: "false"}
-scheduler:
-  extraArgs: {leader-elect: "false"}
-`
-
-// cheapControlPlane trades memory for the CPU time of garbage collection, and avoids RSA: every extra API server opens
-// dozens of TLS connections to etcd. kind applies it from Kubernetes 1.36 on, where it uses this version of kubeadm's API.
-const cheapControlPlane = `apiVersion: kubeadm.k8s.io/v1beta4
-kind: ClusterConfiguration
-encryptionAlgorithm: ECDSA-P256
-apiServer:
-  extraEnvs: [{name: GOGC, value: "300"}]
-controllerManager:
-  extraEnvs: [{name: GOGC, value: "300"}]
-etcd:
-  local:
-    extraEnvs: [{name: GOGC, value: "300"}]
-`
-
-// kubeadmPatches are our patches for c. They come first, so that those of c prevail.
-func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
-	patches := []string{fewKubeletStats}
-	if o.Base == nil && o.SetUp == "" { // what users install may depend on the keys
-		patches = append(patches, cheapControlPlane)
-	}
-	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {
-		patches = append(patches, noLeaderElection)
-	}
-	if !o.Lasting && clusterPatches(c).Value(kindconfig.ClusterConfiguration, "etcd", "external") == nil {
-		patches = append(patches, etcdInMemory)
-	}
-	return patches
-}
 
 // Validate finds what no cluster can be made with. The errors speak of the flags of `conformance run`.
 func (o *Options) Validate() error {

@@ -3,6 +3,7 @@ package kindcluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -111,9 +112,9 @@ if [ "$2" = host.docker.internal ]; then exec /usr/bin/getent -s files "$@"; fi
 exec /usr/bin/getent "$@"
 `
 
-// bootMounts returns the mounts that keep a booting node from sending DNS queries, with their files in dir. If the engine cannot see dir, Docker
-// mounts an empty directory, which the shell skips.
-func bootMounts(ctx context.Context, engine containerengine.Engine, dir string) ([]v1alpha4.Mount, error) {
+// bootMounts writes files to dir, and returns the mounts that put them at their paths on a node. If the engine cannot see dir, Docker
+// mounts empty directories, which the shell and systemd skip.
+func bootMounts(ctx context.Context, engine containerengine.Engine, dir string, files map[string]string) (mounts []v1alpha4.Mount, err error) {
 	if engine != containerengine.Docker {
 		return nil, nil
 	}
@@ -125,6 +126,12 @@ func bootMounts(ctx context.Context, engine containerengine.Engine, dir string) 
 	if err != nil {
 		return nil, err
 	}
-	path := filepath.Join(own, "getent")
-	return []v1alpha4.Mount{{HostPath: path, ContainerPath: "/usr/local/sbin/getent", Readonly: true}}, os.WriteFile(path, []byte(localGetent), 0o755)
+	for _, onNode := range slices.Sorted(maps.Keys(files)) {
+		path := filepath.Join(own, filepath.Base(onNode))
+		if err := os.WriteFile(path, []byte(files[onNode]), 0o755); err != nil {
+			return nil, err
+		}
+		mounts = append(mounts, v1alpha4.Mount{HostPath: path, ContainerPath: onNode, Readonly: true})
+	}
+	return mounts, nil
 }
