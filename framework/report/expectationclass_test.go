@@ -1,6 +1,8 @@
 package report
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,5 +37,27 @@ func TestACopyOfAnEarlierBuiltInEntryIsStillPublished(t *testing.T) {
 	list := Expectations{Deviations: []Expectation{copied, narrower}}
 	if err := list.MarkOwn(&what); err != nil || list.Deviations[0].Own || !list.Deviations[1].Own {
 		t.Errorf("marked as %+v: %v", list.Deviations, err)
+	}
+}
+
+// A server that rejects a free cluster IP must still fail the histories in which no Service gains an IP family.
+func TestALeakedClusterIPIsExcusedOnlyInTheDualStackHistory(t *testing.T) {
+	const message = "a request for 10.96.32.14 was rejected, but in no order of the requests does another Service hold it"
+	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
+	published, err := PublishedExpectations(&what)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for while, want := range map[string]bool{
+		"Services get and lose a second family through two API servers": true,
+		"they use one API server":                        false,
+		"they use two API servers on one storage":        false,
+		"one of two API servers is killed and restarted": false,
+	} {
+		if got := slices.ContainsFunc(published.Deviations, func(x Expectation) bool {
+			return x.names([]spec.ID{spec.AllocHistoryExplained}, "alloc-history-explained: has an explanation while "+while, &what) && regexp.MustCompile(x.Symptom).MatchString(message)
+		}); got != want {
+			t.Errorf("%s: excused %t, want %t", while, got, want)
+		}
 	}
 }
