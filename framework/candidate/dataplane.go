@@ -45,9 +45,9 @@ type DataPlane interface {
 	// answers; the Pod object is then Running, and Ready unless the pod says otherwise.
 	StartPod(ctx context.Context, pod Pod) (Pod, error)
 	// LendPod lends a pod on a shared node to send from. The pod answers on the ports, which are the same for all pods
-	// that are lent. Nothing selects it: it has no labels of a check. No other lease has it at the same time; earlier
-	// ones may have had it, and after Release others may. What changes a pod (from SetReady to Remove) is refused for
-	// it.
+	// that are lent. Nothing selects it: it has no labels of a check. Other leases may send from it too, also at the
+	// same time, but each call of one lease returns another pod. What changes a pod (from SetReady to Remove) is refused
+	// for it.
 	LendPod(ctx context.Context, node string, ports []PodPort) (Pod, error)
 	// SetReady sets the Ready condition of the Pod object, as a readiness probe would.
 	SetReady(ctx context.Context, pod PodName, ready bool) error

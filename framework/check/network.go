@@ -191,7 +191,7 @@ func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []c
 	return pods
 }
 
-// ClientPod is a pod on the node to send from. It may be lent: earlier checks may have sent from it, and nothing may be changed about it.
+// ClientPod is a pod on the node to send from. Other checks may send from it too, and nothing may be changed about it.
 func (n *Network) ClientPod(ctx context.Context, node string) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if n.shares(node) {

@@ -24,7 +24,7 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 	}
 	defer plane.Release()
 	node, what := plane.Nodes()[0], c.Describe()
-	pod, err := plane.LendPod(ctx, node.Name, nil)
+	pod, err := plane.LendPod(ctx, node.Name, defaultPorts)
 	if err != nil {
 		return nil, err
 	}

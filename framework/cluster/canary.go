@@ -53,7 +53,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 	}
 	const name = "canary"
 	selector := map[string]string{"app": name}
-	if _, err := c.sharedAgent(ctx, "/"+name, candidate.Pod{
+	if _, err := c.sharedAgent(ctx, candidate.Pod{
 		PodName: candidate.PodName{Name: name}, Node: nodes[min(1, len(nodes)-1)].Name, Labels: selector,
 		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: canaryTargetPort}},
 	}); err != nil {

@@ -37,7 +37,7 @@ func (c *Cluster) withoutDataPlane() error {
 }
 
 // DataPlane implements candidate.Candidate. Pods of the agent run in the namespace of the check, and some are lent from
-// check to check. All leases share one in the host network of each node that a client is on.
+// check to check. All leases share the clients.
 func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := c.withoutDataPlane(); err != nil {
 		return nil, err
@@ -92,6 +92,7 @@ type dataPlane struct {
 	nodes     []candidate.Node
 	addresses []netip.Addr
 	pods      candidate.LeasedPods[*pod]
+	clients   clientCounts
 	stopped   stoppedProxies
 	direct    traffic.Prober // sends from this machine
 	lent      *lentNodes     // nil if none were
@@ -234,7 +235,7 @@ func (d *dataPlane) Release() {
 	starting, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()
 	_ = d.StartControllers(starting) // the cluster is for tests alone
-	pods, lent := d.pods.Release()
+	pods, _ := d.pods.Release()
 	ctx, cancel := context.WithTimeout(context.Background(), candidate.InsistTimeout)
 	defer cancel()
 	var gone sync.WaitGroup
@@ -250,12 +251,6 @@ func (d *dataPlane) Release() {
 			if !d.cluster.keeps(ctx, p.Namespace) {
 				_ = p.remove(ctx) // the namespace goes with the check, or is cleaned, and with it what remained
 			}
-		})
-	}
-	for _, p := range lent {
-		gone.Go(func() {
-			d.endOn(ctx, p.agent)
-			d.cluster.hosts.idle.Return(p.Node, p)
 		})
 	}
 	for _, a := range agents {

@@ -103,7 +103,6 @@ func (c *Cluster) lookForLosses(ctx context.Context) {
 		c.disturb(&c.deletions, "someone else deleted namespace %s", name)
 	}
 	if name := c.hosts.namespace.renewIfDeleted(ctx, c); name != "" {
-		c.hosts.idle.TakeAll()
 		c.disturb(&c.deletions, "someone else deleted namespace %s", name)
 	}
 	for _, name := range c.forgetEvictedAgents(ctx) {

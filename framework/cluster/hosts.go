@@ -13,21 +13,19 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// hosts are the agents that leases share. One runs in the host network of each node that a client was asked for on, and
-// one asks the DNS. The others are lent to one lease after the other. They start when they are first needed.
+// hosts are the pods that all leases share: one in the host network of each node, client pods, one that sends DNS
+// queries, and the canary's backend. They start when they are first needed.
 type hosts struct {
 	mu        sync.Mutex
-	agents    map[string]*started // by node; "" is the one that asks the DNS
+	agents    map[string]*started // by the name of the pod
 	namespace sharedNamespace
-	idle      candidate.IdlePods[*pod]
 }
 
-// started is an agent, or why there is none.
+// started is a shared pod, or why there is none.
 type started struct {
-	once  sync.Once
-	pod   *pod
-	agent *agent.Client
-	err   error
+	once sync.Once
+	pod  *pod
+	err  error
 }
 
 // hostNamespace is where they are.
@@ -35,27 +33,36 @@ func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "
 
 // host returns the agent in the host network of a node.
 func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) {
-	return c.sharedAgent(ctx, node, candidate.Pod{PodName: candidate.PodName{Name: "host-" + node}, Node: node, HostNetwork: true})
+	return c.sharedAgent(ctx, candidate.Pod{PodName: candidate.PodName{Name: "host-" + node}, Node: node, HostNetwork: true})
 }
 
 // resolver returns the agent that asks the DNS.
 func (c *Cluster) resolver(ctx context.Context) (*agent.Client, error) {
-	return c.sharedAgent(ctx, "", candidate.Pod{PodName: candidate.PodName{Name: "resolver"}, Node: append(c.nodesLeft(), c.nodes[0])[0].Name})
+	return c.sharedAgent(ctx, candidate.Pod{PodName: candidate.PodName{Name: "resolver"}, Node: append(c.nodesLeft(), c.nodes[0])[0].Name})
 }
 
-func (c *Cluster) sharedAgent(ctx context.Context, key string, as candidate.Pod) (*agent.Client, error) {
+func (c *Cluster) sharedAgent(ctx context.Context, as candidate.Pod) (*agent.Client, error) {
+	p, _, err := c.sharedPod(ctx, as)
+	if err != nil {
+		return nil, err
+	}
+	return p.agent, nil
+}
+
+// sharedPod returns the shared pod of that name, and whether this call has started it.
+func (c *Cluster) sharedPod(ctx context.Context, as candidate.Pod) (_ *pod, isNew bool, _ error) {
 	c.hosts.mu.Lock()
 	if c.hosts.agents == nil {
 		c.hosts.agents = map[string]*started{}
 	}
-	s := c.hosts.agents[key]
+	s := c.hosts.agents[as.Name]
 	if s == nil {
 		s = &started{}
-		c.hosts.agents[key] = s
+		c.hosts.agents[as.Name] = s
 	}
 	c.hosts.mu.Unlock()
 	s.once.Do(func() {
-		as.Namespace = c.hostNamespace()
+		isNew, as.Namespace = true, c.hostNamespace()
 		p := &pod{Pod: as, cluster: c, readyBy: readyAtStart}
 		err := c.ensureHostNamespace(ctx)
 		if err == nil {
@@ -63,15 +70,25 @@ func (c *Cluster) sharedAgent(ctx context.Context, key string, as candidate.Pod)
 		}
 		c.hosts.mu.Lock()
 		defer c.hosts.mu.Unlock()
-		if s.pod, s.agent, s.err = p, p.agent, err; err != nil {
+		if s.pod, s.err = p, err; err != nil {
 			_ = p.remove(ctx) // the next one tries again
-			delete(c.hosts.agents, key)
+			delete(c.hosts.agents, as.Name)
 		}
 	})
 	if s.err != nil {
-		return nil, fmt.Errorf("agent %s: %w", as.Name, s.err)
+		return nil, false, fmt.Errorf("agent %s: %w", as.Name, s.err)
 	}
-	return s.agent, nil
+	return s.pod, isNew, nil
+}
+
+// discardShared deletes a shared pod, unless another lease has already replaced it.
+func (c *Cluster) discardShared(ctx context.Context, p *pod) {
+	c.hosts.mu.Lock()
+	defer c.hosts.mu.Unlock()
+	if s := c.hosts.agents[p.Name]; s != nil && s.pod == p {
+		_ = p.remove(ctx) // which frees its name
+		delete(c.hosts.agents, p.Name)
+	}
 }
 
 // ensureHostNamespace creates the namespace of shared agents. Its label lets pods use the host network where a cluster enforces pod security standards.
@@ -84,7 +101,9 @@ func (c *Cluster) sharedAgents() (agents []*agent.Client) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()
 	for _, s := range c.hosts.agents {
-		agents = append(agents, s.agent)
+		if s.pod != nil {
+			agents = append(agents, s.pod.agent)
+		}
 	}
 	return agents
 }

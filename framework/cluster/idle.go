@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// idleAfter is how long shared pods stay while no check sends traffic. The container runtime polls each of them, which
+// idleAfter is how long unused backends stay while no check sends traffic. The container runtime polls each of them, which
 // on a small machine halves the rate at which other checks create Services.
 const idleAfter = 8 * time.Second
 
@@ -33,9 +33,9 @@ func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 	}
 }
 
-// removeIdlePods deletes the shared pods that no lease has. Later leases start new ones.
+// removeIdlePods deletes the backends that no lease has. Later leases start new ones.
 func (c *Cluster) removeIdlePods() {
-	for _, p := range append(c.hosts.idle.TakeAll(), c.backends.pods.TakeAll()...) {
+	for _, p := range c.backends.pods.TakeAll() {
 		_ = p.remove(context.Background()) // otherwise it goes with its namespace
 	}
 }

@@ -81,45 +81,6 @@ func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate
 	return p.Pod, nil
 }
 
-// LendPod implements candidate.DataPlane. The pods end with the run.
-func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
-	for {
-		if err := ctx.Err(); err != nil {
-			return candidate.Pod{}, err
-		}
-		p, number, found := d.cluster.hosts.idle.Take(node)
-		if found && !p.stillAnswers(ctx) {
-			_ = p.remove(ctx) // what a kubelet has ended is lent to nobody
-			continue
-		}
-		if !found {
-			if err := d.cluster.ensureHostNamespace(ctx); err != nil {
-				return candidate.Pod{}, err
-			}
-			name := candidate.PodName{Namespace: d.cluster.hostNamespace(), Name: fmt.Sprintf("%s-client-%d", node, number)}
-			p = &pod{Pod: candidate.Pod{PodName: name, Node: node, Ports: ports}, cluster: d.cluster, readyBy: readyAtStart}
-			if err := p.start(ctx); err != nil {
-				_ = p.remove(ctx) // the error that matters is the first one
-				return candidate.Pod{}, err
-			}
-		}
-		if err := d.pods.AddLent(p.PodName, p); err != nil {
-			d.cluster.hosts.idle.Return(node, p)
-			return candidate.Pod{}, err
-		}
-		return p.Pod, nil
-	}
-}
-
-// stillAnswers asks an agent that has answered before.
-func (p *pod) stillAnswers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	return p.agent.Ready(ctx, true) == nil
-}
-
-const answerTimeout = 10 * time.Second
-
 // nextHostPort is a port for an agent in the host network of a node, out of those that the shard has.
 func (c *Cluster) nextHostPort() int {
 	control, _ := c.description.SplitHostPorts()

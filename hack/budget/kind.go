@@ -32,29 +32,30 @@ type kindModel struct {
 	worker   uint32           // of the running check
 	pods     map[string]int64 // by why they were started
 	idle     map[pool]int
+	clients  map[string]int             // by node
 	ranges   map[apiservers.Ranges]bool // of extra API servers
 	restarts int64                      // and further servers on the same storage
 	requests int64
 }
 
-// pool identifies pods that can replace each other.
+// pool identifies backends that can replace each other.
 type pool struct {
-	purpose, node string
-	worker        uint32
+	node   string
+	worker uint32
 }
 
-// The purposes of pools.
+// Why pods are started.
 const (
 	backends     = "pooled backends"
-	clients      = "pooled clients"
-	spareClients = "pooled clients on spare nodes"
+	clients      = "shared clients"
+	spareClients = "shared clients on spare nodes"
 )
 
 // spareNodes is how many the traffic cluster has.
 const spareNodes = 3
 
 func newKindModel(c candidate.Candidate) *kindModel {
-	m := &kindModel{Candidate: c, alone: map[string]bool{}, pods: map[string]int64{}, idle: map[pool]int{}, ranges: map[apiservers.Ranges]bool{}}
+	m := &kindModel{Candidate: c, alone: map[string]bool{}, pods: map[string]int64{}, idle: map[pool]int{}, clients: map[string]int{}, ranges: map[apiservers.Ranges]bool{}}
 	for _, d := range check.All() {
 		m.alone[d.Name] = d.SerialOn("", "")
 	}
@@ -106,7 +107,7 @@ func (m *kindModel) DataPlane(ctx context.Context, q candidate.DataPlaneRequest)
 	if err != nil {
 		return nil, err
 	}
-	return &kindLease{plane.(kindPlane), m, q.LendNamespace || q.LendIfDNSUncached, map[candidate.PodName]pool{}}, nil
+	return &kindLease{plane.(kindPlane), m, q.LendNamespace || q.LendIfDNSUncached, map[candidate.PodName]pool{}, map[string]int{}}, nil
 }
 
 // kindPlane is what a data plane on kind can do.
@@ -121,6 +122,7 @@ type kindLease struct {
 	model         *kindModel
 	lentNamespace bool
 	taken         map[candidate.PodName]pool
+	clients       map[string]int // by node
 }
 
 func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Pod, error) {
@@ -131,7 +133,7 @@ func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Po
 	switch {
 	case p.Outside: // it is no pod
 	case p.ClientOnly:
-		l.take(p.PodName, pool{purpose: spareClients, worker: m.worker % spareNodes})
+		l.share(spareClients, fmt.Sprint("spare ", m.worker%spareNodes), p.Node)
 	case !shared:
 		m.pods["on spare nodes"]++
 	case !l.lentNamespace:
@@ -141,7 +143,7 @@ func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Po
 	case !p.AnyName:
 		m.pods["with a name, named ports or other settings of their own"]++
 	default:
-		l.take(p.PodName, pool{backends, p.Node, m.worker})
+		l.take(p.PodName, pool{p.Node, m.worker})
 	}
 	return l.kindPlane.StartPod(ctx, p)
 }
@@ -150,8 +152,16 @@ func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.
 	p, err := l.kindPlane.LendPod(ctx, node, ports)
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()
-	l.take(p.PodName, pool{clients, node, l.model.worker})
+	l.share(clients, node, node)
 	return p, err
+}
+
+// share counts a client if no lease has had as many on the node. The reference calls that node leased. The caller holds the lock.
+func (l *kindLease) share(cause, node, leased string) {
+	if l.clients[leased]++; l.clients[leased] > l.model.clients[node] {
+		l.model.clients[node]++
+		l.model.pods[cause]++
+	}
 }
 
 // take counts a pod if its pool has no idle one. The caller holds the lock.
@@ -159,7 +169,7 @@ func (l *kindLease) take(name candidate.PodName, from pool) {
 	if l.taken[name] = from; l.model.idle[from] > 0 {
 		l.model.idle[from]--
 	} else {
-		l.model.pods[from.purpose]++
+		l.model.pods[backends]++
 	}
 }
 
@@ -167,9 +177,9 @@ func (l *kindLease) take(name candidate.PodName, from pool) {
 func (l *kindLease) lose(name candidate.PodName) {
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()
-	if from, pooled := l.taken[name]; pooled {
+	if _, pooled := l.taken[name]; pooled {
 		delete(l.taken, name)
-		l.model.pods[from.purpose]--
+		l.model.pods[backends]--
 		l.model.pods["pooled backends that a check ends"]++
 	}
 }

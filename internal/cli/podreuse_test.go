@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -108,6 +109,51 @@ func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) 
 	r.mu.Unlock()
 	if slices.Sort(ended); !slices.Equal(ended, []string{"host-node-1", "host-node-2", "node-3-client-1"}) {
 		t.Errorf("the leases were ended in %v", ended)
+	}
+}
+
+func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
+	t.Parallel()
+	var dead atomic.Bool
+	var started atomic.Int32
+	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{
+		cidrs:   "10.96.0.0/16",
+		givesUp: func(r *http.Request) bool { return dead.Load() && strings.Contains(r.URL.Path, "client-1:") },
+		starts:  func(*corev1.Pod) { started.Add(1); dead.Store(false) },
+	}).tier())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	var leases [3]candidate.DataPlane
+	for i := range leases {
+		if leases[i], err = c.DataPlane(t.Context(), candidate.DataPlaneRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		defer leases[i].Release()
+	}
+	started.Store(0)
+	for i, step := range []struct {
+		lease, node int
+		dies        bool
+		want        string
+		started     int32
+	}{
+		{0, 0, false, "node-1-client-1", 1},
+		{1, 0, false, "node-1-client-1", 1},
+		{1, 0, false, "node-1-client-2", 2},
+		{1, 1, false, "node-2-client-1", 3},
+		{0, 0, false, "node-1-client-2", 3},
+		{2, 0, true, "node-1-client-1", 4},
+	} {
+		dead.Store(step.dies)
+		pod, err := leases[step.lease].LendPod(t.Context(), standInNodes[step.node], nil)
+		if err != nil || pod.Name != step.want || started.Load() != step.started {
+			t.Errorf("step %d: got %s after %d pod starts, %v; want %s after %d", i, pod.Name, started.Load(), err, step.want, step.started)
+		}
+		if leases[step.lease].Remove(t.Context(), pod.PodName) == nil {
+			t.Errorf("step %d: the check could remove a shared pod", i)
+		}
 	}
 }
 
