@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
 )
 
 // bench is a lease of a data plane, with what the tests do to it.
@@ -35,6 +36,19 @@ func newBench(t *testing.T) *bench {
 
 func podName(name string) candidate.PodName {
 	return candidate.PodName{Namespace: "default", Name: name}
+}
+
+// Later checks get the same pod, and some use it as a control that must respond.
+func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
+	b := newBench(t)
+	_, err := check.FindSurroundings(t.Context(), b.reference)
+	b.Expect(err).NotTo(HaveOccurred())
+	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
+	control, err := b.LendPod(t.Context(), b.Nodes()[0].Name, ports)
+	b.Expect(err).NotTo(HaveOccurred())
+	outcomes, err := b.Send(t.Context(), []candidate.Probe{{From: check.Host(control.Node), To: netip.AddrPortFrom(control.Addresses[0], check.BackendPort), Protocol: corev1.ProtocolTCP}})
+	b.Expect(err).NotTo(HaveOccurred())
+	b.Expect(outcomes[0][0].Result).To(Equal(candidate.Answered))
 }
 
 // backend starts a pod that serves TCP and UDP on 8080.
