@@ -110,6 +110,9 @@ func (p *progress) record(i int, r record) {
 	case r.Planned > 0:
 		w.checks = r.Planned
 	case r.Started != "":
+		if p.begun == 1 && p.running[i].Since == nil { // preparing the cluster says nothing about the pace
+			p.since = p.now()
+		}
 		p.running[i].Start(r.Started, p.now())
 	case r.Stopped != "":
 		p.running[i].Stop(r.Stopped)

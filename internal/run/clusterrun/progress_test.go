@@ -36,21 +36,22 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
 
 	p.begin(0)
+	now = now.Add(10 * time.Minute) // preparations
 	child.Event(check.Event{Check: "a"})
-	now = now.Add(6 * time.Minute) // half of which counts for a, so the pace is 5/4
+	now = now.Add(6 * time.Minute) // half of which counts for a, so the pace is 8/7
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
-	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 6m0s, about 8 min left; running for 360 s: a")
+	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 16m0s, about 7 min left; running for 360 s: a")
 
 	p.end(0) // without a result for a
 	cluster = 1
 	p.begin(1)
 	child.Planned(2)
 	finish("a", check.NotJudged)
-	expect("cluster 2/2, 2/3 checks, 1 non-conformant, 6m0s, about 8 min left")
+	expect("cluster 2/2, 2/3 checks, 1 non-conformant, 16m0s, about 6 min left")
 
 	p.end(1)
-	expect("cluster 2/2, 2/2 checks, 1 non-conformant, 6m0s; cleaning up")
+	expect("cluster 2/2, 2/2 checks, 1 non-conformant, 16m0s; cleaning up")
 }
 
 func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {

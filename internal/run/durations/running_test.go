@@ -19,8 +19,8 @@ func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
 	for i := range 8 {
 		running.Stop(fmt.Sprint(i))
 	}
-	// They were expected to take half a minute.
-	if got := TimeLeft(10*time.Minute, 30*time.Second, spent, running.Spent(start.Add(spent))); got != 20*time.Minute {
-		t.Errorf("got %s, want 20m0s", got)
+	// They were expected to take a minute.
+	if got := TimeLeft(12*time.Minute, time.Minute, spent, running.Spent(start.Add(spent))); got.Round(time.Second) != 16*time.Minute {
+		t.Errorf("got %s, want 16m0s", got)
 	}
 }

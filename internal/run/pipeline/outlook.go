@@ -17,13 +17,14 @@ import (
 // outlook follows a run on a cluster against its schedule: what is known of each behavior, and how much time is left.
 type outlook struct {
 	run             *report.Run
+	began           time.Time // after the preparations, which say nothing about the pace
 	pending         map[string]durations.Item
 	running         durations.Running
 	remaining, done time.Duration
 }
 
 func newOutlook(s runner.Selection, run *report.Run) *outlook {
-	o := &outlook{run: run, pending: map[string]durations.Item{}}
+	o := &outlook{run: run, began: time.Now(), pending: map[string]durations.Item{}}
 	runnable := map[string]bool{}
 	for _, d := range s.Runnable(&run.Candidate) {
 		runnable[d.Name] = true
@@ -82,5 +83,5 @@ func (o *outlook) add(w io.Writer, results []check.Result) {
 }
 
 func (o *outlook) timeLeft() time.Duration {
-	return durations.TimeLeft(o.remaining, o.done, time.Since(o.run.Started), o.running.Spent(time.Now()))
+	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), o.running.Spent(time.Now()))
 }
