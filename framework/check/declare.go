@@ -340,8 +340,7 @@ func (d *Declaration) aloneHere() bool {
 	if d.aloneUnless == "" || setup.Candidate == nil {
 		return false
 	}
-	what := setup.Candidate.Describe()
-	return !what.Has(d.aloneUnless)
+	return d.AloneWith(new(setup.Candidate.Describe()))
 }
 
 // module is the path of the module that this package is of, with a slash.

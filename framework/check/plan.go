@@ -6,6 +6,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
@@ -66,6 +67,11 @@ func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 // SerialOn reports whether the check runs while no other does. The arguments are those of SharingOn.
 func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
+}
+
+// AloneWith reports whether the check runs while no other does because the candidate lacks a capability, see AloneUnless.
+func (d *Declaration) AloneWith(what *candidate.Description) bool {
+	return d.aloneUnless != "" && !what.Has(d.aloneUnless)
 }
 
 // Runs is the number of results that the run gives.

@@ -28,7 +28,7 @@ type Progress struct {
 	failed   int
 	known    int
 	unknown  int
-	left     time.Duration
+	end      time.Time // expected; zero if unknown
 	running  map[string]time.Time
 	drawn    bool
 	lastLine time.Time
@@ -89,11 +89,11 @@ func (p *Progress) Known() {
 	p.known++
 }
 
-// SetTimeLeft sets the estimate that the progress line shows.
+// SetTimeLeft sets the estimate that the progress line shows, and counts down until the next one.
 func (p *Progress) SetTimeLeft(left time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.left = left
+	p.end = time.Now().Add(left)
 }
 
 func (p *Progress) tick() {
@@ -133,8 +133,8 @@ func (p *Progress) line(width int) string {
 		text += fmt.Sprintf(", %d inconclusive", p.unknown)
 	}
 	text += fmt.Sprintf(", %.0f s", time.Since(p.start).Seconds())
-	if p.left > 0 {
-		text += fmt.Sprintf(", about %.0f min left", max(1, p.left.Minutes()))
+	if !p.end.IsZero() && p.done < p.total {
+		text += fmt.Sprintf(", about %.0f min left", max(1, time.Until(p.end).Minutes()))
 	}
 	var names []string
 	for name := range p.running {

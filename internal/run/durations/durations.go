@@ -50,6 +50,8 @@ type Item struct {
 	ServiceCIDR string
 	// Time is what the item is expected to add to the time of its cluster.
 	Time time.Duration
+	// Alone is what it takes from start to end.
+	Alone time.Duration
 	// First says that it is about a requirement that defines a behavior, and needs no other API server than one for smallestWithBands.
 	First bool
 }
@@ -67,14 +69,14 @@ func Items(s runner.Selection) (items []Item) {
 		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
 		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestWithBands)}
 		if !d.Slow || s.Slow {
-			item.Time = expected(d, cidr, own, s.Slow)
+			item.Alone, item.Time = expected(d, cidr, own, s.Slow)
 		}
 		items = append(items, item)
 	}
 	return items
 }
 
-func expected(d *check.Declaration, cidr, own string, slow bool) time.Duration {
+func expected(d *check.Declaration, cidr, own string, slow bool) (alone, added time.Duration) {
 	took, overlap := apiDefault, time.Duration(apiOverlap)
 	if d.Traffic {
 		took, overlap = trafficDefault, trafficOverlap
@@ -87,9 +89,9 @@ func expected(d *check.Declaration, cidr, own string, slow bool) time.Duration {
 		took = time.Duration(cmp.Or(records[cmp.Or(cidr, own)], slices.Max(slices.Collect(maps.Values(records))))) * time.Millisecond
 	}
 	if d.SerialOn(cidr, own) {
-		return took
+		return took, took
 	}
-	return took / overlap
+	return took, took / overlap
 }
 
 // TimeLeft scales the expected time of the remaining checks by the pace so far: checks that were expected to take done

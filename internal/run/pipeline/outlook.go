@@ -30,6 +30,9 @@ func newOutlook(s runner.Selection, run *report.Run) *outlook {
 		runnable[d.Name] = true
 	}
 	for _, item := range durations.Items(s) {
+		if item.AloneWith(&run.Candidate) {
+			item.Time = item.Alone
+		}
 		if runnable[item.Name] {
 			o.pending[item.Key()], o.remaining = item, o.remaining+item.Time
 		}
