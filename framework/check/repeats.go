@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Once a MUST has failed, the run cannot pass, and a further failure of it says little. So an assertion stops waiting early if
@@ -20,6 +21,15 @@ func AlreadyFailed() []spec.ID {
 		return nil
 	}
 	return setup.Failed()
+}
+
+// SharedTriggers tells the other checks of the run about triggers, and returns all that they have shared. Its Go types are not a
+// stable API.
+func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
+	if setup.Triggers == nil {
+		return nil
+	}
+	return setup.Triggers(add)
 }
 
 // awaitUnlessRepeated is await for an assertion, and also returns the limit that applied. If it finds that a path is broken, the

@@ -237,6 +237,9 @@ type Setup struct {
 	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
 	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
 	Failed func() []spec.ID
+	// Triggers adds to those that the checks of the run have found, and returns them all. Nil shares none. Its Go type is not a
+	// stable API.
+	Triggers func(add []verdict.Trigger) []verdict.Trigger
 	// Context ends the run: no further check begins, and the one that runs is interrupted; nil never does.
 	Context context.Context
 	// MaxWait is the time that the candidate has to follow a change (see check.Bounded); 0 leaves that to each check.

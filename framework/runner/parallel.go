@@ -22,7 +22,7 @@ import (
 // that are selected.
 func runParallel(ctx context.Context, o Options, again []string) error {
 	server, err := remote.Serve(o.Candidate, settings{Selection: o.Selection, RunID: o.RunID, Version: o.Version, Outlives: o.Outlives, Again: again, Batch: o.batch, Round: o.round,
-		AskFailed: o.Failed != nil, failed: o.Failed},
+		AskFailed: o.Failed != nil, failed: o.Failed, triggers: o.triggers},
 		func(raw json.RawMessage) { decodeEvent(raw, o.Sink) })
 	if err != nil {
 		return fmt.Errorf("start the server for parallel workers: %w", err)

@@ -96,8 +96,9 @@ type Options struct {
 	Attempts map[string][]verdict.Attempt
 	// First are checks, by check.DisplayName, that finish before any other starts. It needs a binary that is a worker (Work).
 	First []string
-	// Failed is that of check.Setup.
-	Failed func() []spec.ID
+	// Failed is that of check.Setup. If it is set, the checks also share the triggers of their failures.
+	Failed   func() []spec.ID
+	triggers *triggers
 	// Sink receives the events of the run, one at a time.
 	Sink check.Sink
 	// Supervisor, if set, lets the run survive the crash of a shared component. It needs a binary that is a worker (Work).
@@ -282,6 +283,7 @@ func Run(ctx context.Context, o Options) error {
 	if o.RunID == "" {
 		o.RunID = NewRunID()
 	}
+	o.triggers = &triggers{}
 	open := &gate{sink: o.Sink}
 	o.Sink = open.pass
 	defer open.close()
@@ -336,6 +338,7 @@ func repeatHeld(ctx context.Context, o Options, held *attempts) error {
 
 // Repeat runs the named checks in worker processes, after Run has returned. It needs a binary that is a worker (Work).
 func Repeat(ctx context.Context, o Options, names []string) error {
+	o.triggers = &triggers{}
 	open := &gate{sink: o.Sink}
 	defer open.close()
 	o.Sink, o.Parallel, o.round = open.pass, min(o.Parallel, len(names)), repeatRound
@@ -403,6 +406,9 @@ func runHere(ctx context.Context, o *Options, take func() bool) {
 	configure(&suite, o.Seed)
 	setup := o.setup(o.Candidate, o.Sink, o.RunID, o.Version)
 	setup.Context, setup.Requests, setup.Take, setup.Failed = ctx, o.Requests, take, o.Failed
+	if o.Failed != nil {
+		setup.Triggers = o.triggers.share
+	}
 	check.RunConfigured(&harness{}, setup, suite, reporter)
 }
 
@@ -465,10 +471,14 @@ type settings struct {
 	// AskFailed says that Options.Failed is set.
 	AskFailed bool `json:"askFailed,omitempty"`
 	failed    func() []spec.ID
+	triggers  *triggers
 }
 
 // Failed answers remote.Client.Failed.
 func (s settings) Failed() []spec.ID { return s.failed() }
+
+// Triggers answers remote.Client.Triggers.
+func (s settings) Triggers(add []verdict.Trigger) []verdict.Trigger { return s.triggers.share(add) }
 
 func decodeEvent(raw json.RawMessage, sink check.Sink) {
 	var e check.Event

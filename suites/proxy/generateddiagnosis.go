@@ -95,6 +95,14 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		}
 		found, reduced := f, false
 		if each > 0 && !known && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
+			var id spec.ID
+			if f, id = st.withoutTriggers(ctx, f); id != "" {
+				f.requirement, f.unreduced = id, true
+				f.note("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
+				causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase})
+				report(f, false)
+				continue
+			}
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 			reduced = !f.unreduced
 		}
@@ -128,6 +136,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if id == "" {
 			check.Record("only an external IP deviates from "+string(f.requirement), "%s", f.table)
 			continue
+		}
+		if reduced && !known {
+			st.shareTrigger(&f)
 		}
 		report(f, known)
 	}

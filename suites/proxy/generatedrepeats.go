@@ -1,12 +1,16 @@
 package proxy
 
 import (
+	"context"
 	"slices"
+
+	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // failedMusts are requirements that other checks have failed. A probe that fails one again needs no long wait and no shrinking.
@@ -21,7 +25,7 @@ func (st *stage) alreadyFailed() failedMusts {
 }
 
 // repeatedBy returns the requirement that a probe fails again by breaking the given one, or "". A probe that no backend answers
-// on a cluster IP never repeats anything, because only shrinking tells which setting is at fault. Nor does a known deviation.
+// on a cluster IP is left to withoutTriggers, because any setting may be at fault. A known deviation repeats nothing.
 func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 	if len(failed) == 0 || broken == "" || broken == spec.ProxyClusterIPReachable || broken == spec.ProxyEveryWay || knownDeviation(p, broken) {
 		return ""
@@ -38,4 +42,47 @@ func (st *stage) repeated(f *finding) spec.ID {
 		return ""
 	}
 	return st.alreadyFailed().repeatedBy(lastProbe(f.scenario), f.requirement)
+}
+
+// shareTrigger lets later findings, also those of other checks, be compared with one that is fully reduced.
+func (st *stage) shareTrigger(f *finding) {
+	if traits := scenario.Trigger(f.scenario, f.passing); len(traits) > 0 && st.comparable() {
+		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
+		st.triggers = append(st.triggers, t)
+		check.SharedTriggers(t)
+	}
+}
+
+// comparable reports whether a scenario alone decides what happens, as it does in other checks.
+func (st *stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
+
+// withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure, whose
+// requirement is returned. If it still fails, it has another cause, and the result is a finding that lacks the trigger.
+func (st *stage) withoutTriggers(ctx context.Context, f finding) (_ finding, repeats spec.ID) {
+	ginkgo.GinkgoHelper()
+	if !st.comparable() {
+		return f, ""
+	}
+	for _, t := range slices.Concat(st.triggers, check.SharedTriggers()) {
+		if t.Unanswered != f.unanswered || spec.Default().Get(t.Requirement).Level != spec.Default().Get(f.requirement).Level || check.KnownToBreak(t.Requirement) {
+			continue
+		}
+		variants := scenario.WithoutTrigger(f.scenario, t.Traits, st.admit)
+		if len(variants) == 0 || len(variants) > st.width() {
+			continue
+		}
+		skipped := st.skipped
+		rest := st.test(ctx, variants, true)
+		if len(rest) == 0 && st.skipped == skipped {
+			check.Record("same cause", "a probe that fails %s passes without the trigger of %s", f.requirement, t.Requirement)
+			return f, t.Requirement
+		}
+		i := slices.IndexFunc(rest, func(g finding) bool { return !g.control && !g.known() && g.weight() == f.weight() })
+		if i < 0 {
+			break
+		}
+		check.Record("another cause", "a probe that fails %s also fails without the trigger of %s", f.requirement, t.Requirement)
+		f = rest[i]
+	}
+	return f, ""
 }

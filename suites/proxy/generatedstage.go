@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // stage is the pods, nodes and addresses on which a check runs generated scenarios.
@@ -42,6 +43,8 @@ type stage struct {
 	copies int
 
 	others *bystanders
+	// triggers are those of the failures that this check has shrunk.
+	triggers []verdict.Trigger
 	// sourcePorts are those of probes with SamePort, by client and destination. They are consecutive.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int

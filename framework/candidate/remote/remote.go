@@ -23,6 +23,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Server serves one candidate to the workers of one run.
@@ -76,6 +77,18 @@ func Serve(c candidate.Candidate, settings any, events func(json.RawMessage)) (*
 	})
 	if run, ok := settings.(interface{ Failed() []spec.ID }); ok {
 		mux.HandleFunc("GET "+secret+"/failed", func(w http.ResponseWriter, _ *http.Request) { answer(w, run.Failed()) })
+	}
+	if run, ok := settings.(interface {
+		Triggers(add []verdict.Trigger) []verdict.Trigger
+	}); ok {
+		mux.HandleFunc("POST "+secret+"/triggers", func(w http.ResponseWriter, r *http.Request) {
+			var add []verdict.Trigger
+			if err := json.NewDecoder(r.Body).Decode(&add); err != nil {
+				http.Error(w, err.Error(), http.StatusBadRequest)
+				return
+			}
+			answer(w, run.Triggers(add))
+		})
 	}
 	mux.HandleFunc("POST "+secret+"/events", s.event)
 	mux.HandleFunc("POST "+secret+"/leases", lease(s, s.candidate.ControlPlane))
@@ -308,6 +321,12 @@ func (c *Client) Settings(out any) error {
 func (c *Client) Failed() (ids []spec.ID) {
 	_ = c.call(context.Background(), http.MethodGet, "/failed", nil, &ids) // without an answer, checks only wait longer
 	return ids
+}
+
+// Triggers calls the method of that name of the server's settings, and returns nil if it cannot. Its Go types are not a stable API.
+func (c *Client) Triggers(add []verdict.Trigger) (all []verdict.Trigger) {
+	_ = c.call(context.Background(), http.MethodPost, "/triggers", add, &all) // without an answer, checks only shrink more
+	return all
 }
 
 // Post sends an event.

@@ -504,6 +504,7 @@ var MasqueradeUnderLocal = New("masquerade-under-local", "The client source IP i
 var MergePatchNulls = New("merge-patch-nulls", "A null value in a JSON merge patch does not remove the field.", spec.APIMergePatch)
 var MergedChangesLost = New("merged-changes-lost", "Changes that are batched into one sync are lost.", spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 var MethodNotFound = New("method-not-found", "An unsupported HTTP method returns 404.", spec.APIMethodNotAllowed)
+var MiddleEndpointLost = New("middle-endpoint-lost", "An endpoint that is inserted between two others receives no connections.", spec.ProxyEndpointAdded)
 var MinSyncDefaultLong = New("min-sync-period-default-long", "minSyncPeriod is ten seconds by default.", spec.ProxySyncMinPeriodDefault)
 var MinSyncIgnored = New("min-sync-period-ignored", "Every change is programmed separately, regardless of minSyncPeriod.", spec.ProxySyncMinPeriod, spec.ProxySyncMergesChanges)
 var MinSyncZeroIgnored = New("min-sync-period-zero-ignored", "A minSyncPeriod of 0s is replaced with the default.", spec.ProxySyncMinPeriodZero)

@@ -131,6 +131,16 @@ var endpointFaults = []wrong{
 			return !slices.ContainsFunc(before, func(old *Endpoint) bool { return old.Address.Addr() == e.Address.Addr() })
 		})
 	})},
+	{rulebook.Fault("middle-endpoint-lost", "An endpoint that is inserted between two others receives no connections.",
+		spec.ProxyEndpointAdded), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		old := func(e *Endpoint) bool { return indexOf(before, e.Address) >= 0 }
+		for i, e := range now {
+			if !old(e) && slices.ContainsFunc(now[:i], old) && slices.ContainsFunc(now[i:], old) {
+				return slices.Delete(now, i, i+1)
+			}
+		}
+		return now
+	})},
 	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
 		spec.ProxyEndpointComesBack), terminatedStay},
 	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",

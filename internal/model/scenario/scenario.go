@@ -252,6 +252,18 @@ func (s *State) InHostNetwork(v *Service) bool {
 	return v.Selector == HostNetwork || slices.ContainsFunc(s.Slices, func(l Slice) bool { return l.Service == v.ID && l.inHostNetwork() })
 }
 
+// PodsOf returns the backends that the EndpointSlices of the Service with an ID list.
+func (s *State) PodsOf(id int) (pods []int) {
+	for _, l := range s.Slices {
+		for _, e := range l.Endpoints {
+			if l.Service == id {
+				pods = append(pods, e.Pod)
+			}
+		}
+	}
+	return pods
+}
+
 // SlicePort is a port of an EndpointSlice. Zero values leave the field unset.
 type SlicePort struct {
 	Name     *string         `json:"name,omitempty"`

@@ -388,7 +388,7 @@ func Lacking(whole, variant *verdict.Context) string {
 	for _, setting := range kept {
 		if i := slices.Index(lacking, setting); i >= 0 {
 			lacking = slices.Delete(lacking, i, i+1)
-		} else if !strings.HasPrefix(setting, "targetPort: ") { // every port has one, so another is the lack of this one
+		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // every port has one, so another is the lack of this one
 			return ""
 		}
 	}

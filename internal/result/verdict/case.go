@@ -1,5 +1,7 @@
 package verdict
 
+import "github.com/service-conformance/conformance/framework/spec"
+
 // Case is one thing that a failed assertion tried, with what it expected and observed.
 type Case struct {
 	// Met marks a case that held, which is kept for comparison with those that did not.
@@ -88,6 +90,15 @@ type Context struct {
 	Notes []string `json:"notes,omitempty"`
 	// Commands reproduce a generated scenario. A check that finds several failures has a scenario for each.
 	Commands []string `json:"commands,omitempty"`
+}
+
+// Trigger is what a shrunk scenario needs to fail. Checks share it during a run, and reports do not store it.
+type Trigger struct {
+	Requirement spec.ID `json:"requirement"`
+	// Traits are the settings without any one of which the scenario passes.
+	Traits []string `json:"traits"`
+	// Unanswered says that no backend answered.
+	Unanswered bool `json:"unanswered,omitempty"`
 }
 
 // Service is a Service with its settings that are not the default, each as "field: value" in the spelling of the API.

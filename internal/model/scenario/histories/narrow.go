@@ -1,7 +1,6 @@
 package histories
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -40,9 +39,6 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		}
 		return spec.ProxyServicesIndependent
 	}
-	if minimal && last > 0 && broken == spec.ProxyClusterIPReachable && gainsEndpoint(s, p.Service) {
-		return spec.ProxyEndpointAdded
-	}
 	return oracle.Narrow(s, broken, updated, minimal)
 }
 
@@ -62,12 +58,6 @@ func afterEvent(was, is scenario.Node, p scenario.Probe, broken spec.ID) spec.ID
 		return spec.ProxyNodePortEveryNode
 	}
 	return ""
-}
-
-// gainsEndpoint reports whether the last step keeps the Services as they are, and adds an endpoint to one of them.
-func gainsEndpoint(s scenario.Scenario, id int) bool {
-	was, is := &s.States[len(s.States)-2], &s.States[len(s.States)-1]
-	return reflect.DeepEqual(was.Services, is.Services) && slices.ContainsFunc(podsOf(is, id), func(pod int) bool { return !slices.Contains(podsOf(was, id), pod) })
 }
 
 // untouched reports whether the last step left a Service and its endpoints as they were.

@@ -68,7 +68,7 @@ func put(id int, settings ...setting) step {
 			s.Services = append(s.Services, v)
 			slices.SortFunc(s.Services, func(a, b scenario.Service) int { return a.ID - b.ID })
 		}
-		d := draft{World: b.World, Service: s.Service(id), pods: podsOf(s, id)}
+		d := draft{World: b.World, Service: s.Service(id), pods: s.PodsOf(id)}
 		for _, set := range settings {
 			set(&d)
 		}
@@ -100,17 +100,6 @@ func loseAddress(b *builder) { b.state().Node.SecondAddress = false }
 
 // idle is as long as the longest wait of any other check in a default run, so that the run gets no longer.
 func idle(b *builder) { b.state().IdleSeconds = 200 }
-
-func podsOf(s *scenario.State, id int) (pods []int) {
-	for _, l := range s.Slices {
-		for _, e := range l.Endpoints {
-			if l.Service == id {
-				pods = append(pods, e.Pod)
-			}
-		}
-	}
-	return pods
-}
 
 func (d *draft) slice() scenario.Slice {
 	l := scenario.Slice{ID: d.ID, Service: d.ID, Family: 4}

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -28,6 +29,8 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		return spec.ProxyExternalLocalClusterIPType
 	case minimal && v.AffinityTimeout != 0 && broken == spec.ProxyAffinityClientIP:
 		return spec.ProxyAffinityTimeout
+	case (minimal && broken == spec.ProxyClusterIPReachable || p.To == scenario.ToClusterIP && broken == spec.ProxyEveryEndpointSelected) && gainsEndpoint(s, v.ID):
+		return spec.ProxyEndpointAdded
 	case !slices.Contains([]spec.ID{reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected}, broken):
 		return broken
 	case !minimal && p.To == scenario.ToHealth:
@@ -110,6 +113,15 @@ func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 // AboutLifecycle reports whether a requirement is about deletion or recreation.
 func AboutLifecycle(id spec.ID) bool {
 	return id == spec.ProxyServiceRemoved || id == spec.ProxyServiceRecreated
+}
+
+// gainsEndpoint reports whether the last step keeps the Services as they are, and adds an endpoint to one of them.
+func gainsEndpoint(s scenario.Scenario, id int) bool {
+	if len(s.States) < 2 {
+		return false
+	}
+	was, is := &s.States[len(s.States)-2], &s.States[len(s.States)-1]
+	return reflect.DeepEqual(was.Services, is.Services) && slices.ContainsFunc(is.PodsOf(id), func(pod int) bool { return !slices.Contains(was.PodsOf(id), pod) })
 }
 
 func hasHints(l scenario.Slice) bool {

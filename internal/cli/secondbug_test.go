@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func TestOneGeneratedCheckReportsTwoBugsAndNothingElse(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		faults, focus string
+		want          []spec.ID
+		evidence      []string
+	}{
+		{"port-443-unserved,middle-endpoint-lost", "*every entry of lists*", []spec.ID{spec.ProxyEndpointAdded, spec.ProxyEveryWay}, []string{"same cause"}},
+		// The scenario that shows the second bug has session affinity, which is the trigger of the first.
+		{"no-affinity,internal-local-ignored", "*generated: pairs 1", []spec.ID{spec.ProxyAffinityClientIP, spec.ProxyInternalLocalNodeEndpoints}, []string{"same cause", "another cause"}},
+	} {
+		dir := t.TempDir()
+		stdout, stderr, _ := conformance(t, dir, "run", "--seed", "1", "--fault", c.faults, "--focus", c.focus, "--report-dir", "out")
+		r, err := report.Open(filepath.Join(dir, "out"))
+		if err != nil {
+			t.Fatalf("%s: %v\n%s%s", c.faults, err, stdout, stderr)
+		}
+		var failed []spec.ID
+		for _, q := range r.Requirements {
+			if q.Verdict == check.NonConformant {
+				failed = append(failed, q.ID)
+			}
+		}
+		if slices.Sort(failed); !slices.Equal(failed, c.want) {
+			t.Errorf("%s: %v failed, want %v", c.faults, failed, c.want)
+		}
+		for _, name := range c.evidence {
+			if !slices.ContainsFunc(r.Checks[0].Evidence, func(e check.Evidence) bool { return e.Name == name }) {
+				t.Errorf("%s: no evidence is named %q: %v", c.faults, name, r.Checks[0].Evidence)
+			}
+		}
+	}
+}
+
+func TestAFailureThatNeedsOnePortNumberNamesIt(t *testing.T) {
+	t.Parallel()
+	stdout, _, _ := conformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "port-443-unserved", "--focus", "*every entry of lists*")
+	if !strings.Contains(stdout, "it passes without port: 443") {
+		t.Error(stdout)
+	}
+}

@@ -1,0 +1,97 @@
+package scenario
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+)
+
+// Traits returns the settings that bear on the probe in the last state of a focused scenario, sorted. They leave out IDs and
+// positions, so that they can be compared with those of any other scenario.
+func Traits(s Scenario) []string {
+	last := &s.States[len(s.States)-1]
+	probe := last.Probes[0]
+	found := last.Service(probe.Service)
+	if found == nil || probe.Port >= len(found.Ports) {
+		return nil
+	}
+	traits := map[string]bool{}
+	add := func(kind string, part any) {
+		var node any
+		data, _ := json.Marshal(part) // parts of scenarios always encode
+		_ = json.Unmarshal(data, &node)
+		flatten(kind, node, traits)
+	}
+	add("port", found.Ports[probe.Port])
+	for _, l := range last.Slices {
+		if l.Service != found.ID {
+			continue
+		}
+		for _, port := range l.Ports {
+			add("slicePort", port)
+		}
+		for _, e := range l.Endpoints {
+			e.Pod /= Backends // only whether it is in the host network
+			add("endpoint", e)
+		}
+	}
+	service := *found
+	service.ID, service.Ports = 0, nil
+	add("service", service)
+	probe.Service, probe.Port, probe.Node, probe.At = 0, 0, 0, 0
+	add("probe", probe)
+	return slices.Sorted(maps.Keys(traits))
+}
+
+// Trigger returns the traits that a shrunk scenario needs in order to fail, given the variants of it that pass. It returns nil
+// unless traits say all that it needs: not if it needs an earlier step or another Service, for example.
+func Trigger(s Scenario, passing []Scenario) (needed []string) {
+	if len(s.States) > 1 || len(s.States[0].Services) > 1 {
+		return nil
+	}
+	for _, variant := range passing {
+		if LosesEndpoints(s, variant) {
+			continue
+		}
+		lost := without(Traits(s), Traits(variant))
+		if len(lost) == 0 {
+			return nil
+		}
+		needed = append(needed, lost...)
+	}
+	slices.Sort(needed)
+	return slices.Compact(needed)
+}
+
+// WithoutTrigger returns, for each trait of a trigger, the variant of a scenario that lacks it and keeps the most others. It returns
+// nil if the scenario does not have them all, or if admit accepts no such variant.
+func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Scenario) bool) (variants []Scenario) {
+	traits := Traits(s)
+	if len(without(trigger, traits)) > 0 {
+		return nil
+	}
+	closest, losses := map[string]Scenario{}, map[string]int{}
+	for _, e := range slices.Concat(simplifications, removals(s)) {
+		smaller, valid := e.apply(s)
+		if !valid || !admit(s, smaller) {
+			continue
+		}
+		lost := without(traits, Traits(smaller))
+		for _, trait := range lost {
+			// Of equally close variants, the first changes every state.
+			if fewest, found := losses[trait]; !found || len(lost) < fewest {
+				closest[trait], losses[trait] = smaller, len(lost)
+			}
+		}
+	}
+	for _, trait := range trigger {
+		if variant, found := closest[trait]; found {
+			variants = append(variants, variant)
+		}
+	}
+	return variants
+}
+
+func without(all, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(trait string) bool { return slices.Contains(others, trait) })
+}
