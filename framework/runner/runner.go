@@ -477,9 +477,6 @@ type settings struct {
 // Failed answers remote.Client.Failed.
 func (s settings) Failed() []spec.ID { return s.failed() }
 
-// Triggers answers remote.Client.Triggers.
-func (s settings) Triggers(add []verdict.Trigger) []verdict.Trigger { return s.triggers.share(add) }
-
 func decodeEvent(raw json.RawMessage, sink check.Sink) {
 	var e check.Event
 	if err := json.Unmarshal(raw, &e); err == nil && sink != nil {

@@ -1,9 +1,12 @@
 package runner
 
 import (
+	"encoding/json"
+	"io"
 	"slices"
 	"sync"
 
+	"github.com/service-conformance/conformance/framework/candidate/remote"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -19,4 +22,21 @@ func (t *triggers) share(add []verdict.Trigger) []verdict.Trigger {
 	defer t.mu.Unlock()
 	t.all = append(t.all, add...)
 	return slices.Clone(t.all)
+}
+
+// Share answers remote.Client.Share.
+func (s settings) Share(body io.Reader) (any, error) {
+	var add []verdict.Trigger
+	if err := json.NewDecoder(body).Decode(&add); err != nil {
+		return nil, err
+	}
+	return s.triggers.share(add), nil
+}
+
+// triggersThrough returns check.Setup.Triggers for a worker.
+func triggersThrough(client *remote.Client) func([]verdict.Trigger) []verdict.Trigger {
+	return func(add []verdict.Trigger) (all []verdict.Trigger) {
+		_ = client.Share(add, &all) // without an answer, checks only shrink more
+		return all
+	}
 }

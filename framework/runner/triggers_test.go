@@ -27,7 +27,7 @@ func TestAWorkerSeesTheTriggersOfAnother(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := worker.Triggers(add); !reflect.DeepEqual(got, want) {
+		if got := triggersThrough(worker)(add); !reflect.DeepEqual(got, want) {
 			t.Errorf("after adding %v, the triggers are %v", add, got)
 		}
 	}

@@ -60,7 +60,7 @@ func Work() int {
 	setup := s.Selection.setup(client, sink, s.RunID, s.Version)
 	setup.Context, setup.Round = ctx, s.Round
 	if s.AskFailed {
-		setup.Failed, setup.Triggers = client.Failed, client.Triggers
+		setup.Failed, setup.Triggers = client.Failed, triggersThrough(client)
 	}
 	inRange := setup.SelectRange
 	setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {

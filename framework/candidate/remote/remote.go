@@ -23,7 +23,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Server serves one candidate to the workers of one run.
@@ -78,16 +77,14 @@ func Serve(c candidate.Candidate, settings any, events func(json.RawMessage)) (*
 	if run, ok := settings.(interface{ Failed() []spec.ID }); ok {
 		mux.HandleFunc("GET "+secret+"/failed", func(w http.ResponseWriter, _ *http.Request) { answer(w, run.Failed()) })
 	}
-	if run, ok := settings.(interface {
-		Triggers(add []verdict.Trigger) []verdict.Trigger
-	}); ok {
-		mux.HandleFunc("POST "+secret+"/triggers", func(w http.ResponseWriter, r *http.Request) {
-			var add []verdict.Trigger
-			if err := json.NewDecoder(r.Body).Decode(&add); err != nil {
+	if run, ok := settings.(interface{ Share(io.Reader) (any, error) }); ok {
+		mux.HandleFunc("POST "+secret+"/shared", func(w http.ResponseWriter, r *http.Request) {
+			all, err := run.Share(r.Body)
+			if err != nil {
 				http.Error(w, err.Error(), http.StatusBadRequest)
 				return
 			}
-			answer(w, run.Triggers(add))
+			answer(w, all)
 		})
 	}
 	mux.HandleFunc("POST "+secret+"/events", s.event)
@@ -323,10 +320,9 @@ func (c *Client) Failed() (ids []spec.ID) {
 	return ids
 }
 
-// Triggers calls the method of that name of the server's settings, and returns nil if it cannot. Its Go types are not a stable API.
-func (c *Client) Triggers(add []verdict.Trigger) (all []verdict.Trigger) {
-	_ = c.call(context.Background(), http.MethodPost, "/triggers", add, &all) // without an answer, checks only shrink more
-	return all
+// Share passes add, as JSON, to the method of that name of the server's settings, and decodes its result into all.
+func (c *Client) Share(add, all any) error {
+	return c.call(context.Background(), http.MethodPost, "/shared", add, all)
 }
 
 // Post sends an event.
