@@ -165,6 +165,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	outcomes, err := n.plane.Send(ctx, probes)
 	mustOffer(err, "send probes")
 	for i, os := range outcomes {
+		n.noteOpenPath(&probes[i], os)
 		for _, o := range os {
 			if o.Result == candidate.Broken {
 				Abort("the test client (%s) could not send to %s/%s: %s", probes[i].From, probes[i].To, probes[i].Protocol, o.Error)

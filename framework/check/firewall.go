@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -25,7 +26,7 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 			continue
 		}
 		for _, path := range n.pathsUnder(ctx, &c) {
-			if tried[path[0]] {
+			if _, open := n.openPaths.Load(n.nodePortPath(&path[0])); open || tried[path[0]] {
 				continue
 			}
 			if tried[path[0]] = true; every(slices.Concat(n.send(ctx, path...)...), dropped) {
@@ -34,6 +35,26 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 			}
 		}
 	}
+}
+
+// noteOpenPath remembers that a client's UDP reaches the node ports of a node. A control cannot always show that later: it needs
+// an ICMP error, and Linux sends each client only one a second (net.ipv4.icmp_ratelimit), which failing probes use up.
+func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {
+	if n.what.Tier != "cluster" {
+		return
+	}
+	reached := func(o candidate.Outcome) bool { return o.Result == candidate.Answered || o.Result == candidate.Refused }
+	if path := n.nodePortPath(p); path.To.IsValid() && slices.ContainsFunc(outcomes, reached) {
+		n.openPaths.Store(path, true)
+	}
+}
+
+// nodePortPath returns the client and the node's address of a probe to a UDP node port, and nothing for any other probe.
+func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
+	if p.Protocol != corev1.ProtocolUDP || !n.isNodePort(&Case{To: p.To}) {
+		return candidate.Probe{}
+	}
+	return candidate.Probe{From: p.From, To: netip.AddrPortFrom(p.To.Addr(), 0)}
 }
 
 // pathsUnder returns the paths that a case relies on. One is open if any of its probes is answered or refused.

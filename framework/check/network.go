@@ -29,6 +29,7 @@ type Network struct {
 	*ControlPlane
 	laterPorts sync.Map // the ports of its Services but for the first of each, as keys
 	hostPorts  sync.Map // those that HostPort has returned, as keys
+	openPaths  sync.Map // on which a UDP node port has answered or refused, as keys
 	plane      candidate.DataPlane
 	what       candidate.Description
 	virtual    bool
