@@ -35,6 +35,9 @@ const (
 	roundsTime = 20 * time.Second
 )
 
+// allRounds leaves time for the rounds, which take several seconds each while other checks keep a small cluster busy.
+var allRounds = check.Timeout(5 * time.Minute)
+
 // What updates give back.
 var (
 	addressOfAlias = returned{
@@ -75,11 +78,11 @@ func onPort(_ *check.ControlPlane, which string) []check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("several updates at the same time", func() {
-	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfAlias.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), addressOfAlias.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfSecondFamily.what+" only once on concurrent changes to SingleStack", check.DualStack(), addressOfSecondFamily.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+portOfOtherType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), portOfOtherType.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", addressOfAlias.byFinalizer().isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), portOfOtherType.byFinalizer().isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfAlias.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), allRounds, addressOfAlias.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfSecondFamily.what+" only once on concurrent changes to SingleStack", check.DualStack(), allRounds, addressOfSecondFamily.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+portOfOtherType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), allRounds, portOfOtherType.isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", allRounds, addressOfAlias.byFinalizer().isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), allRounds, portOfOtherType.byFinalizer().isFreedOnce)
 })
 
 // byFinalizer returns the same value, given back by the removal of a finalizer.
