@@ -99,6 +99,8 @@ type finding struct {
 	unanswered, passesAlone bool
 	// unreduced is set if shrinking stopped before the scenario was minimal.
 	unreduced bool
+	// repeats is set if the scenario passes without the trigger of another failure.
+	repeats bool
 }
 
 func (f *finding) note(text string) {

@@ -95,16 +95,13 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		}
 		found, reduced := f, false
 		if each > 0 && !known && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
-			var id spec.ID
-			if f, id = st.withoutTriggers(ctx, f); id != "" {
-				f.requirement, f.unreduced = id, true
-				f.note("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
-				causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase})
-				report(f, false)
-				continue
-			}
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 			reduced = !f.unreduced
+		}
+		if f.repeats {
+			causes = append(causes, cause{finding: f, symptom: symptom, foundIn: phase})
+			report(f, false)
+			continue
 		}
 		if id := st.repeated(&found); id != "" && !reduced { // it may have had a shorter wait, so it must name no other requirement
 			f = found
@@ -195,6 +192,9 @@ func lastProbe(s scenario.Scenario) scenario.Probe { return s.States[len(s.State
 // higher level, a full test has to confirm that.
 func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
+	if f = st.withoutTriggers(ctx, f); f.repeats {
+		return f
+	}
 	minimal, found := true, f
 	var graver *finding
 	var passing []scenario.Scenario // since the scenario last got smaller

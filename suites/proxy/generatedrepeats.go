@@ -56,15 +56,18 @@ func (st *stage) shareTrigger(f *finding) {
 // comparable reports whether a scenario alone decides what happens, as it does in other checks.
 func (st *stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
 
-// withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure, whose
-// requirement is returned. If it still fails, it has another cause, and the result is a finding that lacks the trigger.
-func (st *stage) withoutTriggers(ctx context.Context, f finding) (_ finding, repeats spec.ID) {
+// withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure, and
+// gets its requirement. If it still fails, it has another cause, and the result is a finding that lacks the trigger.
+func (st *stage) withoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
 	if !st.comparable() {
-		return f, ""
+		return f
 	}
-	for _, t := range slices.Concat(st.triggers, check.SharedTriggers()) {
-		if t.Unanswered != f.unanswered || spec.Default().Get(t.Requirement).Level != spec.Default().Get(f.requirement).Level || check.KnownToBreak(t.Requirement) {
+	failed := st.alreadyFailed()
+	for i, t := range slices.Concat(st.triggers, check.SharedTriggers()) {
+		// A lesser failure must not be the only one that counts against a MUST, and the other check may yet end as unknown.
+		level, certain := spec.Default().Get(t.Requirement).Level, i < len(st.triggers) || slices.Contains(failed, t.Requirement)
+		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
 			continue
 		}
 		variants := scenario.WithoutTrigger(f.scenario, t.Traits, st.admit)
@@ -75,14 +78,16 @@ func (st *stage) withoutTriggers(ctx context.Context, f finding) (_ finding, rep
 		rest := st.test(ctx, variants, true)
 		if len(rest) == 0 && st.skipped == skipped {
 			check.Record("same cause", "a probe that fails %s passes without the trigger of %s", f.requirement, t.Requirement)
-			return f, t.Requirement
+			f.requirement, f.repeats, f.unreduced = t.Requirement, true, true
+			f.note("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
+			return f
 		}
-		i := slices.IndexFunc(rest, func(g finding) bool { return !g.control && !g.known() && g.weight() == f.weight() })
-		if i < 0 {
+		k := slices.IndexFunc(rest, func(g finding) bool { return !g.control && !g.known() && g.weight() == f.weight() })
+		if k < 0 {
 			break
 		}
 		check.Record("another cause", "a probe that fails %s also fails without the trigger of %s", f.requirement, t.Requirement)
-		f = rest[i]
+		f = rest[k]
 	}
-	return f, ""
+	return f
 }
