@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func TestOneGeneratedCheckReportsTwoBugsAndNothingElse(t *testing.T) {
+func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		faults, focus string
@@ -21,9 +21,12 @@ func TestOneGeneratedCheckReportsTwoBugsAndNothingElse(t *testing.T) {
 		{"port-443-unserved,middle-endpoint-lost", "*every entry of lists*", []spec.ID{spec.ProxyEndpointAdded, spec.ProxyEveryWay}, []string{"same cause"}},
 		// The scenario that shows the second bug has session affinity, which is the trigger of the first.
 		{"no-affinity,internal-local-ignored", "*generated: pairs 1", []spec.ID{spec.ProxyAffinityClientIP, spec.ProxyInternalLocalNodeEndpoints}, []string{"same cause", "another cause"}},
+		// These need no thousand Services.
+		{"added-endpoint-ignored", "proxy-many-services-1", []spec.ID{spec.ProxyEndpointAdded}, nil},
+		{"removed-endpoint-kept", "proxy-many-services-1", []spec.ID{spec.ProxyEndpointRemoved}, nil},
 	} {
 		dir := t.TempDir()
-		stdout, stderr, _ := conformance(t, dir, "run", "--seed", "1", "--fault", c.faults, "--focus", c.focus, "--report-dir", "out")
+		stdout, stderr, _ := conformance(t, dir, "run", "--seed", "1", "--slow", "--fault", c.faults, "--focus", c.focus, "--report-dir", "out")
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil {
 			t.Fatalf("%s: %v\n%s%s", c.faults, err, stdout, stderr)

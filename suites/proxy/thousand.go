@@ -119,11 +119,28 @@ func exposeThousand(ctx context.Context, net *check.Network, pods []candidate.Po
 	return all
 }
 
+// changedOfMany returns the index of the Service whose endpoints changeThousand replaces. It first makes that change while the
+// Service is the only one, so that a bug that needs no others is neither blamed on their number nor awaited for minutes.
+func changedOfMany(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
+	ginkgo.GinkgoHelper()
+	const what = "the endpoints of a single Service are replaced"
+	index := net.Rand().IntN(thousand - 1)
+	alone := exposeOneOfMany(ctx, net, pods, index)
+	net.Expect(ctx, "a single Service with 10 endpoints is created", alone.exactly(clients...)...)
+	alone.replace(ctx, net, pods, thousand)
+	noOther := check.AnsweredBy(alone.pods...)
+	noOther.Shots = exactlyBy(tenOf, alone.pods...).Shots // enough to meet a removed endpoint
+	check.Deciding(func() { net.Expect(ctx, what, alone.calls(noOther, clients...)...) }, spec.ProxyEndpointRemoved)
+	check.Deciding(func() { net.Expect(ctx, what, alone.exactly(clients...)...) }, spec.ProxyEndpointAdded)
+	net.Unexpose(ctx, alone.svc.Name)
+	return index
+}
+
 // changeThousand updates, adds and deletes one Service each. Every node must follow each change within the bound.
-func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
+func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
 	ginkgo.GinkgoHelper()
 	const next = thousand
-	changed, last := all[net.Rand().IntN(thousand-1)], all[thousand-1]
+	changed, last := all[index], all[thousand-1]
 	changed.replace(ctx, net, pods, next)
 	net.ExpectWithin(ctx, "the endpoints of one of 1,000 Services are replaced", bound, changed.exactly(clients...)...)
 	added := exposeOneOfMany(ctx, net, pods, next)
@@ -136,9 +153,11 @@ func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, p
 var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
 		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute),
+		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, thousand)
 			pods, clients := podsOfMany(ctx, net), clientPods(ctx, net)
+			changed := changedOfMany(ctx, net, pods, clients)
 			all := exposeThousand(ctx, net, pods, clients)
 			some := []*oneOfMany{all[0], all[thousand-1]}
 			for range 10 {
@@ -147,15 +166,17 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 			for _, m := range some {
 				net.ExpectNow(ctx, "1,000 Services exist", m.exactly(clients...)...)
 			}
-			changeThousand(ctx, net, all, pods, clients, thousandBound)
+			changeThousand(ctx, net, all, changed, pods, clients, thousandBound)
 			net.ExpectNow(ctx, "a few of the 1,000 Services have changed", eachOnce(all, clients)...)
 		})
 
 	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
-		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute), check.Aside(spec.ProxyManyServices),
+		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute),
+		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved), check.Aside(spec.ProxyManyServices),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, thousand)
 			pods, clients := podsOfMany(ctx, net), clientPods(ctx, net)
-			changeThousand(ctx, net, exposeThousand(ctx, net, pods, clients), pods, clients, check.ConvergenceBound)
+			changed := changedOfMany(ctx, net, pods, clients)
+			changeThousand(ctx, net, exposeThousand(ctx, net, pods, clients), changed, pods, clients, check.ConvergenceBound)
 		})
 })
