@@ -248,7 +248,7 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
 	}
 	check.NeedClaimed(missing...)
-	if !st.net.Has(spec.ThreeNodes) {
+	if !st.net.Has(spec.ThreeNodes) && !onlyExternalClients(scenarios) {
 		check.LeaveUnjudged("a cluster with three schedulable nodes", "the scenarios need three nodes")
 	}
 	if len(st.env.Externals) == 0 || !st.net.Has(spec.RoutedClient) {
@@ -258,6 +258,18 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
 	}
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
+}
+
+// onlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.
+func onlyExternalClients(scenarios []scenario.Scenario) bool {
+	for _, s := range scenarios {
+		for _, state := range s.States {
+			if slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return !p.From.External() }) {
+				return false
+			}
+		}
+	}
+	return len(scenarios) > 0
 }
 
 // resolve takes scenarios of equal length through their states, and asks each question that has records in one of them.
