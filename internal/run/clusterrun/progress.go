@@ -113,9 +113,9 @@ func (p *progress) record(i int, r record) {
 		if p.begun == 1 && p.running[i].Since == nil { // preparing the cluster says nothing about the pace
 			p.since = p.now()
 		}
-		p.running[i].Start(r.Started, p.now())
+		p.running[i].Start(r.Started, seconds(w.each[r.Check]), p.now())
 	case r.Stopped != "":
-		p.running[i].Stop(r.Stopped)
+		p.running[i].Stop(r.Stopped, p.now())
 	case r.Check != "":
 		p.done++
 		w.checks, w.seconds = max(0, w.checks-1), max(0, w.seconds-w.each[r.Check])
@@ -142,13 +142,14 @@ func (p *progress) timeLeft() time.Duration {
 	if !p.since.IsZero() {
 		spent += p.now().Sub(p.since).Seconds()
 	}
-	var unfinished time.Duration
+	var partly time.Duration
 	for _, running := range p.running {
-		unfinished += running.Spent(p.now()) / time.Duration(len(p.running))
+		partly += running.Done(p.now())
 	}
-	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-	return durations.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent), unfinished) + seconds(float64(clusters*clusterSeconds))
+	return durations.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent), partly) + seconds(float64(clusters*clusterSeconds))
 }
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 func (p *progress) line() string {
 	total := p.done

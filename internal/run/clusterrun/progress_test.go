@@ -38,10 +38,10 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	p.begin(0)
 	now = now.Add(10 * time.Minute) // preparations
 	child.Event(check.Event{Check: "a"})
-	now = now.Add(6 * time.Minute) // half of which counts for a, so the pace is 8/7
+	now = now.Add(6 * time.Minute) // a is late, and the pace is 11/9
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
-	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 16m0s, about 7 min left; running for 360 s: a")
+	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 16m0s, about 8 min left; running for 360 s: a")
 
 	p.end(0) // without a result for a
 	cluster = 1

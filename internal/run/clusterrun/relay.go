@@ -17,7 +17,7 @@ type record struct {
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
-	// Check is the name of a check that has its verdict.
+	// Check is the name of a check that has started or has its verdict.
 	Check   string        `json:"check,omitempty"`
 	Verdict check.Verdict `json:"verdict,omitempty"`
 	Known   bool          `json:"known,omitempty"`
@@ -34,7 +34,7 @@ func (r Relay) Planned(checks int) { r.send(record{Planned: checks}) }
 // Event sends the start or the end of an attempt at a check.
 func (r Relay) Event(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
-		r.send(record{Started: e.Titled()})
+		r.send(record{Started: e.Titled(), Check: e.Check})
 	} else {
 		r.send(record{Stopped: e.Titled()})
 	}

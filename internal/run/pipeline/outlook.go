@@ -57,9 +57,9 @@ func (o *outlook) first() (keys []string) {
 // track notes the start or the end of an attempt at a check.
 func (o *outlook) track(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
-		o.running.Start(e.Titled(), time.Now())
+		o.running.Start(e.Titled(), o.pending[e.DisplayName()].Time, time.Now())
 	} else {
-		o.running.Stop(e.Titled())
+		o.running.Stop(e.Titled(), time.Now())
 	}
 }
 
@@ -86,5 +86,5 @@ func (o *outlook) add(w io.Writer, results []check.Result) {
 }
 
 func (o *outlook) timeLeft() time.Duration {
-	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), o.running.Spent(time.Now()))
+	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), o.running.Done(time.Now()))
 }
