@@ -121,9 +121,9 @@ escapes-sample: build
 disturbances: build
 	$(BIN) selftest disturbances --runs $(RUNS)
 
-## durations: record how long each check takes, from the report that "make kind" wrote and, for --slow, the published one
+## durations: record how long each check takes, from the report that "make kind" wrote and, for --slow, the published ones
 durations:
-	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz
+	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz reports/kind/v1.37.1/distribution/bundle.tar.gz
 
 ## picture: take the README's screenshot of the published kind report (needs Chromium)
 picture: build

@@ -20,6 +20,11 @@ import (
 // Records are milliseconds on kind, by check name and Service CIDR. `make durations` records them.
 type Records map[string]map[string]int64
 
+// Milliseconds is the record of a check on a Service CIDR, or else its longest one. It is 0 for an unknown check.
+func (r Records) Milliseconds(name, cidr string) int64 {
+	return cmp.Or(r[name][cidr], slices.Max(slices.AppendSeq([]int64{0}, maps.Values(r[name]))))
+}
+
 // SlowSuffix ends the name of a second record, for a check that takes much longer with --slow.
 const SlowSuffix = " --slow"
 
@@ -81,13 +86,11 @@ func expected(d *check.Declaration, cidr, own string, slow bool) (alone, added t
 	if d.Traffic {
 		took, overlap = trafficDefault, trafficOverlap
 	}
-	records := recorded()[d.Name]
-	if longer := recorded()[d.Name+SlowSuffix]; slow && longer != nil {
-		records = longer
+	name := d.Name
+	if slow && recorded()[name+SlowSuffix] != nil {
+		name += SlowSuffix
 	}
-	if len(records) > 0 {
-		took = time.Duration(cmp.Or(records[cmp.Or(cidr, own)], slices.Max(slices.Collect(maps.Values(records))))) * time.Millisecond
-	}
+	took = cmp.Or(time.Duration(recorded().Milliseconds(name, cmp.Or(cidr, own)))*time.Millisecond, took)
 	if d.SerialOn(cidr, own) {
 		return took, took
 	}
