@@ -27,6 +27,9 @@ const lastRevision2 = 25
 // lastRevision3 is the same for a revision below 4.
 const lastRevision3 = 26
 
+// lastRevision4 is the same for a revision below 5.
+const lastRevision4 = 27
+
 // audit compares the check results of a report with the index of its catalogue.
 type audit struct {
 	*report.Report
@@ -64,7 +67,8 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
 		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
 	}
-	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 || r.Revision < 4 && version > lastRevision3 {
+	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 || r.Revision < 4 && version > lastRevision3 ||
+		r.Revision < 5 && version > lastRevision4 {
 		a.find("catalogue %d was not published with report revision %d", version, r.Revision)
 	}
 	for i := range r.Checks {
