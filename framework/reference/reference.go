@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
 // Implementation is the name that the reference has in reports and expectations.
@@ -31,6 +32,8 @@ const Implementation = "reference"
 type Options struct {
 	// Faults are the deliberate bugs that every control plane has.
 	Faults Faults
+	// Variants are the legal ways in which it differs from the plain reference.
+	Variants variant.Set
 	// Absent are the features that it is without.
 	Absent absent.Set
 	// Lacks makes checks treat it as a cluster without these spec.DataPlaneCapabilities.
@@ -138,6 +141,9 @@ func (r *Reference) Describe() candidate.Description {
 		Components: map[string]string{"go": runtime.Version()},
 		Faults:     r.options.Faults.Names(),
 	}
+	if len(r.options.Variants) > 0 {
+		what.Components["variants"] = r.options.Variants.String()
+	}
 	maps.Copy(what.Declarations, r.options.Behaviors)
 	if what.Declarations[spec.LoadBalancers] != "none" {
 		what.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
@@ -167,6 +173,7 @@ func (r *Reference) ControlPlane(ctx context.Context, request candidate.Request)
 		ServiceCIDRs: cidrs,
 		NodePorts:    ports,
 		Faults:       r.options.Faults,
+		Variants:     r.options.Variants,
 		Absent:       r.options.Absent,
 		Token:        r.token,
 		Version:      r.options.Version,

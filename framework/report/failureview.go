@@ -158,6 +158,9 @@ func (r *Report) rerun(id spec.ID) string {
 	if len(r.Candidate.Faults) > 0 {
 		arguments = append(arguments, "--fault", strings.Join(r.Candidate.Faults, ","))
 	}
+	if variants := r.Candidate.Components["variants"]; variants != "" {
+		arguments = append(arguments, "--variant", variants)
+	}
 	return shellescape.QuoteCommand(append(arguments, "--focus", r.Focus(id)))
 }
 

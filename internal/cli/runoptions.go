@@ -115,6 +115,7 @@ func (f *runFlags) optionTable() options.Table {
 		}.For(local, onLab, onReference),
 		options.Table{
 			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
+			{Name: "variant", Value: &f.reference.variants, Help: variantHelp},
 			{Name: "lacking", Value: &f.reference.lacks, Help: lackingHelp},
 			{Name: "without", Value: &f.reference.without, Hint: "use --feature=-NAME for what another implementation lacks", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
 		}.For(local|uncertified, onReference),

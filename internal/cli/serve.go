@@ -16,7 +16,7 @@ func newServe() *cobra.Command {
 		cidrs               []string
 		address, kubeconfig string
 		nodePorts           string
-		faults              []string
+		faults, variants    []string
 	)
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -46,7 +46,11 @@ func newServe() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			server, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges, NodePorts: ports, Address: address, TLS: true, Token: rand.Text(), Faults: set})
+			enabled, err := namedVariants(variants)
+			if err != nil {
+				return err
+			}
+			server, err := apiserver.New(apiserver.Options{ServiceCIDRs: ranges, NodePorts: ports, Address: address, TLS: true, Token: rand.Text(), Faults: set, Variants: enabled})
 			if err != nil {
 				return usage("%w", err)
 			}
@@ -68,5 +72,6 @@ func newServe() *cobra.Command {
 	flags.StringVar(&address, "address", "127.0.0.1:0", "address to listen on")
 	flags.StringVar(&kubeconfig, "kubeconfig", "conformance.kubeconfig", "path of the kubeconfig to write once the server is ready")
 	flags.StringSliceVar(&faults, "fault", nil, "faults (deliberate bugs) to inject; see 'conformance selftest --list'")
+	flags.StringSliceVar(&variants, "variant", nil, variantHelp)
 	return cmd
 }

@@ -12,13 +12,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
 // referenceTier is the reference, in this process.
 type referenceTier struct {
-	faults  []string
-	without []string
-	lacks   []string
+	faults   []string
+	variants []string
+	without  []string
+	lacks    []string
 }
 
 func (t *referenceTier) validate(*runFlags) error {
@@ -26,6 +28,9 @@ func (t *referenceTier) validate(*runFlags) error {
 		return usage("--without: %w", err)
 	}
 	if err := checkLacking(t.lacks); err != nil {
+		return err
+	}
+	if _, err := namedVariants(t.variants); err != nil {
 		return err
 	}
 	_, err := namedFaults(t.faults)
@@ -59,6 +64,17 @@ func namedFaults(names []string) (fault.Set, error) {
 	return set, nil
 }
 
+const variantHelp = "legal variants of the reference to enable; see 'conformance selftest variants --list'"
+
+// namedVariants are those that --variant names.
+func namedVariants(names []string) (variant.Set, error) {
+	set, err := variant.Parse(names...)
+	if err != nil {
+		return nil, usage("--variant: %w", err)
+	}
+	return set, nil
+}
+
 // features are those that a reference claims from which some were taken; nil are all.
 func (t *referenceTier) features() []string {
 	lacks, err := absent.Parse(t.without...)
@@ -72,7 +88,7 @@ func (t *referenceTier) features() []string {
 const checksPerProcess = 100
 
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
-	recipe := referenceRecipe{Faults: t.faults, Without: t.without, Lacks: t.lacks, Seed: uint64(p.Seed), Version: f.version}
+	recipe := referenceRecipe{Faults: t.faults, Variants: t.variants, Without: t.without, Lacks: t.lacks, Seed: uint64(p.Seed), Version: f.version}
 	c, err := recipe.build()
 	if err != nil {
 		return nil, err
@@ -87,9 +103,9 @@ func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Pl
 
 // referenceRecipe is what each process of a run builds its reference from.
 type referenceRecipe struct {
-	Faults, Without, Lacks []string
-	Seed                   uint64
-	Version                string
+	Faults, Variants, Without, Lacks []string
+	Seed                             uint64
+	Version                          string
 }
 
 func (r referenceRecipe) build() (candidate.Candidate, error) {
@@ -98,11 +114,15 @@ func (r referenceRecipe) build() (candidate.Candidate, error) {
 	if err != nil {
 		return nil, err
 	}
+	variants, err := namedVariants(r.Variants)
+	if err != nil {
+		return nil, err
+	}
 	lacks, err := absent.Parse(r.Without...)
 	if err != nil {
 		return nil, usage("--without: %w", err)
 	}
-	c, err := reference.New(reference.Options{Faults: faults, Absent: lacks, Lacks: spec.Lacking(r.Lacks), Seed: r.Seed, Version: r.Version})
+	c, err := reference.New(reference.Options{Faults: faults, Variants: variants, Absent: lacks, Lacks: spec.Lacking(r.Lacks), Seed: r.Seed, Version: r.Version})
 	if err != nil {
 		return nil, usage("start the reference: %w", err)
 	}

@@ -35,6 +35,7 @@ import (
 	controller "github.com/service-conformance/conformance/framework/reference/endpoints"
 	"github.com/service-conformance/conformance/framework/reference/service"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/variant"
 	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
@@ -51,6 +52,8 @@ type Options struct {
 	NodePorts spec.PortRange
 	// Faults are the deliberate bugs that are switched on.
 	Faults Faults
+	// Variants are the legal ways in which it differs from the plain reference.
+	Variants variant.Set
 	// Absent are the features that the server is without.
 	Absent absent.Set
 	// Address is the host and port to listen on; empty is "127.0.0.1:0", a free port of the loopback device.
