@@ -9,117 +9,151 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
-
-// flaps is how often cases that held may cease to hold before they count as unmet: nodes follow a change one after the other.
-const flaps = 3
 
 // polling is the state of a wait for cases to hold.
 type polling struct {
 	*Network
 	cases  []Case
 	probes []candidate.Probe // of each case
-	watch  *stopwatch
-	// limit is when the wait ends, interval the next pause, and scoutTimeout how long the next scouts wait for a response.
-	limit, interval, scoutTimeout time.Duration
+	within time.Duration
+	// scoutTimeout is how long the next scouts wait for a response, and silent has the last ones that got none.
+	scoutTimeout time.Duration
+	silent       map[int][]candidate.Outcome
+	// doubtful marks the cases that could hold by chance, because they have been wrong in this wait.
+	doubtful []bool
+	// lagging reports whether some node is still behind. It is nil if that takes a poll of all cases.
+	lagging func() bool
+	// sent and outcomes are the last poll that counts.
+	sent     []Case
+	outcomes [][]candidate.Outcome
 }
 
-// await sends the cases until they all hold or the time is up. In the second case, it also returns them as they were
-// last sent, and how often they all held for a moment.
-func (n *Network) await(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, _ int) {
+// knownFailure reports whether the unmet cases of a poll show only what has failed before.
+type knownFailure func(sent []Case, outcomes [][]candidate.Outcome) bool
+
+// await is awaitUnless for a failure that gets the whole time.
+func (n *Network) await(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, relapses int) {
+	outcomes, failed, r := n.awaitUnless(ctx, what, within, cases, nil)
+	return outcomes, failed, r.Relapses
+}
+
+// awaitUnless sends the cases until they all hold or the time is up. In the second case, it also returns them as they were last sent.
+func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailure) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.shots.expecting(what, cases)
-	probes := make([]candidate.Probe, len(cases))
+	p := &polling{Network: n, cases: cases, within: within, scoutTimeout: firstPatience, doubtful: make([]bool, len(cases))}
 	for i := range cases {
-		if probes[i] = cases[i].probe(); within == 0 && !cases[i].Want.Silent {
-			probes[i].Timeout = LossTimeout
+		if p.probes = append(p.probes, cases[i].probe()); within == 0 && !cases[i].Want.Silent {
+			p.probes[i].Timeout = LossTimeout
 		}
 	}
-	p := &polling{Network: n, cases: cases, probes: probes, watch: startStopwatch(), limit: within, interval: n.Patiently(pollInterval), scoutTimeout: firstPatience}
-	defer p.watch.stop()
-	var passed, first time.Duration // on the candidate's clock
+	polled, superseded := false, false
+	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.extension(ctx, what), Replicas: 2}
+	w.Confirm = func(samples int) bool { return within == 0 || superseded || p.confirm(ctx, samples) }
+	if known != nil {
+		w.Known = func() bool { return known(p.sent, p.outcomes) }
+	}
+	clock, stop := n.clock(ctx)
+	defer stop()
+	var fullPollDue time.Duration
+	r := w.Until(clock, func(decisive bool) bool {
+		if !decisive && p.lagging != nil && clock.Elapsed() < fullPollDue && p.lagging() {
+			return false
+		}
+		superseded, polled = polled && cases[0].superseded != nil && cases[0].superseded(), true
+		defer func() { fullPollDue = clock.Elapsed() + fullPollEvery }()
+		return superseded || p.poll(ctx, decisive)
+	})
+	switch {
+	case superseded:
+		return nil, nil, r
+	case !r.Met:
+		return p.outcomes, p.sent, r
+	case within > 0:
+		record(what, r.Took)
+	}
+	n.control(ctx, cases)
+	n.noteServed(cases)
+	return p.outcomes, nil, r
+}
+
+// poll sends all cases, and reports whether they hold.
+func (p *polling) poll(ctx context.Context, decisive bool) bool {
+	all := indexes(len(p.cases))
+	var silent map[int][]candidate.Outcome
+	if p.within > 0 {
+		var unmet []int
+		if silent, unmet = p.scout(ctx, all); len(unmet) > 0 && !decisive {
+			p.silent = silent
+			p.watchNodes(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
+			return false
+		}
+	}
+	// A scout waits only briefly, so one that times out for the first time does not decide its case.
+	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.silent[i] == nil })
+	p.sent, p.outcomes = p.cases, p.refusedOnly(ctx, p.cases, p.sendExcept(ctx, silent, p.probes))
+	if !allMet(p.cases, p.outcomes) && (decisive || onlyWithheld(p.cases, p.outcomes)) {
+		p.outcomes = p.refusedOnly(ctx, p.cases, p.findLost(ctx, p.within, p.cases, p.outcomes))
+	}
+	unmet := unmetOf(all, p.cases, p.outcomes)
+	for _, i := range unmet { // slow requests are repeated only after a relapse
+		c := &p.cases[i]
+		p.doubtful[i] = p.doubtful[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
+	}
+	p.watchNodes(slices.Clone(unmet), func(some []int) []int { return p.sample(ctx, some) })
+	return len(unmet) == 0
+}
+
+// confirm sends a few more requests for each case, and the given number for a doubtful one. Each case addresses one node, so
+// no replica hides behind another.
+func (p *polling) confirm(ctx context.Context, samples int) bool {
+	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
+	for open := indexes(len(p.cases)); len(open) > 0; {
+		again, seen := p.lookAgain(ctx, pick(p.cases, open), pick(p.probes, open))
+		seen = p.refusedOnly(ctx, again, p.findLost(ctx, p.within, again, seen))
+		for k, i := range open {
+			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
+		}
+		if unmet := unmetOf(open, again, seen); len(unmet) > 0 {
+			for _, i := range unmet {
+				p.doubtful[i] = true
+			}
+			p.sent, p.outcomes = sent, outcomes
+			return false
+		}
+		open = slices.DeleteFunc(open, func(i int) bool { return !p.doubtful[i] || counts[i] >= samples })
+	}
+	return true
+}
+
+// extension runs the controls of a failure, and gives more time to a proxy that is starting or starved.
+func (p *polling) extension(ctx context.Context, what string) func(time.Duration) time.Duration {
 	var forStartup time.Duration
-	var silentBefore map[int][]candidate.Outcome
-	all, held, paced := indexes(len(cases)), 0, false
-	for polled := false; ; polled = true {
-		if polled && cases[0].superseded != nil && cases[0].superseded() {
-			return nil, nil, 0
+	done := p.within == 0 || p.virtual // a virtual clock waits for every node
+	return func(limit time.Duration) time.Duration {
+		p.control(ctx, p.cases)
+		p.controlUnanswered(ctx, p.sent, p.outcomes)
+		if p.controlStrangers(ctx, p.sent, p.outcomes); done {
+			return 0
 		}
-		var silent map[int][]candidate.Outcome
-		if within > 0 {
-			var unmet []int
-			if silent, unmet = p.scout(ctx, all); len(unmet) > 0 && p.watch.elapsed() < p.limit {
-				silentBefore = silent
-				p.awaitNodes(ctx, unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
-				continue
-			}
+		if left := p.startupTimeLeft(limit, p.sent, p.outcomes); left > 0 && forStartup == 0 {
+			Record("startup", "%s: the limit of %s is extended by %.1f s because the proxy may still be starting", what, limit, left.Seconds())
+			forStartup = left
+			return left
 		}
-		// A scout waits only briefly, so one that times out for the first time does not decide its case.
-		maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return silentBefore[i] == nil })
-		outcomes := n.refusedOnly(ctx, cases, n.sendExcept(ctx, silent, probes))
-		if !n.virtual {
-			passed = p.watch.elapsed()
-		}
-		sent, met, last := cases, allMet(cases, outcomes), false
-		if last = !met && passed >= p.limit; last || !met && onlyWithheld(cases, outcomes) {
-			outcomes = n.refusedOnly(ctx, cases, n.findLost(ctx, within, cases, outcomes))
-			met = allMet(cases, outcomes)
-		}
-		if met {
-			if held++; held == 1 {
-				first = passed
-			}
-			again, looked := cases, outcomes
-			if within > 0 {
-				again, looked = n.lookAgain(ctx, cases, probes)
-				looked = n.refusedOnly(ctx, again, n.findLost(ctx, within, again, looked))
-			}
-			if allMet(again, looked) {
-				n.control(ctx, cases)
-				n.noteServed(cases)
-				if within > 0 { // else nothing was waited for
-					record(what, first)
-				}
-				return outcomes, nil, held
-			}
-			sent, outcomes = again, looked
-		}
-		if last || held > flaps {
-			n.control(ctx, cases)
-			n.controlUnanswered(ctx, sent, outcomes)
-			n.controlStrangers(ctx, sent, outcomes)
-			if last && !paced && within > 0 && !n.virtual { // a virtual clock waits for every node
-				if left := n.startupTimeLeft(within, sent, outcomes); left > 0 && forStartup == 0 {
-					forStartup, p.limit = left, p.watch.elapsed()+left
-					Record("startup", "%s: the limit of %s is extended by %.1f s because the proxy may still be starting", what, within, left.Seconds())
-					continue
-				}
-				paced = true
-				if took := n.controlPace(ctx, within, forStartup, sent, outcomes); took > 0 {
-					p.limit = p.watch.elapsed() + took
-					continue
-				}
-			}
-			return outcomes, sent, held
-		}
-		if n.virtual {
-			passed += p.interval
-			n.pause(ctx, p.interval)
-			p.interval = min(2*p.interval, time.Second)
-		} else {
-			p.awaitNodes(ctx, unmetOf(all, sent, outcomes), func(some []int) []int { return p.sample(ctx, some) })
-		}
+		done = true
+		return p.controlPace(ctx, limit, forStartup, p.sent, p.outcomes)
 	}
 }
 
 // fullPollEvery is how often all cases are sent while some are unmet. It keeps their flows and affinities from expiring.
 const fullPollEvery = time.Second
 
-// awaitNodes pauses between two polls of all cases. A node programs a change at once, so until that has happened it polls
-// only one of the node's unmet cases. stillUnmet sends the cases with the given indexes. Nothing that it sees decides
-// the assertion.
-func (p *polling) awaitNodes(ctx context.Context, unmet []int, stillUnmet func([]int) []int) {
-	ginkgo.GinkgoHelper()
+// watchNodes saves requests between two polls of all cases, by sending only one unmet case of each node. stillUnmet sends the
+// cases with the given indexes. Nothing that it sees decides the assertion.
+func (p *polling) watchNodes(unmet []int, stillUnmet func([]int) []int) {
 	nodes := map[string]bool{}
 	unmet = slices.DeleteFunc(unmet, func(i int) bool {
 		node := p.servedBy(&p.cases[i])
@@ -127,27 +161,10 @@ func (p *polling) awaitNodes(ctx context.Context, unmet []int, stillUnmet func([
 		nodes[node] = true
 		return known
 	})
-	until := min(p.watch.elapsed()+fullPollEvery, p.limit)
-	everyCase := len(unmet) == len(p.cases) || p.shots != nil // a timeline shows when each path changed
-	for len(unmet) > 0 {
-		p.pause(ctx, p.interval)
-		p.interval = p.nextPause(p.interval, p.watch.elapsed(), p.limit)
-		if everyCase || p.watch.elapsed() >= until {
-			return
-		}
-		unmet = stillUnmet(unmet)
+	if p.lagging = nil; len(unmet) > 0 && len(unmet) < len(p.cases) && p.shots == nil { // a timeline shows when each path changed
+		p.lagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }
-
-// nextPause is the time between two polls after a wait of that length: a tenth of the wait. So polling does not slow
-// down a slow candidate, and the time is known within a tenth. It does not reach beyond the bound: that would be more
-// time for the candidate.
-func (n *Network) nextPause(pause, waited, within time.Duration) time.Duration {
-	return min(2*pause, max(n.Patiently(shortPause), min(waited/10, within-waited)))
-}
-
-// shortPause is what a pause grows to however short the wait was, times the candidate's patience.
-const shortPause = 200 * time.Millisecond
 
 // firstPatience is how long the first scouts wait for a response. After a timeout, later ones wait longer, up to the
 // default timeout of a probe.

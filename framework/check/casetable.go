@@ -17,6 +17,9 @@ const (
 	listedPlaces  = 6
 )
 
+// flaps is the number of relapses above which a failure is described as unstable.
+const flaps = 3
+
 // row is a line of a table of cases: all clients and destinations of which the same was demanded and observed.
 type row struct {
 	met                bool

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // Converge demands that the controllers of the cluster follow a change, which what names, within the bound. A machine
@@ -36,13 +37,7 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 		}
 		return
 	}
-	more := func() time.Duration { return n.controllersPace(ctx, paceBounds*Bounded(patiently(bound))) }
-	short := n.unlessKnownToFail(bound)
-	unmet, cases := converge(ctx, what, short, more, demand)
-	if unmet != "" && short < bound && !KnownSymptom(plainMessage(unmet)) {
-		unmet, cases = converge(ctx, what, bound, more, demand)
-	}
-	if unmet != "" {
+	if unmet, cases := converge(ctx, what, bound, n, demand); unmet != "" {
 		noteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
@@ -53,27 +48,23 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 // returns zero if that takes longer than the bound: then the controllers do not work.
 func (n *Network) controllersPace(ctx context.Context, bound time.Duration) time.Duration {
 	ginkgo.GinkgoHelper()
-	watch := startStopwatch()
-	defer watch.stop()
+	clock, stop := n.clock(ctx)
+	defer stop()
 	defer n.journal.aside()()
 	name := n.Name("pace")
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: n.Node(0), Labels: map[string]string{"app": name}})
-	for pause := patiently(pollInterval); ; {
+	r := (&wait.Wait{Limit: bound, Interval: patiently(pollInterval)}).Until(clock, func(bool) bool {
 		found, err := n.Client().DiscoveryV1().EndpointSlices(n.Namespace()).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name})
 		Must(err)
-		took := watch.elapsed()
-		if listsReady(found.Items, pod) {
-			Record("pace", "the controllers reconciled a baseline pod and Service %.1f s after their creation", took.Seconds())
-			return took
-		}
-		if took >= bound {
-			Record("pace", "the controllers did not reconcile a baseline pod and Service within %.0f s either", took.Seconds())
-			return 0
-		}
-		n.pause(ctx, pause)
-		pause = n.nextPause(pause, took, bound)
+		return listsReady(found.Items, pod)
+	})
+	if !r.Met {
+		Record("pace", "the controllers did not reconcile a baseline pod and Service within %.0f s either", bound.Seconds())
+		return 0
 	}
+	Record("pace", "the controllers reconciled a baseline pod and Service %.1f s after their creation", r.Took.Seconds())
+	return r.Took
 }
 
 // listsReady reports whether an endpoint of the slices is the pod, and ready.

@@ -86,17 +86,12 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if n.account(&s); len(s.cases) == 0 && len(cases) > 0 {
 		return all
 	}
-	full := Bounded(n.Patiently(within))
-	within = Bounded(n.Patiently(n.unlessKnownToFail(within)))
-	outcomes, failed, held, limit := n.awaitUnlessRepeated(ctx, what, within, s.cases)
-	if limit == 0 && within > 0 {
-		return n.ExpectWithin(ctx, what, ConvergenceBound, cases...)
+	pathBroken := false
+	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.failedBefore(ctx, what, within, s.cases, &pathBroken))
+	if pathBroken {
+		return n.ExpectWithin(ctx, what, within, cases...)
 	}
-	if failed != nil && within < full && !KnownSymptom(tableOf(what, within, held, failed, outcomes)) {
-		limit = full
-		outcomes, failed, held = n.await(ctx, what, limit, s.cases)
-	}
-	within = limit
+	within, held := waited.Limit, waited.Relapses
 	if outcomes == nil && len(s.cases) > 0 { // superseded
 		return all
 	}

@@ -632,7 +632,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			return by("a")
 		}
 		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached 4 times but never remained stable\n", "✗", "3× refused"}})
+	}, judged{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
 	it("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
 		pods := []candidate.Pod{podNamed("p0"), podNamed("p1")}
 		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // This file supports checks that test many requirements at once, and only know which one is broken after a failure.
@@ -79,16 +80,14 @@ func KnownSymptom(message string) bool {
 	return false
 }
 
-// unlessKnownToFail shortens the default bound in a check that is known to fail, once its set-up works. See also KnownSymptom.
-func (n *Network) unlessKnownToFail(bound time.Duration) time.Duration {
+// expectsFailure reports whether a wait has the default limit, in a check that is known to fail and whose set-up works.
+func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
 		known := KnownToBreak(d.Requirements[0]) || slices.Contains(setup.ExpectedToFail, d.Name) && n.what.Has(spec.KubeProxy)
-		if known && bound == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged) {
-			bound /= 4
-		}
+		expected = known && limit == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged)
 	})
-	return bound
+	return expected
 }
 
 // Observation is the result of one case.
@@ -104,54 +103,58 @@ type Observation struct {
 // Await is ExpectWithin, except that it returns the result of each case instead of failing the check.
 func (n *Network) Await(ctx context.Context, what string, within time.Duration, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	within = Bounded(n.Patiently(within))
-	return n.observe(what, within, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
-		outcomes, failed, held := n.await(ctx, what, within, claimed)
-		if failed != nil {
-			n.PodsLive(ctx)
+	return n.AwaitUnless(ctx, what, within, nil, cases...)
+}
+
+// AwaitUnless is Await that ends after a quarter of the time if known, unless it is nil, is true of each case that fails.
+func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Duration, known func(index int, o Observation) bool, cases ...Case) []Observation {
+	ginkgo.GinkgoHelper()
+	s := n.choose(cases)
+	if len(s.cases) == 0 {
+		return make([]Observation, len(cases))
+	}
+	var onlyKnown knownFailure
+	if known != nil {
+		onlyKnown = func(sent []Case, outcomes [][]candidate.Outcome) bool {
+			seen := n.observations(what, wait.Result{Limit: within}, len(cases), s.places, sent, outcomes)
+			return !slices.ContainsFunc(s.places, func(i int) bool { return seen[i].Failure != "" && !known(i, seen[i]) })
 		}
-		return outcomes, func(i int) string {
-			if failed == nil || failed[i].Want.Met(outcomes[i]) {
-				return ""
-			}
-			return tableOf(what, within, held, failed[i:i+1], outcomes[i:i+1])
-		}
-	})
+	}
+	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, onlyKnown)
+	if failed != nil {
+		n.PodsLive(ctx)
+		s.cases = failed
+	}
+	return n.observations(what, waited, len(cases), s.places, s.cases, outcomes)
 }
 
 // Glance sends the cases once, without waiting and without controls. Its results can explain a failure, but must not
 // be the only reason for one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	return n.observe(what, 0, cases, func(claimed []Case) ([][]candidate.Outcome, func(int) string) {
-		probes := make([]candidate.Probe, len(claimed))
-		for i := range claimed {
-			probes[i] = claimed[i].probe()
-		}
-		p := polling{Network: n, cases: claimed, probes: probes, scoutTimeout: candidate.DefaultProbeTimeout}
-		silent, _ := p.scout(ctx, indexes(len(claimed)))
-		outcomes := n.sendExcept(ctx, silent, probes)
-		return outcomes, func(i int) string {
-			if claimed[i].Want.Met(outcomes[i]) {
-				return ""
-			}
-			return tableOf(what, 0, 0, claimed[i:i+1], outcomes[i:i+1])
-		}
-	})
+	s := n.choose(cases)
+	if len(s.cases) == 0 {
+		return make([]Observation, len(cases))
+	}
+	p := polling{Network: n, cases: s.cases, scoutTimeout: candidate.DefaultProbeTimeout}
+	for i := range s.cases {
+		p.probes = append(p.probes, s.cases[i].probe())
+	}
+	silent, _ := p.scout(ctx, indexes(len(s.cases)))
+	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, n.sendExcept(ctx, silent, p.probes))
 }
 
-func (n *Network) observe(what string, within time.Duration, cases []Case, send func(claimed []Case) (_ [][]candidate.Outcome, failure func(int) string)) []Observation {
-	ginkgo.GinkgoHelper()
-	s := n.choose(cases)
-	observations := make([]Observation, len(cases))
-	if len(s.cases) > 0 {
-		Asserted()
-		outcomes, failure := send(s.cases)
-		for k, i := range s.places {
-			observations[i] = Observation{outcomes[k], failure(k), n.recordedCases(what, within, 0, s.cases[k:k+1], outcomes[k:k+1])[0]}
+// observations has an entry for each of count cases, of which those at the given places were sent.
+func (n *Network) observations(what string, waited wait.Result, count int, places []int, sent []Case, outcomes [][]candidate.Outcome) []Observation {
+	Asserted()
+	all := make([]Observation, count)
+	for k, c := range n.recordedCases(what, waited.Limit, 0, sent, outcomes) {
+		o := &all[places[k]]
+		if o.Outcomes, o.Case = outcomes[k], c; !c.Met {
+			o.Failure = tableOf(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
 		}
 	}
-	return observations
+	return all
 }
 
 // Finding is a broken requirement.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // Lookup is a question to the DNS of the cluster, and what is demanded of the answer.
@@ -150,7 +151,7 @@ func SomeRecords(n int) RecordsWant {
 }
 
 // ExpectRecords demands that the DNS of the cluster answers all lookups as they want at a time within ConvergenceBound.
-// It demands the same when it asks again. It records how long that took under the name what, which says what was
+// It repeats them until every replica has answered so. It records how long that took under the name what, which says what was
 // changed, and returns the answers that decided. The check is unknown if the DNS answers nothing at all, and if absence
 // is demanded of one that does not know the "kubernetes" Service.
 func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Lookup) []candidate.Resolution {
@@ -161,62 +162,66 @@ func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Loo
 // ExpectRecordsWithin is ExpectRecords with another bound.
 func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound time.Duration, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
-	within := Bounded(n.Patiently(n.unlessKnownToFail(bound)))
-	var passed, first time.Duration // on the candidate's clock
-	watch, pause, held := startStopwatch(), n.Patiently(pollInterval), 0
-	defer watch.stop()
-	kept := cached{lookups: lookups, last: make([]candidate.Resolution, len(lookups))}
-	for {
-		said := n.resolve(ctx, lookups)
-		kept.look(said)
-		if !n.virtual {
-			passed = watch.elapsed()
-		}
-		met := allAnswered(lookups, said)
-		if met {
-			if held++; held == 1 {
-				first = passed
+	within, kept := Bounded(n.Patiently(bound)), cached{lookups: lookups, last: make([]candidate.Resolution, len(lookups))}
+	var said []candidate.Resolution
+	// ask keeps a wrong answer to each question, if there is one.
+	ask := func(times int) bool {
+		for batch := max(1, queriesAtOnce/max(1, len(lookups))); times > 0; times -= batch {
+			queries := slices.Repeat(lookups, min(times, batch))
+			answers := n.resolve(ctx, queries)
+			// Among so many queries, a network may lose one.
+			lost := slices.DeleteFunc(indexes(len(answers)), func(k int) bool { return answers[k].Said != candidate.Unanswered })
+			if len(lost) == 1 {
+				answers[lost[0]] = n.resolve(ctx, pick(queries, lost))[0]
 			}
-			said = n.resolve(ctx, lookups)
-			if allAnswered(lookups, said) {
-				n.controlDNS(ctx, lookups, said)
-				Asserted()
-				endSetUp()
-				record(what, first)
-				return said
+			said = answers[:len(lookups)]
+			for k, answer := range answers {
+				if i := k % len(lookups); !lookups[i].Want.Met(lookups[i].Question, answer) {
+					said[i] = answer
+				}
+			}
+			if kept.look(said); !allAnswered(lookups, said) {
+				return false
 			}
 		}
-		if !met && passed >= within && held <= flaps {
-			if full := Bounded(n.Patiently(bound)); within < full && !KnownSymptom(answersOf(what, within, held, lookups, said)) {
-				within = full
-				continue
-			}
-			if more := Bounded(within+n.Patiently(kept.expire())) - within; more > 0 {
-				Record("cache", "the response came from a cache and may stay cached for another %.0f s", more.Seconds())
-				within += more
-				continue
-			}
-		}
-		if !met && passed >= within || held > flaps {
-			n.controlDNS(ctx, lookups, said)
-			n.keepQuestions(lookups, said)
-			var cases []verdict.Case
-			for i, l := range lookups {
-				cases = append(cases, As("the DNS response to %s %s", l.Type, l.Name).After("%s", what).complete(verdict.Case{
-					Met: l.Want.Met(l.Question, said[i]), Waited: within.Seconds(), Unstable: held > flaps,
-					Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
-				}))
-			}
-			noteCases(cases...)
-			ginkgo.Fail(answersOf(what, within, held, lookups, said))
-		}
-		if n.virtual {
-			passed += pause
-		}
-		n.pause(ctx, pause)
-		pause = n.nextPause(pause, passed, within)
+		return true
 	}
+	w := wait.Wait{Limit: within, Confirm: ask, Replicas: dnsReplicas, Extend: func(time.Duration) time.Duration {
+		more := Bounded(within+n.Patiently(kept.expire())) - within
+		if within += more; more > 0 {
+			Record("cache", "the response came from a cache and may stay cached for another %.0f s", more.Seconds())
+		}
+		return more
+	}}
+	if n.expectsFailure(bound) {
+		w.Known = func() bool { return KnownSymptom(answersOf(what, within, 0, lookups, said)) }
+	}
+	r := n.until(ctx, w, func() bool { return ask(1) })
+	if n.controlDNS(ctx, lookups, said); !r.Met {
+		within += r.Limit - w.Limit
+		n.keepQuestions(lookups, said)
+		var cases []verdict.Case
+		for i, l := range lookups {
+			cases = append(cases, As("the DNS response to %s %s", l.Type, l.Name).After("%s", what).complete(verdict.Case{
+				Met: l.Want.Met(l.Question, said[i]), Waited: within.Seconds(), Unstable: r.Relapses > flaps,
+				Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
+			}))
+		}
+		noteCases(cases...)
+		ginkgo.Fail(answersOf(what, within, r.Relapses, lookups, said))
+	}
+	Asserted()
+	endSetUp()
+	record(what, r.Took)
+	return said
 }
+
+const (
+	// dnsReplicas is the number of servers behind the DNS Service among which a wrong one is found. kubeadm runs two.
+	dnsReplicas = 3
+	// queriesAtOnce keeps repeated queries from overflowing a server's socket buffer.
+	queriesAtOnce = 32
+)
 
 // resolve asks all questions at a time.
 func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Resolution {

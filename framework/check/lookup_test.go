@@ -181,7 +181,7 @@ var _ = ginkgo.Describe("records", func() {
 			return nothing(candidate.NoName)
 		}
 		return found(q.Name, "10.96.0.7")
-	}, askApp), judged{verdict: NonConformant, message: []string{"the expected state was reached 4 times but never remained stable\n", "✗", "no such name"}})
+	}, askApp), judged{verdict: NonConformant, message: []string{" times but never remained stable\n", "✗", "no such name"}})
 	it("that a server withholds which answers others are a violation", expecting(knowing(nothing(candidate.Unanswered)), askApp),
 		judged{verdict: NonConformant, message: []string{"✗  app.ns.svc", "no answer"}})
 	it("of a server that answers nothing are unknown",

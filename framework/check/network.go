@@ -321,13 +321,6 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	n.journal.add(entry{pause: d})
 }
 
-// pause is Pass between two looks at what is waited for.
-func (n *Network) pause(ctx context.Context, d time.Duration) {
-	ginkgo.GinkgoHelper()
-	Must(n.plane.Pass(ctx, d))
-	n.shots.passed(d, false)
-}
-
 // mustOffer aborts the check when the environment failed, and ends it as not applicable when the candidate cannot offer what it asked for.
 func mustOffer(err error, format string, args ...any) {
 	ginkgo.GinkgoHelper()

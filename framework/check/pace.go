@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
 // paceBounds limits the time in which the proxies of some nodes serve a plain Service, while other nodes meet the
@@ -43,42 +44,39 @@ func (n *Network) controlPace(ctx context.Context, within, forStartup time.Durat
 	for i, node := range behind {
 		clients[i] = n.ClientPod(ctx, node)
 	}
-	watch, pause := startStopwatch(), n.Patiently(pollInterval)
-	defer watch.stop()
+	clock, stop := n.clock(ctx)
+	defer stop()
 	svc := n.Expose(ctx, Service(name, WithPorts(Port("", corev1.ProtocolTCP, plainPort, BackendPort))))
 	address, err := netip.ParseAddr(svc.Spec.ClusterIP)
 	if err != nil {
 		Abort("cannot measure baseline programming latency: Service %s has cluster IP %q", name, svc.Spec.ClusterIP)
 	}
-	for {
-		probes := make([]candidate.Probe, len(behind))
-		for i, client := range clients {
-			probes[i] = candidate.Probe{From: client, To: netip.AddrPortFrom(address, plainPort), Protocol: corev1.ProtocolTCP, Count: 1}
-		}
-		var still []string
+	probes := make([]candidate.Probe, len(behind))
+	for i, client := range clients {
+		probes[i] = candidate.Probe{From: client, To: netip.AddrPortFrom(address, plainPort), Protocol: corev1.ProtocolTCP, Count: 1}
+	}
+	var still []string
+	r := (&wait.Wait{Limit: bound, Interval: n.Patiently(pollInterval)}).Until(clock, func(bool) bool {
+		still = nil
 		for i, o := range n.send(ctx, probes...) {
 			if o[0].Result != candidate.Answered || o[0].Pod != pod.PodName {
 				still = append(still, behind[i])
 			}
 		}
-		took := watch.elapsed()
-		switch {
-		case own && len(still) == 0 && took >= within/2:
-			Abort("nodes %s took %.1f s to serve a baseline Service; their proxies are too slow for a limit of %s", strings.Join(behind, ", "), took.Seconds(), within)
-		case own && (len(still) == 0 || took >= bound):
-			return 0
-		case len(still) == 0:
-			Record("pace", "the failing nodes served a baseline Service %.1f s after its creation: %s", took.Seconds(), strings.Join(behind, ", "))
-			return took
-		case took >= bound && elsewhere:
-			Abort("nodes %s did not serve a baseline Service within %.0f s either, while other nodes passed; their proxies are overloaded or not running",
-				strings.Join(still, ", "), took.Seconds())
-		case took >= bound:
-			return 0
-		}
-		n.pause(ctx, pause)
-		pause = n.nextPause(pause, took, bound)
+		return len(still) == 0
+	})
+	switch {
+	case own && r.Met && r.Took >= within/2:
+		Abort("nodes %s took %.1f s to serve a baseline Service; their proxies are too slow for a limit of %s", strings.Join(behind, ", "), r.Took.Seconds(), within)
+	case own:
+	case r.Met:
+		Record("pace", "the failing nodes served a baseline Service %.1f s after its creation: %s", r.Took.Seconds(), strings.Join(behind, ", "))
+		return r.Took
+	case elsewhere:
+		Abort("nodes %s did not serve a baseline Service within %.0f s either, while other nodes passed; their proxies are overloaded or not running",
+			strings.Join(still, ", "), bound.Seconds())
 	}
+	return 0
 }
 
 // plainPort is the port of the Service that tells the pace.

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/onsi/ginkgo/v2"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -32,37 +30,38 @@ func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	return setup.Triggers(add)
 }
 
-// awaitUnlessRepeated is await for an assertion, and also returns the limit that applied. If it finds that a path is broken, the
-// limit is 0 and nothing else is returned: the assertion has to start over without the cases of that path.
-func (n *Network) awaitUnlessRepeated(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, held int, limit time.Duration) {
-	ginkgo.GinkgoHelper()
-	var known []spec.ID
-	if within == n.Patiently(ConvergenceBound) {
-		known = AlreadyFailed()
+// failedBefore returns what lets an assertion stop waiting early, or nil if nothing can. If that finds a broken path, it sets
+// pathBroken: the assertion has to start over without the cases of that path.
+func (n *Network) failedBefore(ctx context.Context, what string, within time.Duration, cases []Case, pathBroken *bool) knownFailure {
+	var failed []spec.ID
+	if within == ConvergenceBound && setup.MaxWait == 0 {
+		failed = AlreadyFailed()
 	}
-	repeats := func(c Case) bool { return len(known) > 0 && containsAll(known, blamedFor(&c)) }
+	repeats := func(c Case) bool { return len(failed) > 0 && containsAll(failed, blamedFor(&c)) }
 	onFailedPath := func(c Case) bool {
-		return len(known) > 0 && slices.Contains(known, n.pathOf(&c).requirement()) && n.suspect(&c, nil)
+		return len(failed) > 0 && slices.Contains(failed, n.pathOf(&c).requirement()) && n.suspect(&c, nil)
 	}
-	if slices.ContainsFunc(cases, repeats) || slices.ContainsFunc(cases, onFailedPath) {
-		outcomes, failed, held := n.await(ctx, what, within/4, cases)
-		if failed == nil {
-			return outcomes, nil, held, within / 4
-		}
-		unmet := unmetOf(indexes(len(failed)), failed, outcomes)
+	deviates, pathsTried := n.expectsFailure(within), false
+	if !deviates && !slices.ContainsFunc(cases, repeats) && !slices.ContainsFunc(cases, onFailedPath) {
+		return nil
+	}
+	return func(sent []Case, outcomes [][]candidate.Outcome) bool {
+		unmet := unmetOf(indexes(len(sent)), sent, outcomes)
 		every := func(is func(Case) bool) bool {
-			return len(unmet) > 0 && !slices.ContainsFunc(unmet, func(i int) bool { return !is(failed[i]) })
+			return !slices.ContainsFunc(unmet, func(i int) bool { return !is(sent[i]) })
 		}
-		if every(repeats) {
+		switch {
+		case deviates && KnownSymptom(tableOf(what, within, 0, sent, outcomes)):
+			return true
+		case every(repeats):
 			Record("shorter wait", "%s: what is unmet has already failed in this run", what)
-			return outcomes, failed, held, within / 4
+			return true
+		case !pathsTried && every(onFailedPath):
+			n.controlUnanswered(ctx, sent, outcomes)
+			pathsTried, *pathBroken = true, len(n.blamePaths(ctx, sent, outcomes, unmet)) < len(unmet)
 		}
-		if every(onFailedPath) && len(n.blamePaths(ctx, failed, outcomes, unmet)) < len(unmet) {
-			return nil, nil, 0, 0
-		}
+		return *pathBroken
 	}
-	outcomes, failed, held := n.await(ctx, what, within, cases)
-	return outcomes, failed, held, within
 }
 
 // blamedFor returns the requirements that a failure of the case would count against, at this point of the running check.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -26,14 +25,10 @@ var _ = ginkgo.Describe("an added ServiceCIDR", func() {
 			added := addedCIDRs[net.PrimaryFamily()]
 			net.AddServiceCIDR(ctx, added.String())
 			// The API server needs a moment to start allocating from it. If it never does, Expose ends the check as unknown.
-			const pause = 100 * time.Millisecond
 			first := added.Addr().Next()
-			for left := check.Bounded(net.Patiently(check.ConvergenceBound)); left > 0; left -= pause {
-				if net.Create(ctx, check.Service("first", withoutSelector(), check.WithClusterIP(first.String()))).Accepted() {
-					break
-				}
-				net.Pass(ctx, pause)
-			}
+			net.Poll(ctx, check.ConvergenceBound, func() bool {
+				return net.Create(ctx, check.Service("first", withoutSelector(), check.WithClusterIP(first.String()))).Accepted()
+			})
 			svc := net.Expose(ctx, exposed("app", check.WithClusterIP(first.Next().String())))
 			net.Expect(ctx, "a Service gets a cluster IP from the added ServiceCIDR "+added.String(),
 				clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)...)

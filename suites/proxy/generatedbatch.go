@@ -155,22 +155,10 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 	}) {
 		return st.net.Await(ctx, what, st.bound, casesOf(trials)...)
 	}
-	observations := st.net.Await(ctx, what, st.bound/4, casesOf(trials)...)
-	var rest []trial
-	var places []int
-	late := false
-	for i, o := range observations {
+	return st.net.AwaitUnless(ctx, what, st.bound, func(i int, o check.Observation) bool {
 		t := &trials[i]
-		if o.Failure == "" || !repeats(t, t.broken(o.Outcomes)) && (!t.knownToBreak(t.broken(o.Outcomes)) || !check.KnownSymptom(o.Failure)) {
-			rest, places, late = append(rest, trials[i]), append(places, i), late || o.Failure != ""
-		}
-	}
-	if late {
-		for k, o := range st.net.Await(ctx, what, st.bound, casesOf(rest)...) {
-			observations[places[k]] = o
-		}
-	}
-	return observations
+		return repeats(t, t.broken(o.Outcomes)) || t.knownToBreak(t.broken(o.Outcomes)) && check.KnownSymptom(o.Failure)
+	}, casesOf(trials)...)
 }
 
 // play takes a batch through its states, and deletes it. Unless counts is set, the results only serve a diagnosis.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -95,10 +94,12 @@ func (st *stage) addNode(ctx context.Context) {
 func (st *stage) needRequestsHonored(ctx context.Context) {
 	await, honored := st.env.AwaitIngress, false
 	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
-		for waited := time.Duration(0); svc.Spec.LoadBalancerIP != "" && !honored; waited += time.Second {
-			if now := st.net.Get(ctx, svc.Name); now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0 {
-				honored = true
-			} else if st.net.Pass(ctx, time.Second); waited > check.Bounded(st.net.Patiently(st.bound)) {
+		if svc.Spec.LoadBalancerIP != "" && !honored {
+			honored = st.net.Poll(ctx, st.bound, func() bool {
+				now := st.net.Get(ctx, svc.Name)
+				return now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0
+			})
+			if !honored {
 				check.LeaveUnjudged("a provider that accepts loadBalancerIP", "a Service that requests the address of a deleted one gets no load balancer")
 			}
 		}

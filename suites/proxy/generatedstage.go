@@ -165,9 +165,7 @@ func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 	}
 	st.watch(ctx)
 	st.env.AwaitGone = func(name string) {
-		for waited := time.Duration(0); st.net.Get(ctx, name).Code != http.StatusNotFound && waited < check.Bounded(st.net.Patiently(st.bound)); waited += time.Second {
-			st.net.Pass(ctx, time.Second)
-		}
+		st.net.Poll(ctx, st.bound, func() bool { return st.net.Get(ctx, name).Code == http.StatusNotFound })
 	}
 	type source struct {
 		client candidate.Client

@@ -130,12 +130,10 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
 			s.change(ctx)
 			failed := before
-			for end := failed.answered.Add(check.Bounded(net.Patiently(check.ConvergenceBound))); failed.answered.Before(end); failed = metricsOf(ctx, net, node.Name) {
-				if failures(failed, restoreFailures) > 0 && failures(failed, partialRestoreFailures) > 0 {
-					break
-				}
-				net.Pass(ctx, 10*lookAgain)
-			}
+			net.Poll(ctx, check.ConvergenceBound, func() bool {
+				failed = metricsOf(ctx, net, node.Name)
+				return failures(failed, restoreFailures) > 0 && failures(failed, partialRestoreFailures) > 0
+			})
 			compare(failed, ">", before, "after an update that depends on externally flushed rules")
 			s.change(ctx)
 			net.Expect(ctx, "another change is made", s.call(node.Name), other.call(node.Name))

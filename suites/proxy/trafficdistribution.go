@@ -169,12 +169,9 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			hintedForEach(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			toTheZone(ctx, net, node.Name, "")
-			for range 50 { // who takes no hints for it has seen the node within five seconds
-				if hintsByZone(slicesNaming(ctx, net, many))["without a hint"] == enoughForZones {
-					break
-				}
-				net.Pass(ctx, 100*time.Millisecond)
-			}
+			net.Poll(ctx, 5*time.Second, func() bool { // a controller that keeps the hints has seen the node by then
+				return hintsByZone(slicesNaming(ctx, net, many))["without a hint"] == enoughForZones
+			})
 			later := net.Expose(ctx, exposed("later", selecting("many"), check.Headless()))
 			generated(ctx, net, later, "a node has no zone", func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(enoughForZones)) // what the controllers had begun is done

@@ -1,4 +1,4 @@
-package check
+package wait
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 
 func TestStopwatchLeavesOutWhenNobodyRan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := &stopwatch{seen: time.Unix(0, 0)}
+		w := &Stopwatch{seen: time.Unix(0, 0)}
 		now, ran := w.seen, time.Duration(0)
 		for range rapid.IntRange(1, 50).Draw(t, "reads") {
 			if rapid.Bool().Draw(t, "stalled") {

@@ -1,0 +1,114 @@
+package check
+
+import (
+	"context"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/wait"
+)
+
+// This file connects package wait to the candidate's clock and to Gomega.
+
+const (
+	pollInterval = 20 * time.Millisecond
+	// A simulated candidate has nothing to catch up on, so Converge gives it only this much real time.
+	simulatedLimit = 2 * time.Second
+)
+
+// clock returns the candidate's clock, and a function that releases it.
+func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
+	sleep := func(d time.Duration) {
+		Must(n.plane.Pass(ctx, d))
+		n.shots.passed(d, false)
+	}
+	if n.virtual {
+		return &wait.Virtual{Advance: sleep}, func() {}
+	}
+	watch := wait.StartStopwatch(sleep)
+	return watch, watch.Stop
+}
+
+// until runs a wait on the candidate's clock.
+func (n *Network) until(ctx context.Context, w wait.Wait, sample func() bool) wait.Result {
+	clock, stop := n.clock(ctx)
+	defer stop()
+	w.Interval = n.Patiently(pollInterval)
+	return w.Until(clock, func(bool) bool { return sample() })
+}
+
+// Poll reports whether a condition becomes true within a limit on the candidate's clock, times its patience. It asserts nothing.
+func (n *Network) Poll(ctx context.Context, within time.Duration, condition func() bool) bool {
+	return n.until(ctx, wait.Wait{Limit: Bounded(n.Patiently(within))}, condition).Met
+}
+
+// Converge polls until the assertions that demand makes with g hold, and records how long that took under the name what. It fails the
+// check if they do not hold within the limit, times the candidate's patience. Time in which this program did not run does not
+// count. If the API server failed to complete reads meanwhile, the check is inconclusive instead.
+func Converge(ctx context.Context, what string, within time.Duration, demand func(g gomega.Gomega)) {
+	ginkgo.GinkgoHelper()
+	if unmet, cases := converge(ctx, what, within, nil, demand); unmet != "" {
+		for i := range cases {
+			cases[i].Step = "waited for: " + cases[i].Step
+		}
+		noteCases(cases...)
+		ginkgo.Fail(unmet)
+	}
+}
+
+// converge returns the failure of Converge, or "". n is set if the wait is for the controllers of its cluster.
+// Reads from the API server are consistent, so a correct sample needs no confirmation.
+func converge(ctx context.Context, what string, within time.Duration, n *Network, assertions func(g gomega.Gomega)) (unmet string, cases []verdict.Case) {
+	ginkgo.GinkgoHelper()
+	limit := Bounded(patiently(within))
+	w := wait.Wait{Limit: limit, Interval: patiently(pollInterval), MaxPause: 5 * patiently(pollInterval)}
+	if onVirtualClock() {
+		w = wait.Wait{Limit: min(limit, simulatedLimit), Interval: 100 * time.Microsecond, MaxPause: 3 * time.Millisecond}
+	}
+	var last *failedAssertion
+	attempt := polled(func(g gomega.Gomega) {
+		last = nil
+		assertions(&recordingGomega{g, &last})
+	}, limit)
+	if n != nil && n.expectsFailure(within) {
+		w.Known = func() bool { return KnownSymptom(plainMessage(unmet)) }
+	}
+	givenUp, meter := readsGivenUp.Load(), meterMemory()
+	w.Extend = func(time.Duration) (more time.Duration) {
+		if count := readsGivenUp.Load() - givenUp; count > 0 {
+			Abort("the API server failed to complete %d read requests during the wait; %s", count, plainMessage(unmet))
+		}
+		if n != nil {
+			more, n = n.controllersPace(ctx, paceBounds*limit), nil
+		}
+		return more
+	}
+	watch := wait.StartStopwatch(func(d time.Duration) {
+		time.Sleep(d)
+		Must(ctx.Err())
+	})
+	defer watch.Stop()
+	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
+	r := w.Until(watch, func(bool) bool { // Eventually makes one attempt, and words the failure as released symptoms expect it
+		return g.Eventually(attempt).WithTimeout(0).WithPolling(time.Hour).Should(gomega.Succeed(), "%s: not met within %s", what, limit)
+	})
+	if r.Met {
+		Asserted()
+		record(what, r.Took)
+		return "", nil
+	}
+	if short := meter.shortage(); short != "" && !onVirtualClock() {
+		Abort("%s; %s", short, plainMessage(unmet))
+	}
+	if r.Limit < w.Limit {
+		limit = r.Limit
+	}
+	if last != nil {
+		cases = append(cases, last.record(what))
+		cases[0].Waited = limit.Seconds()
+	}
+	return unmet, cases
+}
