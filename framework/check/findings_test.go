@@ -35,13 +35,13 @@ var _ = ginkgo.Describe("Await", func() {
 
 	it("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
-		gomega.Expect(net.unlessKnownToFail(ConvergenceBound)).To(gomega.Equal(ConvergenceBound))
+		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeFalse())
 		setup.KnownDeviations = map[spec.ID][]string{spec.ProxyClusterIPReachable: {"*"}}
 		defer func() { setup.KnownDeviations = nil }()
-		gomega.Expect(net.unlessKnownToFail(ConvergenceBound)).To(gomega.Equal(ConvergenceBound))
+		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeFalse())
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
-		gomega.Expect(net.unlessKnownToFail(ConvergenceBound)).To(gomega.Equal(ConvergenceBound / 4))
-		gomega.Expect(net.unlessKnownToFail(time.Minute)).To(gomega.Equal(time.Minute))
+		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeTrue())
+		gomega.Expect(net.expectsFailure(time.Minute)).To(gomega.BeFalse())
 	}, judged{verdict: Conformant})
 
 	it("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
