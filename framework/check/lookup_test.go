@@ -132,7 +132,7 @@ func expecting(said func(candidate.Question) candidate.Resolution, lookups ...Lo
 var _ = ginkgo.Describe("records", func() {
 	it("that are as demanded are met without a control", expecting(func(q candidate.Question) candidate.Resolution { return found(q.Name, "10.96.0.7") }, askApp),
 		judged{verdict: Conformant, look: func(t *testing.T, f finding) {
-			if hasControls(f.Result) || len(f.Convergence) != 1 || f.looks != 2 {
+			if hasControls(f.Result) || len(f.Convergence) != 1 || f.looks != 3 {
 				t.Errorf("%d looks, %+v", f.looks, f.Result)
 			}
 		}})
