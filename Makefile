@@ -162,7 +162,7 @@ generate:
 plan:
 	go generate ./internal/model/scenario/coverage
 
-## compat: check the Go API, commands, flags and stored data against the last release
+## compat: check the Go API, commands, flags, stored data and stored jobs against the releases
 RELEASED := $(CURDIR)/internal/cli/testdata/released
 compat:
 	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"

@@ -19,8 +19,8 @@ import (
 func releasedFiles(t *testing.T, pattern string) []string {
 	t.Helper()
 	paths, _ := filepath.Glob("testdata/released/*/" + pattern)
-	if len(paths) < 2 {
-		t.Fatalf("%s matches only %v", pattern, paths)
+	if len(paths) == 0 {
+		t.Fatalf("no release has %s", pattern)
 	}
 	return paths
 }
@@ -67,19 +67,31 @@ func TestReleasedBundlesAndReportsOpen(t *testing.T) {
 			// The release's report directory can be reused, and its report is kept.
 			expectExit(t, dir, 0, "run --report-dir out"+oneQuickCheck)
 			expectExit(t, dir, 0, "report render out/previous --to rendered")
-			r, err := report.Open(filepath.Join(dir, "out", report.PreviousFolder))
-			if err != nil {
-				t.Fatal(err)
-			}
-			var stored, opened any
-			again, err := json.Marshal(r)
-			if err := errors.Join(err, json.Unmarshal(files[report.JSONFile], &stored), json.Unmarshal(again, &opened)); err != nil {
-				t.Fatal(err)
-			}
-			if lost := lostValues("", stored, opened); len(lost) > 0 {
-				t.Errorf("%d values were lost or changed: %q", len(lost), lost[:min(len(lost), 10)])
-			}
+			expectOpensWhole(t, filepath.Join(dir, "out", report.PreviousFolder), files[report.JSONFile])
 		})
+	}
+}
+
+// These reports have what no bundle may: a selection, and a user's known deviations.
+func TestReleasedReportsOfJobsOpen(t *testing.T) {
+	for _, path := range releasedFiles(t, report.JSONFile) {
+		expectOpensWhole(t, path, []byte(fileText(t, path)))
+	}
+}
+
+func expectOpensWhole(t *testing.T, path string, original []byte) {
+	t.Helper()
+	r, err := report.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var stored, opened any
+	again, err := json.Marshal(r)
+	if err := errors.Join(err, json.Unmarshal(original, &stored), json.Unmarshal(again, &opened)); err != nil {
+		t.Fatal(err)
+	}
+	if lost := lostValues("", stored, opened); len(lost) > 0 {
+		t.Errorf("%d values were lost or changed: %q", len(lost), lost[:min(len(lost), 10)])
 	}
 }
 

@@ -1,0 +1,14 @@
+# Known deviations, for --expectations. Remove "intermittent" from an entry to be told when it passes.
+deviations:
+- cases:
+  - expected: none
+    observed: '* of *'
+    step: '* clients connected, were idle for *h*m*s, and connected again; the session
+      affinity timeout is *h*m*s'
+    subject: clients that moved to another backend
+  check: 'proxy-affinity-timeout-default: expires session affinity after three idle
+    hours by default'
+  intermittent: true
+  reason: It failed in the baseline run.
+  requirement: proxy-affinity-timeout-default
+extends: built-in
