@@ -103,7 +103,7 @@ func printEffects(out io.Writer, mutations []*mutation.Mutation, effects map[*mu
 			label = "effect"
 		}
 		counts[label]++
-		fmt.Fprintf(out, "%-12s %s\n             %s\n", label, m.Name, effects[m])
+		fmt.Fprintf(out, "%-12s %s\n             %s\n", label, labelled(m), effects[m])
 	}
 	fmt.Fprintf(out, "%d mutations: %d with an effect, %d with no effect, %d undecided\n", len(mutations), counts["effect"], counts["no effect"], counts["undecided"])
 }

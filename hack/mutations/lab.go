@@ -16,8 +16,16 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/tier/lab"
@@ -75,30 +83,41 @@ func command(ctx context.Context, conformance string, args ...string) ([]byte, e
 	return out, err
 }
 
-// listChecks returns the requirement IDs of each check of the proxy suite that sends traffic.
-func listChecks(ctx context.Context, conformance string) (map[string][]string, error) {
+// listChecks returns the requirement IDs of each check that sends traffic, in the proxy suite or in a quick run.
+func (o *options) listChecks(ctx context.Context) (map[string][]string, error) {
 	var requirements []struct{ Checks []check.Declaration }
-	out, err := command(ctx, conformance, "list", "-o", "json")
+	var declarations []check.Declaration
+	args, into := []string{"list", "-o", "json"}, any(&requirements)
+	if o.quick {
+		args, into = append(args, "--quick"), &declarations
+	}
+	out, err := command(ctx, o.conformance, args...)
 	if err == nil {
-		err = json.Unmarshal(out, &requirements)
+		err = json.Unmarshal(out, into)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the checks (run make build, or set --conformance): %w", err)
 	}
-	checks := map[string][]string{}
 	for _, r := range requirements {
-		for _, d := range r.Checks {
-			if d.Suite == "proxy" && d.Traffic && checks[d.Name] == nil {
-				for _, id := range d.Requirements {
-					checks[d.Name] = append(checks[d.Name], string(id))
-				}
+		declarations = append(declarations, r.Checks...)
+	}
+	checks := map[string][]string{}
+	for _, d := range declarations {
+		if (o.quick || d.Suite == "proxy") && d.Traffic && checks[d.Name] == nil {
+			for _, id := range d.Requirements {
+				checks[d.Name] = append(checks[d.Name], string(id))
 			}
 		}
 	}
 	return checks, nil
 }
 
+// starting lets one lab start at a time, because that takes a whole core from the checks in the others.
+var starting sync.Mutex
+
 func (l *filteredLab) up(ctx context.Context) (err error) {
+	starting.Lock()
+	defer starting.Unlock()
 	if _, err := command(ctx, l.conformance, "lab", "up", "--name", l.name, "--kubernetes-bin-dir", l.dir.Path, "--proxy-mode", l.proxyMode); err != nil {
 		return err
 	}
@@ -122,8 +141,42 @@ func (l *filteredLab) close() {
 	l.dir.Remove()
 }
 
+// cleanupTimeout is how long a lab may take to remove the Services of a run before it is replaced.
+const cleanupTimeout = 30 * time.Second
+
+// awaitCleanup waits until earlier runs have no Services left, which a run that stops at a failure can leave to the lab.
+func (l *filteredLab) awaitCleanup(ctx context.Context) error {
+	config, err := clientcmd.BuildConfigFromFlags("", l.running.Kubeconfig)
+	if err != nil {
+		return err
+	}
+	config.QPS = -1
+	api, err := apiclient.New(config)
+	if err != nil {
+		return err
+	}
+	return wait.PollUntilContextTimeout(ctx, time.Second/2, cleanupTimeout, true, func(ctx context.Context) (bool, error) {
+		namespaces, err := api.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
+		if err != nil {
+			return false, err
+		}
+		for _, ns := range namespaces.Items {
+			if left, err := api.CoreV1().Services(ns.Name).List(ctx, metav1.ListOptions{Limit: 1}); err != nil || len(left.Items) > 0 {
+				return false, err
+			}
+		}
+		return true, nil
+	})
+}
+
 // run runs the checks of a plan side by side, and returns one result for each.
 func (l *filteredLab) run(ctx context.Context, p plan) ([]result, error) {
+	if l.isolated && l.running != nil {
+		if err := l.awaitCleanup(ctx); err != nil && ctx.Err() == nil {
+			fmt.Fprintln(os.Stderr, "mutations: replacing a lab that has not removed the Services of its last run:", err)
+			l.down()
+		}
+	}
 	content, err := json.Marshal(p)
 	if err != nil {
 		return nil, err
@@ -140,12 +193,18 @@ func (l *filteredLab) run(ctx context.Context, p plan) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"run", "--tier", "lab", "--attach=" + l.name, "--suite", "proxy", "--seed", fmt.Sprint(l.seed), "--report-dir", reportDir}
+	selection := "--suite=proxy"
+	if l.quick {
+		selection = "--quick"
+	}
+	args := []string{"run", "--tier", "lab", "--attach=" + l.name, selection, "--seed", fmt.Sprint(l.seed), "--report-dir", reportDir}
 	trials := false
 	for name, m := range p {
 		args, trials = append(args, "--focus", name), trials || m != ""
 	}
-	if trials { // the labs share the workers of one run, because checks that time out on an overloaded machine would count as catches
+	if trials && l.isolated {
+		args = append(args, "--fail-fast", "--parallel", fmt.Sprint(isolatedWorkers))
+	} else if trials { // the labs share the workers of one run, because checks that time out on an overloaded machine would count as catches
 		args = append(args, "--parallel", fmt.Sprint(max(2, lab.TrafficWorkers()/l.labs)))
 	}
 	_, runErr := command(ctx, l.conformance, append(args, l.runFlags...)...) // it exits 1 if a check fails
@@ -166,7 +225,7 @@ func (l *filteredLab) run(ctx context.Context, p plan) ([]result, error) {
 	if len(r.Ended) > 0 || attachable == nil {
 		l.down()
 	}
-	return resultsOf(p, r, reached, broken), err
+	return l.resultsOf(p, r, reached, broken), err
 }
 
 // watchSyncs returns a function that reports whether the proxy of the first node has failed to write its rules since this call.
@@ -186,28 +245,41 @@ func (l *filteredLab) watchSyncs() (failed func() bool, err error) {
 }
 
 // resultsOf interprets the report of a run. broken says that a proxy crashed or failed to sync during it.
-func resultsOf(p plan, r *report.Report, reached []reach, broken bool) (results []result) {
+// Checks that --fail-fast has cut off get no result.
+func (o *options) resultsOf(p plan, r *report.Report, reached []reach, broken bool) (results []result) {
 	altered := map[string][]string{}
 	for _, x := range reached {
 		altered[x.Check] = append(altered[x.Check], x.Mutation)
 	}
+	stopped := o.isolated && slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return p[c.Check] != "" && breaksMust(r, &c) })
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		res := result{Check: name, Mutation: p[name], Outcome: inconclusive}
-		if i := slices.IndexFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Check == name }); i >= 0 {
+		i := slices.IndexFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Check == name })
+		if stopped && (i < 0 || r.Checks[i].Interrupted() && !breaksMust(r, &r.Checks[i])) {
+			continue
+		}
+		if i >= 0 {
 			c := &r.Checks[i]
 			res.Seconds, res.Detail = c.Seconds, c.Line()
 			// A failed check is blocked if a more basic one failed too, which here was under another mutation.
 			fails := (c.Verdict == check.NonConformant || c.Verdict == check.Blocked) && c.KnownDeviation == nil
+			if o.quick {
+				fails = breaksMust(r, c)
+			}
 			switch {
-			case c.Verdict == check.Conformant:
+			case c.Verdict == check.Conformant, o.quick && !fails && c.Verdict == check.NonConformant:
 				res.Outcome = passed
-			case fails && (res.Mutation == "" || slices.Contains(altered[name], res.Mutation)):
+			case fails && (res.Mutation == "" || strings.HasPrefix(res.Mutation, controlPrefix) || slices.Contains(altered[name], res.Mutation)):
 				res.Outcome = failed
 			}
 		}
-		if res.Mutation == "" {
+		switch {
+		case res.Mutation == "":
 			res.Reached = slices.Compact(slices.Sorted(slices.Values(altered[name])))
-		} else if broken && len(p) > 1 && res.Outcome != passed {
+		case !broken || res.Outcome == passed:
+		case o.isolated:
+			res.Outcome, res.Detail = inconclusive, "a component crashed, or kube-proxy failed to sync"
+		case len(p) > 1:
 			res.Outcome = disturbed
 		}
 		results = append(results, res)

@@ -4,10 +4,12 @@
 //
 //	go run ./hack/mutations --list
 //	go run ./hack/mutations --rules
+//	go run ./hack/mutations --quick --draw 100 --seed 1
 //	go run ./hack/mutations --journal mutations.jsonl --mutation 'freeze Service *' -- --max-wait 5s
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +28,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/selfcheck/mutation"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation/quickscore"
 	"github.com/service-conformance/conformance/internal/tier/lab"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
@@ -34,7 +37,8 @@ type options struct {
 	conformance, binDir, proxyMode, journal string
 	mutations, focus, skip, runFlags        []string
 	focusOnly, confirm, list, rules         bool
-	sample, tries, labs                     int
+	quick, write, isolated                  bool
+	sample, draw, tries, labs               int
 	seed                                    uint64
 }
 
@@ -53,12 +57,15 @@ func main() {
 	flags.StringVar(&o.journal, "journal", "", "file that keeps the result of every check; results that it already has are reused")
 	flags.StringSliceVar(&o.mutations, "mutation", nil, "score only these mutations; globs are allowed")
 	flags.IntVar(&o.sample, "sample", 0, "score a random sample of this many mutations")
+	flags.IntVar(&o.draw, "draw", 0, "score a random sample of this many mutations that have an effect")
+	flags.BoolVar(&o.quick, "quick", false, "score the traffic checks of run --quick on the ignore mutations, and count only failures of a MUST")
+	flags.BoolVar(&o.write, "write", false, "save the score of --quick --draw in the repository, and update docs/scorecard.md")
 	flags.Uint64Var(&o.seed, "seed", 1, "seed of the sample and of the checks")
 	flags.StringSliceVar(&o.focus, "focus", nil, "try these requirement IDs or check names first; globs are allowed")
 	flags.BoolVar(&o.focusOnly, "focus-only", false, "try no other checks than those of --focus")
 	flags.StringSliceVar(&o.skip, "skip", nil, "never use these requirement IDs or check names; globs are allowed")
 	flags.IntVar(&o.tries, "tries", 0, "most checks to try for each mutation, in each group of checks (default: all that it reaches)")
-	flags.IntVar(&o.labs, "labs", 2*runtime.NumCPU(), "number of labs that try mutations side by side")
+	flags.IntVar(&o.labs, "labs", 2*runtime.NumCPU(), "number of labs that try mutations side by side; --quick doubles the default")
 	flags.BoolVar(&o.confirm, "confirm", false, "count a catch only if the check fails twice")
 	flags.BoolVar(&o.list, "list", false, "print the selected mutations and exit")
 	flags.BoolVar(&o.rules, "rules", false, "print the effect of the selected mutations on kube-proxy's rules and exit")
@@ -72,6 +79,9 @@ func main() {
 	if o.runFlags = flags.Args(); err == nil && flags.NArg() > 0 && flags.ArgsLenAtDash() != 0 {
 		err = fmt.Errorf("unexpected argument %q; name mutations with --mutation, and put flags of conformance run after --", flags.Arg(0))
 	}
+	if o.quick && !flags.Changed("labs") {
+		o.labs *= 2
+	}
 	code := report.ExitUsage
 	if err == nil {
 		code, err = o.run()
@@ -82,11 +92,31 @@ func main() {
 	os.Exit(code)
 }
 
+func (o *options) validate() error {
+	switch {
+	case o.labs < 1:
+		return errors.New("--labs must be positive")
+	case o.sample < 0 || o.draw < 0 || o.tries < 0:
+		return errors.New("--sample, --draw and --tries must not be negative")
+	case o.draw > 0 && o.sample > 0:
+		return errors.New("specify either --draw or --sample")
+	case o.draw > 0 && o.list:
+		return errors.New("--list does not compare rules; use --rules to print a draw")
+	case o.quick && len(o.focus) > 0 && !o.focusOnly:
+		return errors.New("--quick orders the checks itself; omit --focus, or add --focus-only")
+	case !o.write:
+		return nil
+	case !o.quick || o.draw == 0 || o.rules || o.tries+len(o.mutations)+len(o.focus)+len(o.skip) > 0:
+		return errors.New("--write requires --quick and --draw, without --mutation, --focus, --skip, --tries or --rules")
+	}
+	return quickscore.CanWrite(".")
+}
+
 func (o *options) run() (code int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	defer stop()
-	if o.labs < 1 {
-		return report.ExitUsage, errors.New("--labs must be positive")
+	if err := o.validate(); err != nil {
+		return report.ExitUsage, err
 	}
 	mutations, err := o.selectMutations()
 	if err != nil {
@@ -94,7 +124,7 @@ func (o *options) run() (code int, err error) {
 	}
 	if o.list {
 		for _, m := range mutations {
-			fmt.Println(m.Name)
+			fmt.Println(labelled(m))
 		}
 		return report.ExitConformant, nil
 	}
@@ -102,9 +132,14 @@ func (o *options) run() (code int, err error) {
 	if err != nil {
 		return report.ExitUsage, err
 	}
-	s := &search{out: os.Stdout, mutations: mutations, tries: o.tries, confirm: o.confirm}
+	o.isolated = o.quick || slices.ContainsFunc(mutations, func(m *mutation.Mutation) bool { return m.Kind == mutation.Ignore })
+	s := &search{out: os.Stdout, mutations: mutations, tries: o.tries, confirm: o.confirm, isolated: o.isolated}
+	journalKey := ""
 	if !o.rules {
-		checks, err := listChecks(ctx, o.conformance)
+		checks, err := o.listChecks(ctx)
+		if err == nil && o.quick {
+			journalKey, err = o.quickJournalKey()
+		}
 		if err != nil {
 			return report.ExitUsage, err
 		}
@@ -116,15 +151,21 @@ func (o *options) run() (code int, err error) {
 	if err != nil {
 		return report.ExitHarness, err
 	}
-	if s.journal, err = openJournal(o.journal, binaries.Version+" "+o.proxyMode); err != nil {
+	proxy := binaries.Version + " " + o.proxyMode
+	if s.journal, err = openJournal(o.journal, proxy+journalKey); err != nil {
 		return report.ExitUsage, err
 	}
-	fmt.Printf("comparing the rules of kube-proxy %s with and without %d mutations\n", binaries.Version, len(mutations))
-	if s.effects, err = compareRules(ctx, dryRunner(binaries.Path(programs.KubeProxy)), mutations); err != nil {
+	fmt.Printf("comparing the rules of kube-proxy %s with and without %d mutations\n", binaries.Version, cmp.Or(o.draw, len(mutations)))
+	if write := dryRunner(binaries.Path(programs.KubeProxy)); o.draw > 0 {
+		s.mutations, s.effects, err = draw(ctx, write, mutations, o.draw, o.seed)
+	} else {
+		s.effects, err = compareRules(ctx, write, mutations)
+	}
+	if err != nil {
 		return report.ExitHarness, err
 	}
 	if o.rules {
-		printEffects(os.Stdout, mutations, s.effects)
+		printEffects(os.Stdout, s.mutations, s.effects)
 		return report.ExitConformant, nil
 	}
 	for i := range o.labs {
@@ -138,18 +179,28 @@ func (o *options) run() (code int, err error) {
 	if err := s.complete(ctx); err != nil {
 		return report.ExitHarness, err
 	}
-	if err := s.score(known); err != nil {
+	var score *quickscore.Score
+	if o.quick {
+		score, err = s.quickScore()
+	} else {
+		err = s.score(known)
+	}
+	if err != nil {
 		return report.ExitNonConformant, err
+	}
+	if o.write {
+		if err := o.writeScore(ctx, score, proxy); err != nil {
+			return report.ExitHarness, err
+		}
 	}
 	return report.ExitConformant, nil
 }
 
 func (o *options) selectMutations() ([]*mutation.Mutation, error) {
-	if o.sample < 0 || o.tries < 0 {
-		return nil, errors.New("--sample and --tries must not be negative")
-	}
 	selected := mutation.All()
-	if len(o.mutations) > 0 {
+	if len(o.mutations) == 0 {
+		selected = slices.DeleteFunc(selected, func(m *mutation.Mutation) bool { return (m.Kind == mutation.Ignore) != o.quick })
+	} else {
 		var err error
 		if selected, _, err = partition(selected, o.mutations, mutationNames); err != nil {
 			return nil, fmt.Errorf("--mutation %w; --list prints the names", err)
@@ -194,6 +245,9 @@ func (o *options) selectChecks(checks map[string][]string) ([][]string, error) {
 				stages = append(stages, stage)
 			}
 		}
+	}
+	if o.quick { // its score is not divided by origin
+		stages = [][]string{slices.Concat(stages...)}
 	}
 	return stages, nil
 }

@@ -107,11 +107,20 @@ func (s *search) hasUntried(m *mutation.Mutation, checks []string) bool {
 		slices.ContainsFunc(s.candidates(m, checks), func(name string) bool { return s.verdict(m, name) == "" })
 }
 
+const indent = "             "
+
+// labelled returns the name of m, with the reason if a short run cannot observe it.
+func labelled(m *mutation.Mutation) string {
+	if why := m.Unobservable(); why != "" {
+		return m.Name + " (unobservable: " + why + ")"
+	}
+	return m.Name
+}
+
 // printFate prints and returns what became of m, with the origin of the first of the checks that caught it.
 func (s *search) printFate(m *mutation.Mutation, checks []string, isGap bool) (fate, origin) {
-	const indent = "             "
 	if name := s.catcherAmong(m, checks); name != "" {
-		fmt.Fprintf(s.out, "%-12s %s\n%sby %s\n", caught, m.Name, indent, name)
+		fmt.Fprintf(s.out, "%-12s %s\n%sby %s\n", caught, labelled(m), indent, name)
 		if isGap {
 			fmt.Fprintf(s.out, "%sremove it from the gaps in %s\n", indent, survivorsName)
 		}
@@ -131,6 +140,6 @@ func (s *search) printFate(m *mutation.Mutation, checks []string, isGap bool) (f
 		verdicts[s.verdict(m, name)]++
 	}
 	fmt.Fprintf(s.out, "%-12s %s\n%s%s\n%sreaches %d checks: %d passed, %d inconclusive, %d not tried\n",
-		f, m.Name, indent, s.effects[m], indent, len(candidates), verdicts[passed], verdicts[inconclusive], verdicts[""])
+		f, labelled(m), indent, s.effects[m], indent, len(candidates), verdicts[passed], verdicts[inconclusive], verdicts[""])
 	return f, 0
 }

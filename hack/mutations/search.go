@@ -36,6 +36,7 @@ type search struct {
 	effects   map[*mutation.Mutation]effect
 	tries     int // 0 is unlimited
 	confirm   bool
+	isolated  bool // see isolated.go
 }
 
 // runner runs the checks of a plan, and returns one result for each.
@@ -57,8 +58,18 @@ func (s *search) complete(ctx context.Context) error {
 			}
 		}
 		labs, ctx := errgroup.WithContext(ctx)
-		for lab := range s.labs {
-			labs.Go(func() error { return s.try(ctx, lab, checks) })
+		queue := make(chan *mutation.Mutation, len(s.mutations))
+		for _, m := range s.mutations {
+			queue <- m
+		}
+		close(queue)
+		for lab, run := range s.labs {
+			labs.Go(func() error {
+				if s.isolated {
+					return s.tryIsolated(ctx, run, queue, checks)
+				}
+				return s.try(ctx, lab, checks)
+			})
 		}
 		if err := labs.Wait(); err != nil {
 			return err
@@ -105,6 +116,15 @@ func (s *search) execute(ctx context.Context, run runner, p plan) error {
 
 func (s *search) hasNoEffect(m *mutation.Mutation) bool { return s.effects[m].none() }
 
+// limit returns how many of the checks may try m.
+func (s *search) limit(m *mutation.Mutation, checks []string) int {
+	limit := cmp.Or(s.tries, len(checks))
+	if s.hasNoEffect(m) {
+		return min(limit, noEffectTries)
+	}
+	return limit
+}
+
 // candidates returns those of the checks that pass without a mutation and have an object that m alters.
 func (s *search) candidates(m *mutation.Mutation, checks []string) []string {
 	return slices.DeleteFunc(slices.Clone(checks), func(name string) bool {
@@ -112,8 +132,8 @@ func (s *search) candidates(m *mutation.Mutation, checks []string) []string {
 	})
 }
 
-// verdict returns what the trials of m in a check have shown, or "" if it needs another.
-func (s *search) verdict(m *mutation.Mutation, check string) outcome {
+// trialVerdict returns what the trials of m in a check have shown, or "" if it needs another.
+func (s *search) trialVerdict(m *mutation.Mutation, check string) outcome {
 	unconfirmed := s.confirm
 	for _, o := range s.trials[reach{check, m.Name}] {
 		if o == failed && unconfirmed {
@@ -160,10 +180,6 @@ func (s *search) nextPlan(lab int, checks []string) plan {
 		tried := len(candidates)
 		candidates = slices.DeleteFunc(candidates, func(name string) bool { return s.verdict(m, name) != "" })
 		tried -= len(candidates)
-		limit := cmp.Or(s.tries, len(checks))
-		if s.hasNoEffect(m) {
-			limit = min(limit, noEffectTries)
-		}
 		promise := map[string]int{}
 		for _, name := range candidates {
 			promise[name] = 2*mentions(name, m.Field) + mentions(name, m.When) + min(catches[familyOf(m)][name], 1)
@@ -178,7 +194,7 @@ func (s *search) nextPlan(lab int, checks []string) plan {
 			return cmp.Or(cmp.Compare(promise[b], promise[a]), cmp.Compare(s.baselines[a].Seconds, s.baselines[b].Seconds))
 		})
 		// A mutation waits for a promising check that is taken. The longer it survives, the more checks it gets in one run.
-		width := min(max(1, tried/2), limit-tried)
+		width := min(max(1, tried/2), s.limit(m, checks)-tried)
 		for i, name := range candidates {
 			if width <= 0 || i > tried/2 && promise[name] < promise[candidates[0]] {
 				break

@@ -148,7 +148,7 @@ func TestResultsOf(t *testing.T) {
 		{check.Unknown, nil, altered, false, inconclusive},
 	} {
 		r := &report.Report{Checks: []report.CheckVerdict{{Result: check.Result{Check: plainCheck, Verdict: c.verdict}, KnownDeviation: c.known}}}
-		if got := resultsOf(p, r, c.reached, c.broken)[0].Outcome; got != c.want {
+		if got := (&options{}).resultsOf(p, r, c.reached, c.broken)[0].Outcome; got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

@@ -123,13 +123,14 @@ func scopeOf(dir, check string, ended func(context.Context) bool) (mutation.Scop
 	if err == nil {
 		err = json.Unmarshal(content, &p)
 	}
+	name, control := strings.CutPrefix(p[check], controlPrefix)
 	record := func(m *mutation.Mutation) {
 		if err := appendLine(filepath.Join(dir, reachedFile), reach{check, m.Name}); err != nil {
 			fmt.Fprintln(os.Stderr, "the mutation filter cannot record its effect:", err)
 			os.Exit(1) // the run reports it; carrying on would turn caught mutations into survivors
 		}
 	}
-	return mutation.Scope{Apply: mutation.Named(p[check]), Ended: ended, Reached: func(m *mutation.Mutation) {
+	return mutation.Scope{Apply: mutation.Named(name), Control: control, Ended: ended, Reached: func(m *mutation.Mutation) {
 		if m.Kind != mutation.DropDeletion {
 			record(m)
 			return

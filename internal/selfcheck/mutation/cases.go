@@ -14,10 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// State is a JSON array of at most one Service and its EndpointSlices, before the proxy's label selectors apply.
+// State is a JSON array of at most one Service, its twin and their EndpointSlices, before the proxy's label selectors apply.
 type State string
 
-// Case is what a proxy has at the same moment without and with a mutation. The two states differ.
+// Case is what a proxy has at the same moment with the control of a mutation and with the mutation. The two states differ.
 type Case struct{ Original, Mutated State }
 
 // Cases yields the moments at which m alters the sample lifecycles. They are the same every time, and do not depend on any check.
@@ -27,18 +27,17 @@ func Cases(ctx context.Context, m *Mutation) iter.Seq[Case] {
 		if m.Object == node {
 			return
 		}
-		for _, sample := range samples {
-			v := newView(func(context.Context, string) (Scope, error) { return Scope{Apply: m}, nil })
+		lifecycles := samples
+		if m.Kind == Ignore {
+			lifecycles = richSamples
+		}
+		for _, sample := range lifecycles {
 			original, mutated := store{}, store{}
+			toOriginal, toMutated := original.feed(ctx, Scope{Apply: m, Control: true}), mutated.feed(ctx, Scope{Apply: m})
 			for _, step := range sample() {
 				for _, e := range step {
-					original.note(e)
-					events := []event{e}
-					if e.Object["kind"] == m.Object {
-						e.Object = runtime.DeepCopyJSON(e.Object)
-						events, _ = v.translate(ctx, m.Object, labels.Everything(), e) // only the scopes can fail
-					}
-					mutated.note(events...)
+					toOriginal(e)
+					toMutated(e)
 				}
 				if !reflect.DeepEqual(original, mutated) && !yield(Case{original.state(), mutated.state()}) {
 					return
@@ -51,11 +50,24 @@ func Cases(ctx context.Context, m *Mutation) iter.Seq[Case] {
 // store is the cache of an informer, by name.
 type store map[string]object
 
+// feed returns a function that passes an event to the store through a filter.
+func (s store) feed(ctx context.Context, scope Scope) func(event) {
+	v := newView(func(context.Context, string) (Scope, error) { return scope, nil })
+	return func(e event) {
+		kind, _ := e.Object["kind"].(string)
+		if m := scope.Apply; m.Kind != Ignore && m.Object == kind && !scope.Control { // these modify the object in place
+			e.Object = runtime.DeepCopyJSON(e.Object)
+		}
+		events, _ := v.translate(ctx, kind, labels.Everything(), e) // only the scopes can fail
+		s.note(append(events, v.refresh(ctx, labels.Everything(), "")...)...)
+	}
+}
+
 func (s store) note(events ...event) {
 	for _, e := range events {
 		if name := (&unstructured.Unstructured{Object: e.Object}).GetName(); e.Type == watch.Deleted {
 			delete(s, name)
-		} else {
+		} else if e.Type != watch.Bookmark {
 			s[name] = e.Object
 		}
 	}

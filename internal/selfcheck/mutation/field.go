@@ -48,6 +48,9 @@ func fieldsOf(t reflect.Type) []*Field { return Field{Kind: t.Name()}.walk(t) }
 
 func (f Field) String() string { return f.Kind + " " + f.Path }
 
+// Name returns the last step of the path.
+func (f Field) Name() string { return f.steps[len(f.steps)-1] }
+
 // walk enumerates the fields at and below f, whose type is t.
 func (f Field) walk(t reflect.Type) (found []*Field) {
 	if isExcluded(f.Kind, f.Path) {
@@ -62,7 +65,7 @@ func (f Field) walk(t reflect.Type) (found []*Field) {
 	case t.Kind() == reflect.Struct && !reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()):
 		for member := range t.Fields() {
 			child := f
-			if name, _, _ := strings.Cut(member.Tag.Get("json"), ","); name != "" { // else it is inlined
+			if name := jsonName(member); name != "" { // else it is inlined
 				child = f.child(strings.TrimPrefix(f.Path+"."+name, "."), name)
 			}
 			found = append(found, child.walk(member.Type)...)

@@ -54,15 +54,16 @@ func (f *filter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil || response.StatusCode != http.StatusOK {
 		return response, err
 	}
-	copyBody := f.copyList
-	if watching, _ := strconv.ParseBool(query.Get("watch")); watching {
-		copyBody = f.copyWatch
-	}
 	original := response.Body
 	mutated, w := io.Pipe()
 	go func() {
 		defer original.Close()
-		w.CloseWithError(copyBody(r.Context(), kind, selector, json.NewDecoder(original), json.NewEncoder(w)))
+		from, to := json.NewDecoder(original), json.NewEncoder(w)
+		if watching, _ := strconv.ParseBool(query.Get("watch")); watching {
+			w.CloseWithError(f.copyWatch(r.Context(), kind, query.Get("resourceVersion"), selector, from, to))
+		} else {
+			w.CloseWithError(f.copyList(r.Context(), kind, selector, from, to))
+		}
 	}()
 	response.Body, response.ContentLength = mutated, -1
 	response.Header.Del("Content-Length")
@@ -90,16 +91,43 @@ func (f *filter) copyList(ctx context.Context, kind string, selector labels.Sele
 	return to.Encode(list)
 }
 
-// copyWatch returns io.EOF when the API server ends the watch.
-func (f *filter) copyWatch(ctx context.Context, kind string, selector labels.Selector, from *json.Decoder, to *json.Encoder) error {
-	for {
-		var in event
-		if err := from.Decode(&in); err != nil {
-			return err
+// copyWatch copies a watch that starts at a resource version. It returns io.EOF when the API server ends the watch.
+func (f *filter) copyWatch(ctx context.Context, kind, version string, selector labels.Selector, from *json.Decoder, to *json.Encoder) error {
+	reading, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	incoming := make(chan event)
+	go func() {
+		for reading.Err() == nil {
+			var in event
+			if err := from.Decode(&in); err != nil {
+				stop(err)
+				return
+			}
+			select {
+			case incoming <- in:
+			case <-reading.Done():
+			}
 		}
-		out, err := f.view.translate(ctx, kind, selector, in)
-		if err != nil {
-			return err
+	}()
+	var wake <-chan struct{}
+	if kind == service {
+		wake = f.view.wake
+	}
+	for {
+		var out []event
+		select {
+		case <-reading.Done():
+			return context.Cause(reading)
+		case <-wake:
+			out = f.view.refresh(ctx, selector, version)
+		case in := <-incoming:
+			if next, ok := valueAt(in.Object, "metadata.resourceVersion").(string); ok {
+				version = next
+			}
+			var err error
+			if out, err = f.view.translate(ctx, kind, selector, in); err != nil {
+				return err
+			}
 		}
 		for _, e := range out {
 			if err := to.Encode(e); err != nil {

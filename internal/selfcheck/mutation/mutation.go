@@ -28,10 +28,14 @@ const (
 	DropRecreation Kind = "drop recreation"
 	// DropChange ignores the Nth change of an object, until the next one. Only changes count before or after which When is set.
 	DropChange Kind = "drop change"
+	// Ignore replaces the affinity, its timeout or a traffic policy by its default, under a condition or on one item of a list.
+	Ignore Kind = "ignore"
 )
 
 // Kinds returns the kinds in the order of All.
-func Kinds() []Kind { return []Kind{Freeze, Hide, Cut, DropDeletion, DropRecreation, DropChange} }
+func Kinds() []Kind {
+	return []Kind{Freeze, Hide, Cut, DropDeletion, DropRecreation, DropChange, Ignore}
+}
 
 // Mutation is one fault. Its kind says which of the other fields it has.
 type Mutation struct {
@@ -44,9 +48,13 @@ type Mutation struct {
 	// When is the field that must have a value other than its default, or nil.
 	When *Field
 	N    int
+
+	// An Ignore mutation has one of these.
+	condition *predicate
+	position  *position
 }
 
-var all = enumerate()
+var all = append(enumerate(), ignoreMutations()...)
 
 // All returns every mutation, in a stable order.
 func All() []*Mutation { return slices.Clone(all) }

@@ -40,6 +40,9 @@ func TestEnumeration(t *testing.T) {
 
 func TestEveryMutationAltersASample(t *testing.T) {
 	for _, m := range all {
+		if m.Kind == Ignore { // see TestSamplesReachEveryPossibleCondition
+			continue
+		}
 		altered := false
 		for c := range Cases(t.Context(), m) {
 			altered = c.Original != c.Mutated

@@ -31,14 +31,19 @@ const (
 type lifecycle [][]event
 
 // samples holds the lifecycles, each of which is drawn when it is first needed. A test fails if a mutation alters none of them.
-var samples = func() (lazy []func() lifecycle) {
+var samples = drawSamples(false)
+
+func drawSamples(rich bool) (lazy []func() lifecycle) {
 	for seed := range uint64(sampleCount) {
-		lazy = append(lazy, sync.OnceValue(sampler{rand.New(rand.NewPCG(seed, 0))}.lifecycle))
+		lazy = append(lazy, sync.OnceValue(sampler{rand.New(rand.NewPCG(seed, 0)), rich}.lifecycle))
 	}
 	return lazy
-}()
+}
 
-type sampler struct{ *rand.Rand }
+type sampler struct {
+	*rand.Rand
+	rich bool // see richSamples
+}
 
 func (r sampler) oneIn(n int) bool { return r.IntN(n) == 0 }
 
@@ -73,10 +78,17 @@ func (r sampler) lifecycle() lifecycle {
 	return append(l, r.step(watch.Added, "second"))
 }
 
-// step draws a Service, and then an EndpointSlice of each family.
-func (r sampler) step(t watch.EventType, generation string) (events []event) {
+// objects draws a Service, and then its EndpointSlices.
+func (r sampler) objects() []metav1.Object {
+	if r.rich {
+		return r.richObjects()
+	}
 	s := r.service()
-	for _, typed := range []metav1.Object{s, r.slice(s, corev1.IPv4Protocol), r.slice(s, corev1.IPv6Protocol)} {
+	return []metav1.Object{s, r.slice(s, corev1.IPv4Protocol), r.slice(s, corev1.IPv6Protocol)}
+}
+
+func (r sampler) step(t watch.EventType, generation string) (events []event) {
+	for _, typed := range r.objects() {
 		typed.SetNamespace(sampleService)
 		typed.SetUID(types.UID(generation + "-" + typed.GetName()))
 		e := event{Type: t}

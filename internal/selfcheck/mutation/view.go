@@ -15,6 +15,8 @@ import (
 type Scope struct {
 	// Apply is the mutation to apply, or nil.
 	Apply *Mutation
+	// Control leaves out the fault of Apply, and keeps only its splitting of Services.
+	Control bool
 	// Reached is called once when Apply first alters an object. Without Apply, it is called once for each mutation that would.
 	Reached func(*Mutation)
 	// Ended reports whether the namespace is no longer in use. The proxy then gets the deletions that Apply has dropped, so that
@@ -34,12 +36,14 @@ type view struct {
 	objects    map[types.UID]*tracked
 	kept       map[objectName]object // objects whose deletion was dropped
 	versions   map[string]string     // the resource version of the last event of each kind
+	outdated   []outdated
+	wake       chan struct{} // signals that there are outdated Services
 }
 
 func newView(scopes Scopes) *view {
 	return &view{
 		scopes: scopes, namespaces: map[string]*namespace{}, objects: map[types.UID]*tracked{},
-		kept: map[objectName]object{}, versions: map[string]string{},
+		kept: map[objectName]object{}, versions: map[string]string{}, wake: make(chan struct{}, 1),
 	}
 }
 
@@ -47,8 +51,16 @@ type objectName struct{ kind, namespace, name string }
 
 type namespace struct {
 	Scope
-	reached map[*Mutation]bool
-	deleted map[objectName][]*Field // the conditions that held when the last object of each name was deleted
+	reached  map[*Mutation]bool
+	deleted  map[objectName][]*Field // the conditions that held when the last object of each name was deleted
+	services map[string]*serviceState
+}
+
+func (ns *namespace) reach(m *Mutation) {
+	if !ns.reached[m] && ns.Reached != nil {
+		ns.reached[m] = true
+		ns.Reached(m)
+	}
 }
 
 type tracked struct {
@@ -66,7 +78,7 @@ func (v *view) namespaceOf(ctx context.Context, u *unstructured.Unstructured) (*
 		name = match[1]
 	}
 	if v.namespaces[name] == nil {
-		ns := &namespace{reached: map[*Mutation]bool{}, deleted: map[objectName][]*Field{}}
+		ns := &namespace{reached: map[*Mutation]bool{}, deleted: map[objectName][]*Field{}, services: map[string]*serviceState{}}
 		if name != "" {
 			var err error
 			if ns.Scope, err = v.scopes(ctx, name); err != nil {
@@ -86,7 +98,7 @@ func (ns *namespace) mutate(name objectName, e event, t *tracked) object {
 	if deleted {
 		o = nil
 	}
-	if ns.Reached == nil && ns.Apply == nil {
+	if ns.Reached == nil && ns.Apply == nil || ns.Control {
 		return o
 	}
 	if ns.Apply == nil || ns.Apply.Field == nil {
@@ -97,7 +109,7 @@ func (ns *namespace) mutate(name objectName, e event, t *tracked) object {
 	for _, m := range all {
 		var alters bool
 		switch {
-		case m.Object != name.kind || m != ns.Apply && (ns.Apply != nil || ns.reached[m]):
+		case m.Kind == Ignore || m.Object != name.kind || m != ns.Apply && (ns.Apply != nil || ns.reached[m]):
 		case m.Field == nil:
 			if alters = t.drops(m, deleted); alters && m == ns.Apply {
 				o = t.instead(m)
@@ -108,9 +120,8 @@ func (ns *namespace) mutate(name objectName, e event, t *tracked) object {
 		default:
 			alters = len(m.edits(o, t.first)) > 0
 		}
-		if alters && !ns.reached[m] && ns.Reached != nil {
-			ns.reached[m] = true
-			ns.Reached(m)
+		if alters {
+			ns.reach(m)
 		}
 	}
 	return o
@@ -122,8 +133,7 @@ type event struct {
 	Object object          `json:"object"`
 }
 
-// translate returns the events that the proxy gets in place of e. It applies the proxy's label selector after the mutation, as
-// the API server would: an object that starts to match is added, and one that stops matching is deleted with its last matching state.
+// translate returns the events that the proxy gets in place of e.
 func (v *view) translate(ctx context.Context, kind string, selector labels.Selector, e event) ([]event, error) {
 	if e.Type == watch.Bookmark || e.Type == watch.Error {
 		return []event{e}, nil
@@ -136,6 +146,17 @@ func (v *view) translate(ctx context.Context, kind string, selector labels.Selec
 	if err != nil {
 		return nil, err
 	}
+	var events []event
+	for _, part := range v.ignore(ns, kind, e) {
+		events = append(events, v.show(ctx, ns, kind, selector, part)...)
+	}
+	return events, nil
+}
+
+// show applies the mutations of single objects, and then the proxy's label selector, as the API server would: an object that
+// starts to match is added, and one that stops matching is deleted with its last matching state.
+func (v *view) show(ctx context.Context, ns *namespace, kind string, selector labels.Selector, e event) []event {
+	u := &unstructured.Unstructured{Object: e.Object}
 	events := v.release(ctx, kind, u)
 	v.versions[kind] = u.GetResourceVersion()
 	name := objectName{kind, u.GetNamespace(), u.GetName()}
@@ -164,7 +185,7 @@ func (v *view) translate(ctx context.Context, kind string, selector labels.Selec
 		delete(v.kept, name) // the new object replaces it
 		events = append(events, newEvent(e.Type, t.shown, u, u.GetResourceVersion()))
 	}
-	return events, nil
+	return events
 }
 
 // release returns the dropped deletions of the namespaces that have ended. They go before the event of next, which may reuse an address.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/selfcheck/mutation/quickscore"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
@@ -62,6 +63,7 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 	}
 	writeExceptions(&b)
 	c.writeDeclared(&b)
+	b.WriteString(quickscore.Committed().Section())
 	b.WriteString("\n## Public bugs\n\nCatching a fault does not show that a similar real bug is caught. docs/public-bugs.md classifies public bug reports by how well the checks cover them.\n")
 	return b.String()
 }
