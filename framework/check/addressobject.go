@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // AddressObject identifies the IPAddress object that stands for an address in use; it is empty where the candidate
@@ -54,7 +55,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 		}
 		all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		Must(err)
-		g.Expect(slices.ContainsFunc(all.Items, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, ip) })).
+		g.Expect(slices.ContainsFunc(all.Items, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, ip) }), Kind(bug.Leaked)).
 			To(gomega.BeTrue(), "a Service owns %s, which was released and reallocated", ip)
 	})
 	if unmet != "" {

@@ -140,6 +140,9 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 	c = compare(f.actual, f.matcher, f.want)
 	c.Step = step
 	said, subject := descriptionText(f.description), f.subject
+	if subject != nil && subject.kind != "" && subject.name.format == "" {
+		c.Facts.Observed, subject = subject.kind, nil
+	}
 	if held, ok := f.actual.(bool); ok && subject != nil {
 		said = "" // it is a statement, which the subject replaces
 	} else if ok && said != "" {
@@ -149,7 +152,7 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 		}
 	}
 	if object, ok := f.actual.(metav1.Object); ok && subject == nil && c.Subject != "" {
-		subject, c.Subject = &Subject{name: phrase{format: c.Subject}, object: object}, ""
+		subject, c.Subject, c.Facts.Field = &Subject{name: phrase{format: c.Subject}, object: object}, "", ""
 	}
 	if _, ok := f.actual.(Response); ok && said != "" {
 		said = "the response (" + said + ")"

@@ -23,6 +23,7 @@ import (
 // case is set if the matcher looks at one field.
 func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 	c.Expected.Text, c.Observed.Text = expectation(m, want, actual), valueText(actual)
+	c.Facts = valueFacts(actual, m, want)
 	if response, ok := actual.(Response); ok {
 		c.Observed = response.observation()
 	}
@@ -47,6 +48,7 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 		if path, field := goField(v, m.Field); field.IsValid() && field.CanInterface() {
 			c = compare(field.Interface(), asMatcher(m.Expected), want)
 			c.Subject = strings.TrimSuffix(path+"."+c.Subject, ".")
+			c.Facts.Field = c.Subject
 		}
 	case *matchers.EqualMatcher:
 		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.IsValid() && expected.IsValid() && expected.Type() == v.Type() {

@@ -72,7 +72,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
-		journal: &journal{}, serial: &atomic.Int64{},
+		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{},
 	}
 	cp.others = newForeignMetadata(admission(), cp.owns)
 	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !admission().Nothing() { // a real cluster

@@ -74,7 +74,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		assertions(&recordingGomega{g, &last})
 	}, limit)
 	if n != nil && n.expectsFailure(within) {
-		w.Known = func() bool { return KnownSymptom(plainMessage(unmet)) }
+		w.Known = func() bool { return last != nil && onlyKnownFailures(plainMessage(unmet), last.record(what)) }
 	}
 	givenUp, meter := readsGivenUp.Load(), meterMemory()
 	w.Extend = func(time.Duration) (more time.Duration) {

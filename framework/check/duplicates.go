@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -37,7 +38,7 @@ func (cp *ControlPlane) duplicates() (findings []Finding) {
 			}
 			c := verdict.Case{
 				Step: "created Services, and deleted none", Subject: what, Expected: verdict.Observation{Text: "allocated to one Service"},
-				Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", other, svc.Name)},
+				Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", other, svc.Name)}, Facts: bug.Facts{Observed: bug.Duplicate},
 			}
 			findings = append(findings, Finding{Requirement: id, Message: described(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
 		}

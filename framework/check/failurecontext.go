@@ -27,6 +27,7 @@ func (r *running) explain(failures []Outcome) {
 	for i := range failures {
 		o := &failures[i]
 		o.Observations = boundCases(o.Observations)
+		r.settle(o)
 		if k := slices.IndexFunc(r.findings, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
 			o.Context = r.findings[k].Context
 		}
@@ -45,7 +46,7 @@ func (r *running) explain(failures []Outcome) {
 func boundCases(cases []verdict.Case) (kept []verdict.Case) {
 	count, kinds := map[bool]int{}, map[string]bool{}
 	for _, c := range cases {
-		kind := fmt.Sprint(c.Step, c.Subject, c.Request, c.Client.Kind, c.Destination.Kind, c.Destination.Protocol, c.Expected, c.Observed.Text, c.Observed.Status)
+		kind := fmt.Sprint(c.Facts, c.Similar, c.Step, c.Subject, c.Request, c.Client.Kind, c.Destination.Kind, c.Destination.Protocol, c.Expected, c.Observed.Text, c.Observed.Status)
 		for _, t := range c.Observed.Results {
 			kind += fmt.Sprint(t.Result, t.Backend, t.Port)
 		}

@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -62,22 +61,6 @@ func KnownToBreak(id spec.ID) bool {
 	return current != nil && slices.ContainsFunc(setup.KnownDeviations[id], func(glob string) bool {
 		return spec.MatchesCheck(spec.Glob(glob), current.declared.Name)
 	})
-}
-
-// KnownSymptom reports whether a failure message shows only the symptom of a known deviation of the running check. Any other
-// failure gets its full time to go away.
-func KnownSymptom(message string) bool {
-	for glob, symptoms := range setup.KnownSymptoms {
-		if current == nil || !slices.Contains(current.declared.Requirements, spec.ID(glob)) && !spec.MatchesCheck(spec.Glob(glob), current.declared.Name) {
-			continue
-		}
-		for _, symptom := range symptoms {
-			if !slices.ContainsFunc(failedCases(message), func(c string) bool { ok, _ := regexp.MatchString(symptom, c); return !ok }) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // expectsFailure reports whether a wait has the default limit, in a check that is known to fail and whose set-up works.

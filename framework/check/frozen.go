@@ -1,11 +1,14 @@
 package check
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -69,7 +72,6 @@ func withReasonOfText(o Outcome) Outcome {
 // failedCases turns a failure message into one line for each failed row of its table, each with the text above the table. A
 // message without a table is one case.
 func failedCases(message string) (cases []string) {
-	flat := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	heading, rows, isTable := strings.Cut(message, "\n✗")
 	if !isTable {
 		return []string{flat(message)}
@@ -84,3 +86,65 @@ func failedCases(message string) (cases []string) {
 }
 
 var betweenCells = regexp.MustCompile(` {2,}`)
+
+func flat(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+const inSetUp = "the set-up failed, before the change that the check is about"
+
+// frozenCases returns what a symptom matches of a failed assertion: the lines of its cases, or else its whole message.
+func frozenCases(message string, cases []verdict.Case) (lines []string) {
+	for i := range cases {
+		if line := cases[i].Line; line != "" && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	if len(lines) == 0 {
+		return []string{flat(message)}
+	}
+	return lines
+}
+
+func frozenLine(step string, within time.Duration, held int, cells ...string) string {
+	heading := "when: " + step + " not met"
+	if held > flaps {
+		heading = fmt.Sprintf("after: %s the expected state was reached %d times but never remained stable", step, held)
+	} else if within > 0 {
+		heading = fmt.Sprintf("after: %s not met within %s", step, within)
+	}
+	return flat(heading + " ✗ | " + strings.Join(cells, " | "))
+}
+
+// addFrozenLines gives each failed case of traffic the line of the row that it shares with others.
+func addFrozenLines(recorded []verdict.Case, within time.Duration, held int, failed []Case, outcomes [][]candidate.Outcome) {
+	rows := foldCases(failed, outcomes)
+	for i := range recorded {
+		if recorded[i].Met {
+			continue
+		}
+		own := foldCases(failed[:1], outcomes)[0]
+		r := rows[slices.IndexFunc(rows, func(r row) bool {
+			return r.with == own.with && r.expected == own.expected && r.observed == own.observed &&
+				slices.Contains(r.clients, own.clients[0]) && slices.Contains(r.places, own.places[0])
+		})]
+		recorded[i].Line = frozenLine(recorded[i].Step, within, held, clientsText(r.clients)+r.with, listed(r.places, listedPlaces), r.expected, r.observed)
+		failed, outcomes = failed[1:], outcomes[1:]
+	}
+}
+
+// KnownSymptom reports whether a failure message shows only the symptom of a known deviation of the running check. It knows
+// only entries with a symptom or without any description; see KnownBug for the others.
+func KnownSymptom(message string) bool { return knownSymptom(failedCases(message)) }
+
+func knownSymptom(lines []string) bool {
+	for glob, symptoms := range setup.KnownSymptoms {
+		if current == nil || !slices.Contains(current.declared.Requirements, spec.ID(glob)) && !spec.MatchesCheck(spec.Glob(glob), current.declared.Name) {
+			continue
+		}
+		for _, symptom := range symptoms {
+			if !slices.ContainsFunc(lines, func(line string) bool { ok, _ := regexp.MatchString(symptom, line); return !ok }) {
+				return true
+			}
+		}
+	}
+	return false
+}

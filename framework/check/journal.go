@@ -13,6 +13,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -31,6 +32,10 @@ type journal struct {
 	nodes    []candidate.Node
 	ended    bool
 	trimmed  bool // entries in the middle are gone
+	// cluster has the objects of a traffic check, but for the changes that nobody has asked about yet.
+	traffic bool
+	cluster *recap.Cluster
+	changes []*entry
 }
 
 // entry is an API request, unless one of its last five fields is set.
@@ -83,6 +88,7 @@ func (j *journal) add(e entry) *entry {
 	j.serial++
 	e.serial, e.within = j.serial, j.polling
 	j.entries = append(j.entries, &e)
+	j.follow(&e)
 	return &e
 }
 
@@ -176,13 +182,20 @@ func noteMismatch(actual any, message string, conditions []transcript.Condition)
 	j := current.cp.journal
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if e := j.entryOf(response); e != nil {
+		j.mismatch = mismatch{e, message, conditions}
+		j.rejected = append(j.rejected, j.mismatch)
+	}
+}
+
+// entryOf returns the request that got a response, or nil. The caller holds the lock.
+func (j *journal) entryOf(response Response) *entry {
 	for _, e := range slices.Backward(j.entries) {
 		if e.code == response.Code && e.method+" "+e.target == response.Request && bytes.Equal(e.response, response.Body) {
-			j.mismatch = mismatch{e, message, conditions}
-			j.rejected = append(j.rejected, j.mismatch)
-			return
+			return e
 		}
 	}
+	return nil
 }
 
 // recording is a transport that writes the check's requests into its journal.
@@ -246,6 +259,7 @@ func (j *journal) answered(e *entry, response *http.Response, body []byte) {
 	if len(body) <= maxResponse || strings.HasPrefix(e.target, "/openapi/") {
 		e.response = body
 	}
+	j.follow(e)
 }
 
 // bufferedBody is a response body that was read to its end, or until err.

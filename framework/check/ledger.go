@@ -1,11 +1,13 @@
 package check
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/onsi/ginkgo/v2"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -30,6 +32,8 @@ type ledger struct {
 	bounded map[spec.ID]string
 	// inconclusive says of some requirements why the check could neither pass nor fail them.
 	inconclusive map[spec.ID]string
+	// errored is set if an error of the environment ended the check, and nothing that the implementation answered.
+	errored bool
 	// stopped is set if findings have kept the check from its own requirements.
 	stopped bool
 	// findings are failures after which the check went on.
@@ -79,6 +83,14 @@ func note(change func(l *ledger)) {
 
 // Asserted counts an assertion that a check makes without Gomega, by calling ginkgo.Fail if it does not hold.
 func Asserted() { note(func(l *ledger) { l.assertions++ }) }
+
+// noteError records the error that is about to end the check.
+func noteError(err error) {
+	var status apierrors.APIStatus
+	note(func(l *ledger) {
+		l.errored = l.errored || !errors.As(err, &status) || apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err)
+	})
+}
 
 func endSetUp() { note(func(l *ledger) { l.pastSetUp = true }) }
 

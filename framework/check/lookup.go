@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
@@ -194,20 +193,13 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		return more
 	}}
 	if n.expectsFailure(bound) {
-		w.Known = func() bool { return KnownSymptom(answersOf(what, within, 0, lookups, said)) }
+		w.Known = func() bool { return onlyKnownFailures("", n.recordedLookups(what, within, 0, lookups, said)...) }
 	}
 	r := n.until(ctx, w, func() bool { return ask(1) })
 	if n.controlDNS(ctx, lookups, said); !r.Met {
 		within += r.Limit - w.Limit
 		n.keepQuestions(lookups, said)
-		var cases []verdict.Case
-		for i, l := range lookups {
-			cases = append(cases, As("the DNS response to %s %s", l.Type, l.Name).After("%s", what).complete(verdict.Case{
-				Met: l.Want.Met(l.Question, said[i]), Waited: within.Seconds(), Unstable: r.Relapses > flaps,
-				Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
-			}))
-		}
-		noteCases(cases...)
+		noteCases(n.recordedLookups(what, within, r.Relapses, lookups, said)...)
 		ginkgo.Fail(answersOf(what, within, r.Relapses, lookups, said))
 	}
 	Asserted()

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -19,6 +20,8 @@ type matcher struct {
 	wanted string
 	meets  func(actual any) (bool, string, error) // with the observation for the failure message
 	seen   string
+	// field is the one that a rejection must name.
+	field string
 	// conditions say what meets does in a form that a script can evaluate. Only matchers of responses have them.
 	conditions []transcript.Condition
 }
@@ -50,7 +53,7 @@ func matches(subject, pattern string) transcript.Condition {
 	return transcript.Condition{Subject: subject, Operator: transcript.Matches, Value: pattern}
 }
 
-func onResponse(wanted string, meets func(Response) bool, conditions ...transcript.Condition) types.GomegaMatcher {
+func onResponse(wanted string, meets func(Response) bool, conditions ...transcript.Condition) *matcher {
 	return &matcher{wanted: wanted, conditions: conditions, meets: func(actual any) (bool, string, error) {
 		a, ok := actual.(Response)
 		if !ok {
@@ -89,10 +92,12 @@ func BeInvalid(fields ...string) types.GomegaMatcher {
 		anyField := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(fields, "\n")), "\n", "|")
 		conditions = append(conditions, matches(".details.causes[*].field", "(^| )("+anyField+")( |$)"))
 	}
-	return onResponse(wanted, func(a Response) bool {
+	m := onResponse(wanted, func(a Response) bool {
 		return a.Code == http.StatusUnprocessableEntity && a.Status != nil && a.Status.Reason == metav1.StatusReasonInvalid &&
 			(len(fields) == 0 || slices.ContainsFunc(a.Fields(), func(f string) bool { return slices.Contains(fields, f) }))
 	}, conditions...)
+	m.field = cmp.Or(fields...)
+	return m
 }
 
 // BeExhausted demands the response of a server whose range is full: a refusal (4xx or 500 InternalError) that is a Status.

@@ -328,6 +328,7 @@ func mustOffer(err error, format string, args ...any) {
 	case candidate.IsUnavailable(err):
 		cannot(err)
 	case err != nil:
+		noteError(err)
 		Abort("%s: %v", fmt.Sprintf(format, args...), err)
 	}
 }

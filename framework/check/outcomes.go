@@ -43,6 +43,8 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 		return Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
 	case interrupted(report.State):
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: Interrupted}
+	case r.unknown != "" && r.reason == "" && !r.transient && !r.errored:
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
 	case r.unknown != "":
 		return Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
 	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // what it says after that, it saw too late
@@ -88,15 +90,22 @@ func (r *running) record(report *ginkgo.SpecReport) {
 // Findings stand however the check ended.
 func (r *running) failures(end Outcome) (all []Outcome) {
 	add := func(id spec.ID, message string, cases []verdict.Case, incidental, setUp bool) {
+		lines := frozenCases(message, cases)
+		if setUp {
+			message = inSetUp + "\n" + message
+			for i := range lines {
+				lines[i] = inSetUp + " " + lines[i]
+			}
+		}
 		if i := slices.IndexFunc(all, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
-			all[i].Cases, all[i].Observations = append(all[i].Cases, failedCases(message)...), slices.Concat(all[i].Observations, cases)
+			all[i].Cases, all[i].Observations = append(all[i].Cases, lines...), slices.Concat(all[i].Observations, cases)
 		} else if setup.unclaimed(id) == "" {
 			incidental = incidental || !slices.Contains(r.declared.Requirements, id)
-			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: failedCases(message), Incidental: incidental, SetUp: setUp})
+			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: lines, Incidental: incidental, SetUp: setUp})
 		}
 	}
 	if behind := r.behindSetUp(r.subject()); end.State == verdict.Violated && behind != "" {
-		add(behind, "the set-up failed, before the change that the check is about\n"+end.Evidence, r.cases, false, true)
+		add(behind, end.Evidence, r.cases, false, true)
 	} else if end.State == verdict.Violated {
 		for _, id := range r.subject() {
 			add(id, end.Evidence, r.cases, false, false)
@@ -115,7 +124,7 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
 		return Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
 	case r.inconclusive[id] != "":
-		return Outcome{State: verdict.Inconclusive, Evidence: r.inconclusive[id]}
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.inconclusive[id]}
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:

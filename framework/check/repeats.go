@@ -51,7 +51,7 @@ func (n *Network) failedBefore(ctx context.Context, what string, within time.Dur
 			return !slices.ContainsFunc(unmet, func(i int) bool { return !is(sent[i]) })
 		}
 		switch {
-		case deviates && KnownSymptom(tableOf(what, within, 0, sent, outcomes)):
+		case deviates && onlyKnownFailures("", n.recordedCases(what, within, 0, sent, outcomes)...):
 			return true
 		case every(repeats):
 			Record("shorter wait", "%s: what is unmet has already failed in this run", what)

@@ -330,6 +330,7 @@ func Must(err error) {
 	if current != nil && candidate.IsSetupError(err) {
 		current.reason = verdict.SetupFailed
 	}
+	noteError(err)
 	Abort("%v", err)
 }
 

@@ -27,6 +27,7 @@ type Subject struct {
 	object   any
 	remark   string
 	response *Response
+	kind     string
 }
 
 // phrase is text that is not formatted yet.
@@ -107,6 +108,7 @@ func (s *Subject) failure(message string) verdict.Case {
 
 // complete adds the subject to what was expected and observed.
 func (s *Subject) complete(c verdict.Case) verdict.Case {
+	s.completeFacts(&c)
 	name := s.name.String()
 	if name != "" && c.Subject != "" { // a matcher has narrowed the assertion to a field
 		if s.object != nil {

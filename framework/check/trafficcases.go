@@ -22,6 +22,19 @@ func (n *Network) recordedCases(step string, within time.Duration, held int, cas
 			Expected: verdict.Observation{Text: cmp.Or(c.Want.plain, c.Want.Text)}, Observed: verdict.Observation{Results: n.tally(&c.Want, outcomes[i])},
 		})
 	}
+	if !slices.ContainsFunc(all, func(c verdict.Case) bool { return !c.Met }) {
+		return all
+	}
+	var failed []Case
+	var wrong [][]candidate.Outcome
+	for i := range all {
+		if !all[i].Met {
+			all[i].Facts, failed, wrong = n.trafficFacts(&cases[i], outcomes[i]), append(failed, cases[i]), append(wrong, outcomes[i])
+		} else if i-len(failed) < keptCases {
+			all[i].Facts = n.trafficFacts(&cases[i], nil)
+		}
+	}
+	addFrozenLines(all, within, held, failed, wrong)
 	return all
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -234,6 +235,8 @@ type Setup struct {
 	KnownDeviations map[spec.ID][]string
 	// KnownSymptoms has the symptoms of those deviations, by their glob, or by their requirement if they have none.
 	KnownSymptoms map[string][]string
+	// KnownBugs describes the cases that the deviations cover. Its Go type is not a stable API.
+	KnownBugs []bug.Known
 	// Failed returns the MUST requirements that the run has failed so far, without an excuse. A further failure of one gets less
 	// time and no diagnosis. Nil gives every failure the same. Checks call it from any goroutine.
 	Failed func() []spec.ID

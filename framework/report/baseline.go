@@ -2,13 +2,11 @@ package report
 
 import (
 	"errors"
-	"regexp"
+	"fmt"
 	"slices"
-	"strings"
 
-	"sigs.k8s.io/yaml"
-
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -22,76 +20,172 @@ func (e *Expectations) Extend(builtIn Expectations) {
 	}
 }
 
-// Baseline returns an expectations file under which this run would exit 0, and which covers as little else as it can. It has an
-// entry for each failure, and for each check that a failure kept from reaching a verdict.
+// Baseline returns an expectations file with an entry for each bug of the run that is no built-in known deviation.
 func (r *Report) Baseline() ([]byte, error) {
-	if r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0 {
-		return nil, errors.New("the run did not finish, so it may lack failures; resume or repeat it first")
-	}
-	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
-	symptoms, signatures := map[Expectation][]string{}, map[Expectation][]verdict.Signature{}
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, o := range c.found().Recorded() {
-			known := c.For(o.Requirement).KnownDeviation
-			x := Expectation{Requirement: o.Requirement, Check: spec.TitledCheck(c.Check), Intermittent: true, Reason: "It failed in the baseline run."}
-			switch {
-			case known != nil && !known.Own:
-				continue
-			case o.State == verdict.Inconclusive && (known != nil || len(c.BlockedBy) > 0 || c.Failure != nil && c.Failure.Diagnosed):
-				x.Inconclusive, x.Reason, o.Cases = true, "Another failure kept it from reaching a verdict in the baseline run.", []string{o.Evidence}
-			case o.State != verdict.Violated:
-				continue
-			case o.Incidental && !o.SetUp:
-				// The check reported one example. Once the failure is known, it reports each case, at whichever step.
-				o.Cases, o.Observations = nil, nil
-			}
-			if _, listed := symptoms[x]; !listed {
-				file.Deviations, symptoms[x] = append(file.Deviations, x), nil
-			}
-			for _, s := range o.Signatures() {
-				if o.Cases = nil; !slices.Contains(signatures[x], s) {
-					signatures[x] = append(signatures[x], s)
-				}
-			}
-			for _, text := range o.Cases { // of an older report, or of an unknown result
-				symptoms[x] = append(symptoms[x], symptomOf(text))
-			}
-		}
-	}
-	for i, x := range file.Deviations {
-		file.Deviations[i].Symptom = strings.Join(slices.Compact(slices.Sorted(slices.Values(symptoms[x]))), "|")
-		if cases := signatures[x]; len(cases) > 0 {
-			file.Deviations[i].Cases = &cases
-		}
-	}
-	text, err := yaml.Marshal(file)
-	return append([]byte("# Known deviations, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err
+	text, _, err := r.UpdateBaseline("", nil)
+	return text, err
 }
 
-// varying matches the words that differ from run to run: names, addresses, counts and times.
-var varying = regexp.MustCompile(`[0-9]|::|conformance-`)
+const emptyBaseline = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
+extends: built-in
+deviations: []
+`
 
-// symptomWords is how much of a message identifies the assertion. Later words list what was observed, which varies.
-const symptomWords = 8
-
-// response matches the request and status code that a failure message reports.
-var response = regexp.MustCompile(`(GET|POST|PUT|PATCH|DELETE) \S+ ([2-5][0-9]{2})\b`)
-
-// symptomOf returns a pattern for the beginning of a failure message, and for the status code in it.
-func symptomOf(text string) string {
-	text, _, _ = strings.Cut(text, " not met ")
-	status := ""
-	if m := response.FindStringSubmatch(text); m != nil {
-		text, _, _ = strings.Cut(text, m[0])
-		status = ".*" + m[1] + ` \S+ ` + m[2]
+// UpdateBaseline adds the bugs of the run to an expectations file, which may be empty, and converts the entries in earlier formats.
+// It keeps reasons and comments. The notes say what has changed, what no longer fails, and what no entry can cover.
+func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []string, err error) {
+	unknown := slices.DeleteFunc(r.outcomesIn(verdict.Inconclusive), func(f failure) bool { return f.check.Effect == "" && f.known() == nil })
+	switch {
+	case r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0:
+		return nil, nil, errors.New("the run did not finish, so it may lack failures; resume or repeat it first")
+	case len(unknown) > 0 && len(r.failures())+len(r.passed()) == 0:
+		return nil, nil, fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
+	case r.Revision < bugIdentity && len(data) > 0:
+		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
+	case r.Revision < bugIdentity:
+		text, err = r.baselineInWords()
+		return text, []string{"the report is from an earlier release, so the entries name checks; repeat the run for a shorter file"}, err
 	}
-	words := strings.Fields(text)
-	words = words[:min(len(words), symptomWords)]
-	for i, word := range words {
-		if words[i] = regexp.QuoteMeta(word); varying.MatchString(word) {
-			words[i] = `\S+`
+	file, err := openBaseline(name, data)
+	if err == nil {
+		err = file.MarkOwn(&r.Candidate)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	u := baselineUpdate{Report: r, file: file}
+	u.findBugs()
+	u.blame(unknown)
+	u.rewrite()
+	text, err = file.encode(u.entries)
+	return text, u.notes, err
+}
+
+type baselineUpdate struct {
+	*Report
+	file *baselineFile
+	// bugs has one for each entry of the file, which is empty unless it describes a bug of this run, followed by the new ones.
+	bugs    []bug.Bug
+	entries []baselineEntry
+	notes   []string
+}
+
+func (u *baselineUpdate) note(format string, args ...any) {
+	if note := visible(fmt.Sprintf(format, args...)); !slices.Contains(u.notes, note) {
+		u.notes = append(u.notes, note)
+	}
+}
+
+func (u *baselineUpdate) findBugs() {
+	failures := u.failures()
+	u.bugs = make([]bug.Bug, len(u.file.Deviations))
+	for i := range u.bugs {
+		if x := &u.file.Deviations[i]; x.Own && x.Typed() && len(u.coveredBy(x)) > 0 {
+			u.bugs[i] = x.bug()
 		}
 	}
-	return "^" + strings.Join(words, " ") + status
+	for i, f := range failures {
+		kept := slices.DeleteFunc(f.check.Deviations(), func(x *Expectation) bool { return x.Own || u.file.Extends == "" })
+		for _, x := range u.file.Deviations {
+			if !x.legacy() && x.concerns(f.check.found(), &u.Candidate) {
+				kept = append(kept, &x)
+			}
+		}
+		failures[i] = f.without(kept)
+	}
+	u.bugs = append(u.bugs, u.bugsOf(failures)...)
+}
+
+// blame lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.
+func (u *baselineUpdate) blame(unknown []failure) {
+	failures := u.failures()
+	for _, o := range unknown {
+		i := slices.IndexFunc(u.bugs, o.shows)
+		for _, related := range []func(f failure) bool{
+			func(f failure) bool {
+				return f.check == o.check || slices.Contains(o.check.BlockedBy[o.Requirement], f.Requirement)
+			},
+			func(f failure) bool { return f.Requirement == o.Requirement },
+			func(f failure) bool { return f.check.Suite == o.check.Suite },
+		} {
+			if i < 0 {
+				i = slices.IndexFunc(u.bugs, func(b bug.Bug) bool {
+					return b.Typed() && slices.ContainsFunc(failures, func(f failure) bool { return related(f) && f.shows(b) })
+				})
+			}
+		}
+		switch {
+		case i < 0 || o.Reason != verdict.Precondition:
+			u.note("not covered: %s was inconclusive, and no bug explains it: %s", o.Requirement, oneLine(o.Evidence))
+		case !o.shows(u.bugs[i]):
+			u.bugs[i].Blocks = bug.SetOf(u.bugs[i].Blocks, bug.Set(o.Requirement))
+			u.note("check that %s is the reason why %s was inconclusive: %s", u.bugs[i].Requirement, o.Requirement, oneLine(o.Evidence))
+		}
+	}
+}
+
+func (u *baselineUpdate) rewrite() {
+	passed, converted := u.passed(), 0
+	for i := range u.file.Deviations {
+		x, entry := &u.file.Deviations[i], u.file.entry(i)
+		covered := u.coveredBy(x)
+		successors := slices.DeleteFunc(slices.Clone(u.bugs), func(b bug.Bug) bool {
+			return !b.Typed() || !slices.ContainsFunc(covered, func(f failure) bool { return f.shows(b) })
+		})
+		tested := slices.ContainsFunc(u.Checks, func(c CheckVerdict) bool {
+			return c.tested() && c.Verdict != check.Unknown && (x.names(c.Requirements, c.Check, &u.Candidate) || x.Check != "" && x.appliesTo(c.Check, &u.Candidate))
+		})
+		if k := slices.IndexFunc(u.bugs, func(b bug.Bug) bool { return b.Names(x.Requirement) }); len(covered) == 0 && tested && k >= 0 && entry.unedited() {
+			successors = u.bugs[k : k+1] // other checks show it with this seed
+		}
+		if x.expired(u.Started) {
+			u.note("expired on %s: %s", x.Expires, x.Requirement)
+		}
+		switch {
+		case x.legacy() && len(successors) > 0:
+			converted++
+			for k, b := range successors {
+				u.add(entry.describing(b, k == 0))
+			}
+			continue
+		case u.bugs[i].Typed() && u.bugs[i] != x.bug():
+			entry = entry.describing(u.bugs[i], true)
+		case len(covered) > 0:
+		case tested && passed[x.Requirement]:
+			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
+		case tested:
+			u.note("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
+		default:
+			u.note("not tested by this run: %s", x.Requirement)
+		}
+		u.entries = append(u.entries, entry)
+	}
+	if converted > 0 {
+		u.note("converted from an earlier format: %d of %d entries", converted, len(u.file.Deviations))
+	}
+	for _, b := range u.bugs[len(u.file.Deviations):] {
+		if u.add(newBaselineEntry(b)) && u.file.existed {
+			u.note("added: %s: %s", b.Requirement, b.Describe())
+		}
+	}
+}
+
+// add appends an entry and reports true, unless it can be merged with one for the same bug without losing what the user wrote.
+func (u *baselineUpdate) add(e baselineEntry) bool {
+	for i, other := range u.entries {
+		if other.bug() != e.bug() || other.Check != "" {
+			continue
+		}
+		if other.Expectation == e.Expectation || e.unedited() {
+			other.takeComments(e.node)
+			return false
+		}
+		if other.unedited() {
+			e.takeComments(other.node)
+			u.entries[i] = e
+			return false
+		}
+	}
+	u.entries = append(u.entries, e)
+	return true
 }

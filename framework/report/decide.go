@@ -2,9 +2,9 @@ package report
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -16,7 +16,7 @@ import (
 func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
-		records[i] = r.Checks[i].record(r.Checks[i].Deviations())
+		records[i] = r.Checks[i].record(r.Checks[i].Deviations(), r.Revision)
 		if records[i].Outcomes = r.outcomes(&r.Checks[i]); r.Revision < decidedOnce {
 			r.Checks[i].amendLegacy(&records[i])
 		}
@@ -36,25 +36,17 @@ func (r *Report) hasReason(c *CheckVerdict, reason verdict.Reason) bool {
 	return slices.ContainsFunc(r.outcomes(c), func(o check.Outcome) bool { return o.Reason == reason })
 }
 
-func (c *CheckVerdict) record(deviations []*Expectation) verdict.Record {
+func (c *CheckVerdict) record(deviations []*Expectation, revision int) verdict.Record {
 	record := verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), OutOfScope: c.OutOfScope != ""}
 	for _, x := range deviations {
-		d := verdict.Deviation{Requirement: x.Requirement, Own: x.Own, Inconclusive: x.Inconclusive}
-		if x.Cases != nil {
-			d.Signatures = *x.Cases
-		}
-		if x.Symptom != "" {
-			var err error
-			if d.Symptom, err = regexp.Compile(x.Symptom); err != nil {
-				d.Symptom = matchesNothing
-			}
-		}
-		record.Deviations = append(record.Deviations, d)
+		record.Deviations = append(record.Deviations, x.deviation(revision))
 	}
 	return record
 }
 
-var matchesNothing = regexp.MustCompile(`[^\s\S]`)
+func (x *Expectation) deviation(revision int) verdict.Deviation {
+	return verdict.Deviation{Requirement: x.Requirement, Pattern: x.Pattern, Own: x.Own, Legacy: x.legacyRule(revision)}
+}
 
 func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	claim := verdict.Claim{
@@ -79,6 +71,13 @@ func (r *Report) PassesEveryBehavior() bool {
 
 // Deviations returns the known deviations that cover failures of the check.
 func (c *CheckVerdict) Deviations() []*Expectation {
+	if len(c.Covering) > 0 {
+		all := make([]*Expectation, len(c.Covering))
+		for i := range all {
+			all[i] = &c.Covering[i]
+		}
+		return all
+	}
 	if len(c.Excused) == 0 && c.KnownDeviation != nil {
 		return []*Expectation{c.KnownDeviation}
 	}
@@ -108,6 +107,15 @@ func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expecta
 		case verdict.Failed, verdict.Unknown:
 			open = true
 		}
+	}
+	c.Covering = nil
+	for i, x := range deviations {
+		if slices.ContainsFunc(decisions, func(d verdict.Decision) bool { return slices.Contains(d.Deviations, i) }) {
+			c.Covering = append(c.Covering, *x)
+		}
+	}
+	if len(c.Covering) < 2 || !slices.ContainsFunc(c.Covering, Expectation.Typed) {
+		c.Covering = nil
 	}
 	if len(excused) < failures {
 		c.KnownDeviation = nil
@@ -187,11 +195,12 @@ func NewLive(run Run) *Live { return &Live{&run, new([]verdict.Record)} }
 
 // Judge returns the verdict of a check as far as it is known now.
 func (l *Live) Judge(result check.Result) *CheckVerdict {
-	c, deviations := &CheckVerdict{Result: result}, l.run.deviationsOf(&result)
+	c := &CheckVerdict{Result: result}
 	if result.Verdict != check.NonConformant && result.Verdict != check.Unknown {
 		return c
 	}
-	records := append(slices.Clip(*l.failed), c.record(deviations))
+	deviations := l.run.deviationsOf(&result)
+	records := append(slices.Clip(*l.failed), c.record(deviations, bugIdentity))
 	if c.store(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations); c.Verdict == check.NonConformant {
 		*l.failed = records
 	}
@@ -202,9 +211,14 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
 	for i := range run.Expectations.Deviations {
 		x := &run.Expectations.Deviations[i]
-		if (result.Verdict == check.NonConformant || x.Inconclusive) && x.names(result.Requirements, result.Check, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
+		if x.concerns(result, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
 			all = append(all, x)
 		}
 	}
 	return all
+}
+
+// concerns reports whether the entry may cover something that a check found. A user's bug can show in any check.
+func (x *Expectation) concerns(result *check.Result, c *candidate.Description) bool {
+	return (x.Own && x.Typed() || slices.ContainsFunc(result.Requirements, x.bug().Names)) && x.appliesTo(result.Check, c)
 }

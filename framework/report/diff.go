@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -18,10 +17,11 @@ type Kind string
 
 // The kinds. Regressions come first.
 const (
-	Regression Kind = "regression" // it was better, or excused
-	Fix        Kind = "fix"        // it is better
-	New        Kind = "new"        // it was not judged
-	Gone       Kind = "gone"       // it is not judged any more
+	Regression Kind = "regression" // it was better, or excused, or it has another bug
+	Fix        Kind = "fix"        // it failed, and passes
+	New        Kind = "new"        // it was not decided
+	Gone       Kind = "gone"       // it is not decided any more
+	Relisted   Kind = "relisted"   // it has the same result under another heading, such as a known deviation
 	// Intermittent is a published known deviation that shows only in some runs, and did in one of the two.
 	Intermittent Kind = "intermittent"
 )
@@ -39,6 +39,8 @@ type Change struct {
 	New string `json:"new"`
 	// Why is what the new report says of it.
 	Why string `json:"why,omitempty"`
+	// Bug describes the bug that is new, fixed or no longer tested. The changes that one bug causes have the same text.
+	Bug string `json:"bug,omitempty"`
 
 	oldResult, newResult string // see Report.Results
 }
@@ -51,6 +53,7 @@ func (c Change) Results() [2]words.Phrase {
 // Changes are the requirements whose verdicts differ, regressions first, by ID.
 func Changes(old, now *Report) (all []Change) {
 	was, is := old.ByID(), now.ByID()
+	before, after := old.ResultsByID(), now.ResultsByID()
 	for id, o := range was {
 		n, there := is[id]
 		if !there {
@@ -60,15 +63,20 @@ func Changes(old, now *Report) (all []Change) {
 		if o.Words() == n.Words() {
 			continue
 		}
-		c := Change{Requirement: id, Level: n.Level, Kind: Fix, Old: o.Words(), New: n.Words(), Why: now.Why(id, n.Verdict)}
+		c := Change{Requirement: id, Level: n.Level, Kind: Relisted, Old: o.Words(), New: n.Words(), Why: now.Why(id, n.Verdict)}
+		failed, fails := before[id].Verdict == check.NonConformant, after[id].Verdict == check.NonConformant
 		switch {
-		case o.unjudged():
+		case o.unjudged(), o.Verdict == check.Unknown && (n.Verdict == check.Conformant || n.KnownDeviation):
 			c.Kind = New
 		case n.unjudged():
 			c.Kind = Gone
 		case o.Verdict == check.Conformant && now.failsIntermittently(n), n.Verdict == check.Conformant && old.failsIntermittently(o):
 			c.Kind = Intermittent
-		case n.rank() > o.rank():
+		case n.Verdict == check.Conformant:
+			c.Kind = Fix
+		case failed && !fails && !o.KnownDeviation:
+			c.Kind = Gone
+		case n.rank() > o.rank() && (!failed || o.KnownDeviation), fails && !failed && !n.KnownDeviation:
 			c.Kind = Regression
 		}
 		all = append(all, c)
@@ -78,7 +86,7 @@ func Changes(old, now *Report) (all []Change) {
 			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: absent, New: n.Words(), Why: now.Why(id, n.Verdict)})
 		}
 	}
-	before, after := old.ResultsByID(), now.ResultsByID()
+	all = withBugs(all, old, now)
 	for i, c := range all {
 		if c.Old == string(check.Blocked) {
 			all[i].oldResult = before[c.Requirement].Words()
@@ -87,7 +95,7 @@ func Changes(old, now *Report) (all []Change) {
 			all[i].newResult = after[c.Requirement].Words()
 		}
 	}
-	order := []Kind{Regression, Fix, New, Gone, Intermittent}
+	order := []Kind{Regression, Fix, New, Gone, Relisted, Intermittent}
 	slices.SortFunc(all, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)), cmp.Compare(a.Requirement, b.Requirement))
 	})
@@ -158,18 +166,6 @@ func Regressed(changes []Change) bool {
 	})
 }
 
-// WriteChanges writes the changes for a terminal.
-func WriteChanges(w io.Writer, p Palette, changes []Change) {
-	colours := map[Kind]string{Regression: p.Red, Fix: p.Green, New: p.Yellow, Gone: p.Yellow}
-	for _, c := range changes {
-		fmt.Fprintf(w, "%s%-10s%s  %s (%s): %s, was %s\n", colours[c.Kind], c.Kind, p.Reset, c.Requirement, c.Level, c.Results()[1], c.Results()[0])
-		if c.Why != "" && c.Kind != Fix {
-			fmt.Fprintf(w, "            %s\n", visible(c.Why))
-		}
-	}
-	fmt.Fprintln(w, CountChanges(changes))
-}
-
 // CountChanges says how many changes there are of each kind.
 func CountChanges(changes []Change) string {
 	if len(changes) == 0 {
@@ -209,7 +205,7 @@ func ComparisonNote(old, now *Report) string {
 // ChangesMarkdown renders changes for a pull request.
 func ChangesMarkdown(old, now *Report, changes []Change) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), CountChanges(changes), label(now.Standing()), label(old.Standing()))
+	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), countBugs(changes), label(now.Standing()), label(old.Standing()))
 	if note := ComparisonNote(old, now); note != "" {
 		fmt.Fprintf(&b, "\nNote: %s.\n", note)
 	}
@@ -217,7 +213,7 @@ func ChangesMarkdown(old, now *Report, changes []Change) string {
 		b.WriteString("\n| change | requirement | level | before | after | details |\n|---|---|---|---|---|---|\n")
 	}
 	for i, c := range changes {
-		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.Kind, c.Requirement, c.Level, c.Results()[0], c.Results()[1], MarkdownText(c.Why))
+		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.heading(), c.Requirement, c.Level, c.Results()[0], c.Results()[1], MarkdownText(c.Why))
 		if b.Len()+len(row) > largestMarkdown-1<<10 {
 			fmt.Fprintf(&b, "\nAnd %d more.\n", len(changes)-i)
 			break

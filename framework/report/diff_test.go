@@ -28,7 +28,7 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 	}{
 		{good, good, "", false}, {bad, bad, "", false}, {"", good, New, false}, {"", bad, New, true}, {good, "", Gone, false},
 		{good, bad, Regression, true}, {good, unknown, Regression, true}, {good, blocked, Regression, true}, {unknown, bad, Regression, true},
-		{bad, good, Fix, false}, {bad, unknown, Fix, false}, {blocked, good, Fix, false},
+		{bad, good, Fix, false}, {bad, unknown, Gone, false}, {blocked, good, Fix, false},
 		{na, good, New, false}, {na, bad, New, true}, {na, unknown, New, false}, {good, na, Gone, false}, {bad, na, Gone, false},
 	} {
 		of := func(v check.Verdict) map[spec.ID]check.Verdict {
@@ -50,7 +50,7 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 		}
 	}
 	bads := map[spec.ID]check.Verdict{"a": bad}
-	if changes := Changes(ofVerdicts(spec.Must, bads), ofVerdicts(spec.Must, bads, "a")); len(changes) != 1 || changes[0].Kind != Fix || changes[0].New != "known deviation" {
+	if changes := Changes(ofVerdicts(spec.Must, bads), ofVerdicts(spec.Must, bads, "a")); len(changes) != 1 || changes[0].Kind != Relisted || changes[0].New != "known deviation" {
 		t.Errorf("what a list excuses now: %v", changes)
 	}
 	if changes := Changes(ofVerdicts(spec.Must, bads, "a"), ofVerdicts(spec.Must, bads)); !Regressed(changes) {

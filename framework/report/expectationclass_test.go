@@ -1,13 +1,13 @@
 package report
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 func TestClassOfAnExpectationIsOptionalAndValidated(t *testing.T) {
@@ -42,7 +42,6 @@ func TestACopyOfAnEarlierBuiltInEntryIsStillPublished(t *testing.T) {
 
 // A server that rejects a free cluster IP must still fail the histories in which no Service gains an IP family.
 func TestALeakedClusterIPIsExcusedOnlyInTheDualStackHistory(t *testing.T) {
-	const message = "a request for 10.96.32.14 was rejected, but in no order of the requests does another Service hold it"
 	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
 	published, err := PublishedExpectations(&what)
 	if err != nil {
@@ -55,7 +54,7 @@ func TestALeakedClusterIPIsExcusedOnlyInTheDualStackHistory(t *testing.T) {
 		"one of two API servers is killed and restarted": false,
 	} {
 		if got := slices.ContainsFunc(published.Deviations, func(x Expectation) bool {
-			return x.names([]spec.ID{spec.AllocHistoryExplained}, "alloc-history-explained: has an explanation while "+while, &what) && regexp.MustCompile(x.Symptom).MatchString(message)
+			return x.names([]spec.ID{spec.AllocHistoryExplained}, "alloc-history-explained: has an explanation while "+while, &what) && x.Matches(bug.Facts{Observed: bug.Leaked})
 		}); got != want {
 			t.Errorf("%s: excused %t, want %t", while, got, want)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // reviewExpectations records the known deviations that no longer describe the candidate. covered holds the verdicts of
@@ -16,13 +16,17 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		r.Expectations, r.BuiltInExpectations, r.FailOnUnexpectedPass = list.Deviations, list.BuiltIn, list.FailOnUnexpectedPass
 		return
 	}
-	r.noteOtherSymptoms(run)
+	r.noteOtherBugs(run)
+	r.noteSkipped()
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown)
 		switch builtIn := list.builtIn(x); {
 		case x.Universal: // nobody has to fail as Kubernetes does
+		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && r.noLongerShows(x) && !list.FailOnUnexpectedPass:
+			r.noteExpectation("expectation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
+		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !r.noLongerShows(x)):
 		case passed && builtIn && !list.FailOnUnexpectedPass:
 			r.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
 		case passed:
@@ -41,21 +45,35 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// noteOtherSymptoms explains each failure that a known deviation names but does not cover.
-func (r *Report) noteOtherSymptoms(run *Run) {
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, d := range c.record(run.deviationsOf(c.found())).Deviations {
-			for _, o := range c.Outcomes {
-				other := slices.IndexFunc(o.Cases, func(text string) bool { return d.Symptom != nil && !d.Symptom.MatchString(text) })
-				switch {
-				case o.Requirement != d.Requirement || o.State != verdict.Violated || c.For(o.Requirement).KnownDeviation != nil:
-				case other >= 0:
-					r.noteExpectation("the known deviation of %s has another symptom than this: %s", o.Requirement, cut(o.Cases[other], blockWidth))
-				case len(d.Signatures) > 0:
-					r.noteExpectation("the known deviation of %s lists other cases than those that failed", o.Requirement)
-				}
-			}
+// noLongerShows reports whether the requirement of an entry passed, and no case needed the entry.
+func (r *Report) noLongerShows(x *Expectation) bool {
+	return x.excludes(&r.Candidate) == "" && r.passed()[x.Requirement] && len(r.coveredBy(x)) == 0
+}
+
+// noteOtherBugs explains, once for each requirement, a failure that a known deviation names but does not cover.
+func (r *Report) noteOtherBugs(run *Run) {
+	told := map[spec.ID]bool{}
+	for _, f := range r.failures() {
+		entries := run.deviationsOf(f.check.found())
+		if f.known() != nil || told[f.Requirement] {
+			continue
+		}
+		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.inWords() }) {
+			r.noteExpectation("the expectations file describes failures in words; `conformance report baseline REPORT --update FILE` converts it")
+		}
+		if left := f.without(entries).cases; len(left) > 0 && slices.ContainsFunc(entries, func(x *Expectation) bool { return x.bug().Names(f.Requirement) }) {
+			told[f.Requirement] = true
+			r.noteExpectation("the known deviation of %s has another symptom than this: %s", f.Requirement, left[0].Pattern().Describe())
+		}
+	}
+}
+
+// noteSkipped explains a failure of a requirement that the user asked to skip.
+func (r *Report) noteSkipped() {
+	for _, f := range r.failures() {
+		if r.Selection != nil && f.known() == nil && slices.ContainsFunc(r.Selection.Skip, func(glob string) bool { return spec.Glob(glob)(string(f.Requirement)) }) {
+			r.noteExpectation("--skip leaves out checks, and another check found a skipped requirement broken; " +
+				"to accept a known bug, pass the output of `conformance report baseline` to --expectations")
 		}
 	}
 }

@@ -18,20 +18,22 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// Expectation is a known failure of an implementation. It needs a reason. One that no longer fails is an error, unless
-// it is Intermittent or built in, so that the list cannot outlive the deviation.
+// Expectation is a known failure of an implementation. It needs a reason.
 type Expectation struct {
 	// Requirement that is not met.
 	Requirement spec.ID `json:"requirement"`
+	// Pattern describes the bug; empty covers any failure of the requirement. Its Go type is not a stable API.
+	bug.Pattern
 	// Check is a glob on the name of the check ("*" any text, "?" any character); empty means every check of the requirement.
 	Check string `json:"check,omitempty"`
 	// Symptom is a regular expression that every failed case must match (the cases of an outcome in report.json); empty matches any failure.
 	Symptom string `json:"symptom,omitempty"`
-	// Cases lists the failed cases that the entry covers, field by field, as `report baseline` writes them. Nil covers any. Its Go type
+	// Cases lists the failed cases that the entry covers, field by field, as earlier baselines have them. Nil covers any. Its Go type
 	// is not a stable API.
 	Cases *[]verdict.Signature `json:"cases,omitempty"`
 	// Inconclusive makes the entry cover an unknown result in place of a failure: that of a check which another known failure keeps from
@@ -153,8 +155,8 @@ func (e *Expectations) MarkOwn(c *candidate.Description) error {
 		x := &e.Deviations[i]
 		x.Own = true
 		for _, p := range published.Deviations {
-			copied := *x // a copy from before symptoms existed gets the published one
-			if copied.Own, copied.Symptom = false, cmp.Or(x.Symptom, p.Symptom); p.Excuses(&copied) && p.Source == x.Source {
+			copied := x.asCopyOf(&p)
+			if copied.Own = false; p.Excuses(&copied) && p.Source == x.Source {
 				*x = copied
 			}
 		}
@@ -193,11 +195,11 @@ func CheckPublished() error {
 			if r := spec.Default().Get(x.Requirement); r != nil && parts[implementation] != "" && r.Part() != parts[implementation] {
 				problems = append(problems, fmt.Errorf("%s: %s belongs in the list for the %s", name, x.Requirement, r.Part()))
 			}
-			if x.Symptom == "" {
-				problems = append(problems, fmt.Errorf("%s: %s needs a symptom, or it would cover any failure", name, x.Requirement))
+			if !x.Typed() {
+				problems = append(problems, fmt.Errorf("%s: %s needs the field observed, or it would cover any failure", name, x.Requirement))
 			}
-			bug := x.Class != spec.DeviationIntended && x.Class != spec.DeviationUndocumented
-			if open := bug && !strings.Contains(x.Versions, "<"); open != (x.WaitsFor != "") {
+			defect := x.Class != spec.DeviationIntended && x.Class != spec.DeviationUndocumented
+			if open := defect && !strings.Contains(x.Versions, "<"); open != (x.WaitsFor != "") {
 				problems = append(problems, fmt.Errorf("%s: %s: waitsFor must be set if and only if the deviation is a bug that affects the latest version", name, x.Requirement))
 			}
 		}
@@ -245,6 +247,12 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		if x.Inconclusive && x.Symptom == "" {
 			bad("inconclusive needs a symptom, or it would cover a broken environment")
 		}
+		for _, err := range x.Problems() {
+			bad("%w", err)
+		}
+		if x.Typed() && x.inWords() {
+			bad("symptom, cases and inconclusive cannot be combined with observed; remove them")
+		}
 		if x.Reason == "" {
 			bad("a reason is required")
 		}
@@ -273,7 +281,7 @@ func (x *Expectation) covers(r *check.Result, c *candidate.Description) bool {
 	bound := x.names(r.Requirements, r.Check, c)
 	if r.Verdict == check.NonConformant {
 		// An entry for the check also covers a failure of its set-up.
-		bound = bound && (r.Violates(x.Requirement) || r.Failure != nil && r.Failure.SetUp)
+		bound = bound && (slices.ContainsFunc(r.Requirements, func(id spec.ID) bool { return x.bug().Names(id) && r.Violates(id) }) || r.Failure != nil && r.Failure.SetUp)
 	}
 	return bound
 }
@@ -285,7 +293,13 @@ func (c *CheckVerdict) CoveredBy(x *Expectation, candidate *candidate.Descriptio
 
 // names reports whether the expectation speaks of a check of these requirements on this candidate.
 func (x *Expectation) names(requirements []spec.ID, name string, c *candidate.Description) bool {
-	return slices.Contains(requirements, x.Requirement) && x.excludes(c) == "" && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name))
+	return slices.ContainsFunc(requirements, x.bug().Names) && x.appliesTo(name, c)
+}
+
+func (x *Expectation) bug() bug.Bug { return bug.Bug{Requirement: x.Requirement, Pattern: x.Pattern} }
+
+func (x *Expectation) appliesTo(name string, c *candidate.Description) bool {
+	return x.excludes(c) == "" && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name))
 }
 
 // excludes returns the reason why the expectation does not apply to the candidate, or "" if it applies.
@@ -320,17 +334,29 @@ func (e *Expectations) Known(c *candidate.Description, at time.Time) map[spec.ID
 	known := map[spec.ID][]string{}
 	for i := range e.Deviations {
 		if x := &e.Deviations[i]; !x.Universal && !x.Inconclusive && x.excludes(c) == "" && e.inForce(x, at) {
-			known[x.Requirement] = append(known[x.Requirement], cmp.Or(x.Check, "*"))
+			for _, id := range append(x.Also.List(), string(x.Requirement)) {
+				known[spec.ID(id)] = append(known[spec.ID(id)], cmp.Or(x.Check, "*"))
+			}
 		}
 	}
 	return known
+}
+
+// KnownBugs returns the deviations that are in force, in the form of check.Setup.KnownBugs. Its Go type is not a stable API.
+func (e *Expectations) KnownBugs(c *candidate.Description, at time.Time) (all []bug.Known) {
+	for i := range e.Deviations {
+		if x := &e.Deviations[i]; !x.Inconclusive && x.excludes(c) == "" && e.inForce(x, at) {
+			all = append(all, bug.Known{Bug: x.bug(), Check: cmp.Or(x.Check, "*"), Own: x.Own})
+		}
+	}
+	return all
 }
 
 // Symptoms returns those of the deviations that apply to the candidate, in the form of check.Setup.KnownSymptoms.
 func (e *Expectations) Symptoms(c *candidate.Description) map[string][]string {
 	all := map[string][]string{}
 	for i := range e.Deviations {
-		if x := &e.Deviations[i]; x.excludes(c) == "" && x.Cases == nil {
+		if x := &e.Deviations[i]; x.excludes(c) == "" && x.Cases == nil && !x.Typed() {
 			key := cmp.Or(x.Check, string(x.Requirement))
 			all[key] = append(all[key], x.Symptom)
 		}

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"net/netip"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -34,6 +36,8 @@ type failureView struct {
 	// Rerun is the command that tests it again. It lacks the flags that the report does not record.
 	Rerun string
 
+	// bug is its index among the bugs of the report, or -1.
+	bug int
 	// cases are those of the table.
 	cases, failed []verdict.Case
 	message       string
@@ -69,16 +73,28 @@ func (r *Report) failureViews() (views []failureView) {
 	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
 		return cmp.Or(cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
+	bugs := r.openBugs()
+	for _, q := range r.Requirements { // a failure that builds on another is a bug of its own if it is about a field of its own
+		if q.Verdict == check.Blocked && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID && b.Field != "" }) {
+			failed = append(failed, q)
+		}
+	}
 	for _, q := range failed {
 		checks, _ := r.FailedChecks(q.ID) // an error leaves none
-		if checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil }); len(checks) == 0 {
-			continue
+		byBug := map[int][]*CheckVerdict{}
+		for _, c := range checks {
+			if k := bugIn(bugs, c, q.ID); c.KnownDeviation == nil {
+				byBug[k] = append(byBug[k], c)
+			}
 		}
-		own := r.failureView(q.ID, checks)
-		if i := slices.IndexFunc(views, func(v failureView) bool { return v.sameAs(&own) }); i >= 0 {
-			views[i].Also = append(views[i].Also, q.ID)
-		} else {
-			views = append(views, own)
+		for _, k := range slices.Sorted(maps.Keys(byBug)) {
+			own := r.failureView(q.ID, byBug[k])
+			own.bug = k
+			if i := slices.IndexFunc(views, func(v failureView) bool { return v.sameAs(&own) }); i < 0 {
+				views = append(views, own)
+			} else if v := &views[i]; v.Requirement.ID != q.ID && !slices.Contains(v.Also, q.ID) {
+				v.Also = append(v.Also, q.ID)
+			}
 		}
 	}
 	for _, q := range r.Requirements {
@@ -86,7 +102,7 @@ func (r *Report) failureViews() (views []failureView) {
 			return slices.ContainsFunc(q.BlockedBy, func(id spec.ID) bool { return id == v.Requirement.ID || slices.Contains(v.Also, id) })
 		})
 		switch {
-		case i < 0:
+		case i < 0, slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return f.ID == q.ID }):
 		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.found().Violates(q.ID) }):
 			views[i].Also = append(views[i].Also, q.ID)
 		default:
@@ -96,38 +112,10 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// sameAs reports whether two requirements failed by one assertion, or probably for the same reason: they are rules for one
-// field and got the same status code, or they have the same symptom.
+// sameAs reports whether two failures show the same bug, or come from one assertion.
 func (v *failureView) sameAs(other *failureView) bool {
-	if v.Check.Violates(other.Requirement.ID) && v.Check.For(other.Requirement.ID).Failure.Message == v.message ||
-		other.Check.Violates(v.Requirement.ID) && other.Check.For(v.Requirement.ID).Failure.Message == other.message {
-		return true
-	}
-	if len(v.failed) == 0 || len(other.failed) == 0 {
-		return false
-	}
-	a, b := &v.failed[0], &other.failed[0]
-	if a.Client.Kind != "" {
-		behavior := behaviorOf(v.Requirement.ID)
-		return behavior != "" && behavior == behaviorOf(other.Requirement.ID) && trafficSymptom(a) == trafficSymptom(b)
-	}
-	sameField := func(source string) bool {
-		return strings.Contains(source, "#spec.") && slices.Contains(other.Requirement.Sources, source)
-	}
-	if other.Check.Suite != "proxy" && v.Check.Suite != "proxy" && a.Observed.Status == b.Observed.Status && slices.ContainsFunc(v.Requirement.Sources, sameField) {
-		return true
-	}
-	// Only allocation has expectations, such as a band, that are specific enough to tell.
-	return v.Check.Suite == "allocation" && a.Observed.Status == 0 && len(a.Expected.Text) > 30 && kindOf(verdict.Mask(a.Expected.Text)) == kindOf(verdict.Mask(b.Expected.Text))
-}
-
-// trafficSymptom is what cases of traffic share that went wrong in the same way.
-func trafficSymptom(c *verdict.Case) string {
-	symptom := fmt.Sprint(c.Client.Kind, c.Destination.Kind, kindOf(c.Expected.Text))
-	for _, t := range c.Observed.Results {
-		symptom += t.Result
-	}
-	return symptom
+	return v.bug >= 0 && v.bug == other.bug ||
+		v.Check.Violates(other.Requirement.ID) && v.Requirement.ID != other.Requirement.ID && v.Check.For(other.Requirement.ID).Failure.Message == v.message
 }
 
 // failureView describes the failure of a requirement by the simplest of its failed checks.

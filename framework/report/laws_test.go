@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -27,6 +28,11 @@ var lawStates = []check.Outcome{
 	{State: verdict.Violated}, {State: verdict.Violated, Reason: verdict.Crashed}, {State: verdict.Violated, Incidental: true},
 	{State: verdict.Inconclusive}, {State: verdict.Inconclusive, Reason: verdict.SetupFailed}, {State: verdict.Inconclusive, Reason: verdict.Interrupted},
 	{State: verdict.LeftOut}, {State: verdict.LeftOut, Reason: verdict.OtherServiceCIDR}, {State: verdict.NoCase}, {State: verdict.Bounded}, {State: verdict.Inapplicable},
+}
+
+var lawFacts = []bug.Facts{
+	{Request: "create", Field: "spec.ports.port", Value: "0", Observed: bug.Accepted}, {Request: "update", Observed: bug.Status(500)},
+	{When: "protocol=UDP", From: "pod", To: "nodePort", Observed: bug.NoAnswer}, {From: "node", To: "clusterIP", Observed: bug.NoAnswer},
 }
 
 func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
@@ -46,7 +52,7 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
 					o.Evidence = "some message"
 				}
 				if o.State == verdict.Violated {
-					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}}}
+					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}, Facts: lawFacts[r.IntN(len(lawFacts))]}}
 				}
 				if o.Requirement = ids[k]; !slices.ContainsFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == ids[k] }) {
 					outcomes = append(outcomes, o)
@@ -82,12 +88,20 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 	// The program once gave each of these texts a meaning.
 	texts := []string{"other words", check.Interrupted, candidate.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
 	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+		if file, err := Build(r.Run, r.results[:len(r.results)/2]).Baseline(); err == nil {
+			r.Expectations = ownList(t, string(file))
+		}
 		want := decisionsOf(Build(r.Run, r.results))
+		baseline, _ := Build(r.Run, r.results).Baseline()
 		for i, result := range r.results {
 			for k := range result.Outcomes {
 				if o := &result.Outcomes[k]; o.State != verdict.Held {
 					o.Evidence = texts[r.IntN(len(texts))]
-					o.TestedBy = o.Evidence
+					o.TestedBy, o.Cases = o.Evidence, []string{o.Evidence}
+					for n := range o.Observations {
+						c := &o.Observations[n]
+						c.Step, c.Subject, c.Client.Name, c.Expected.Text, c.Observed.Text = o.Evidence, o.Evidence, o.Evidence, o.Evidence, o.Evidence
+					}
 				}
 			}
 			if r.results[i] = result.WithOutcomes(result.Outcomes); result.Failure != nil {
@@ -96,6 +110,9 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 		}
 		if got := decisionsOf(Build(r.Run, r.results)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
+		}
+		if got, _ := Build(r.Run, r.results).Baseline(); !bytes.Equal(got, baseline) {
+			t.Errorf("the baseline is\n%s\nand was\n%s", got, baseline)
 		}
 	})
 }
@@ -153,12 +170,6 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 			t.Error("a merge has lost the failure")
 		}
 
-		for i, result := range r.results { // a baseline matches the example of no diagnosed failure
-			for k := range result.Outcomes {
-				result.Outcomes[k].Incidental = false
-			}
-			r.results[i] = result.WithOutcomes(result.Outcomes)
-		}
 		file, err := Build(r.Run, r.results).Baseline()
 		if err == nil {
 			r.Expectations, err = parseExpectations("baseline", file)
@@ -169,7 +180,7 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 		for _, result := range r.results {
 			for _, o := range result.Outcomes {
 				if o.State == verdict.Violated && result.Check == r.violation() {
-					o.Observations[0].Observed.Text = "65535"
+					o.Observations[0].Facts.Observed = bug.WrongPort
 				}
 			}
 		}

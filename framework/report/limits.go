@@ -69,7 +69,7 @@ func checkLimits(data []byte) error {
 
 // oversized reports whether a result has a list so long that searching it would take quadratic time.
 func (c *CheckVerdict) oversized() bool {
-	n := max(len(c.Requirements), len(c.Uses), len(c.BlockedBy), len(c.Outcomes), len(c.Excused), len(c.Untested), len(c.Omitted))
+	n := max(len(c.Requirements), len(c.Uses), len(c.BlockedBy), len(c.Outcomes), len(c.Excused), len(c.Covering), len(c.Untested), len(c.Omitted))
 	if f := c.Failure; f != nil {
 		n = max(n, len(f.Violated), len(f.Undecided), len(f.Uses), len(slices.Concat(f.Uses...)), len(f.Cases))
 	}

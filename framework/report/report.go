@@ -201,6 +201,8 @@ type CheckVerdict struct {
 	KnownDeviation *Expectation `json:"knownDeviation,omitempty"`
 	// Excused has the known deviation of each failed requirement that has one, if the check failed several.
 	Excused map[spec.ID]Expectation `json:"excused,omitempty"`
+	// Covering has all known deviations that cover cases of the check, if there are several.
+	Covering []Expectation `json:"covering,omitempty"`
 	// OutOfScope says why the implementation does not owe what the check left untested; empty if it does.
 	OutOfScope Exemption `json:"outOfScope,omitempty"`
 	// BlockedBy says of the check's requirements that are blocked to which others their failure goes back.
@@ -242,13 +244,14 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	}
 	r.Parts = countResults(run.Parts, len(results))
 	covered := make([][]check.Verdict, len(run.Expectations.Deviations))
+	effective := run.forResults(results)
 	for _, result := range results {
 		for i := range covered {
 			if run.Expectations.Deviations[i].covers(&result, &run.Candidate) {
 				covered[i] = append(covered[i], result.Verdict)
 			}
 		}
-		r.Checks = append(r.Checks, *NewLive(run).Judge(result)) // the scope depends on its known deviations
+		r.Checks = append(r.Checks, *NewLive(effective).Judge(result)) // the scope depends on its known deviations
 	}
 	slices.SortStableFunc(r.Checks, func(a, b CheckVerdict) int {
 		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))

@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // failureUnder returns a failed result that a built-in entry covers.
@@ -30,7 +31,7 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range expectations.Deviations {
-			expectations.Deviations[i].Symptom = "" // this is about which entries apply
+			expectations.Deviations[i].Pattern = bug.Pattern{} // this is about which entries apply
 		}
 		return func(r check.Result) bool {
 			c := NewLive(Run{Candidate: what, Expectations: expectations}).Judge(r)

@@ -24,6 +24,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -67,6 +68,8 @@ type Selection struct {
 	// KnownDeviations and KnownSymptoms are those of check.Setup.
 	KnownDeviations map[spec.ID][]string `json:"knownDeviations,omitempty"`
 	KnownSymptoms   map[string][]string  `json:"knownSymptoms,omitempty"`
+	// KnownBugs is that of check.Setup. Its Go type is not a stable API.
+	KnownBugs []bug.Known `json:"knownBugs,omitempty"`
 }
 
 // Options are what a run needs.
@@ -225,7 +228,7 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version string) check.Setup {
 	setup := check.Setup{
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
-		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KeepFailed: s.KeepFailed,
+		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {

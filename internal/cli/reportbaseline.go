@@ -1,31 +1,76 @@
 package cli
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
 	"github.com/spf13/cobra"
+
+	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
 func newReportBaseline() *cobra.Command {
-	return &cobra.Command{
+	var file string
+	cmd := &cobra.Command{
 		Use:   "baseline REPORT",
-		Short: "print an expectations file that accepts the failures of a report",
-		Long: "Print an expectations file that adds the failures of a report to the built-in known deviations.\n" +
-			"With it, the same failures exit 0 and any other exits 1.\n" + reportHelp,
+		Short: "print or update an expectations file that accepts the bugs of a report",
+		Long: "Print an expectations file that adds the bugs of a report to the built-in known deviations.\n" +
+			"With it, the same bugs exit 0 and any other exits 1.\n" + reportHelp,
 		Example: `  conformance report baseline conformance-report >baseline.yaml
-  conformance run --tier cluster --expectations baseline.yaml`,
+  conformance run --tier cluster --expectations baseline.yaml
+  conformance report baseline conformance-report --update baseline.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return usage("specify one report")
 			}
 			r, err := readReport(args[0])
-			var text []byte
-			if err == nil {
-				text, err = r.Baseline()
+			if err != nil {
+				return usage("%w", err)
+			}
+			var old []byte
+			if file != "" {
+				if old, err = os.ReadFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return usage("--update: %w", err)
+				}
+			}
+			text, notes, err := r.UpdateBaseline(file, old)
+			switch {
+			case err != nil:
+			case file == "":
+				_, err = cmd.OutOrStdout().Write(text)
+			case bytes.Equal(text, old):
+				notes = append(notes, file+" is unchanged")
+			default:
+				notes, err = append(notes, "wrote "+file), rewriteFile(file, text)
 			}
 			if err != nil {
 				return usage("%w", err)
 			}
-			_, err = cmd.OutOrStdout().Write(text)
-			return err
+			for _, note := range notes {
+				fmt.Fprintln(cmd.ErrOrStderr(), note)
+			}
+			return nil
 		},
 	}
+	cmd.Flags().StringVar(&file, "update", "", "add the bugs to this `file` and convert its old entries, keeping reasons and comments")
+	return cmd
+}
+
+// rewriteFile replaces the content of a file at once. It keeps the file's mode, and follows a symbolic link.
+func rewriteFile(path string, data []byte) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return wholefile.Write(path, data, 0o644)
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", path)
+	}
+	if path, err = filepath.EvalSymlinks(path); err != nil {
+		return err
+	}
+	return wholefile.Write(path, data, info.Mode().Perm())
 }

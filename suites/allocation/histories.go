@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/history"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 const (
@@ -105,12 +106,24 @@ func (s *story) decide(h *history.History) {
 		s.recordObjects(unexplained.Register)
 		observed := tellUnexplained(unexplained) + s.tellHolders(unexplained)
 		check.As("the responses about %s", unexplained.Register).After("several clients created, updated and deleted Services at the same time").
-			Expected(explicable).Observed("%s", observed).Fail("expected " + explicable + "\nobserved that " + observed)
+			Kind(kindOf(unexplained)).Expected(explicable).Observed("%s", observed).Fail("expected " + explicable + "\nobserved that " + observed)
 	}
 	check.Asserted()
 	if len(undecided) > 0 {
 		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), storyDecided)
 	}
+}
+
+func kindOf(u *history.Unexplained) string {
+	switch {
+	case u.Twice:
+		return bug.Duplicate
+	case u.Leaked:
+		return bug.Leaked
+	case u.Stale:
+		return bug.WrongValue
+	}
+	return bug.Missing
 }
 
 // withoutUpdates is the history without what readers saw of an address or node port while an update was giving it back.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // returned is something that an update gives back.
@@ -167,7 +168,7 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, story)
 		}
 	}
-	Expect(duplicates).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)
+	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)
 	check.Record("rounds", "in %d of %d, another Service was allocated %s", decided, tried, r.what)
 	if decided == 0 {
 		check.Abort("no competing client was allocated %s in any of %d rounds", r.what, tried)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // typeChangeLoadBalancerFields are what a patch adds to make the load balancer of typeChangeService.
@@ -279,7 +280,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				lost++
 			}
 		}
-		Expect(lost).To(BeZero(), "cluster IPs, out of %d, that a second Service could also allocate", services)
+		Expect(lost, check.Kind(bug.Duplicate)).To(BeZero(), "cluster IPs, out of %d, that a second Service could also allocate", services)
 	})
 
 	check.It(spec.APITypeChangeKeepsClusterIP, "keeps the cluster IP across changes between ClusterIP, NodePort and LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {

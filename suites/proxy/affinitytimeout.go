@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 const (
@@ -149,7 +150,7 @@ func (v *visitors) keepIfInTime(ctx context.Context, idle, sticky time.Duration)
 		return false
 	}
 	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Expected("none").Observed("%d of %d", moved, decided)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Expected("none").Observed("%d of %d", moved, decided).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
 	return true
 }
 
@@ -179,7 +180,7 @@ func (v *visitors) lose(ctx context.Context, idle, sticky time.Duration) {
 		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", decided, sticky, needed)
 	}
 	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Observed("%d of %d", moved, decided)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Observed("%d of %d", moved, decided).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
 }
 
 // together reports whether all clients have one pod.

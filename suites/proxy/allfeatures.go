@@ -12,7 +12,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
 // The generated pairs cover two values only where one probe depends on both. A proxy can also lose a field because an
@@ -81,7 +80,7 @@ func expectEach(ctx context.Context, net *check.Network, what string, demands ma
 }
 
 var _ = ginkgo.Describe("a Service that uses all features", func() {
-	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once", check.MayFail(oracle.Diagnosable...), check.Needs(spec.ThreeNodes, spec.RoutedClient),
+	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once", check.MayFail(withoutTimeout...), check.Needs(spec.ThreeNodes, spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			local, _, all := lopsided(ctx, net, "app")
 			pods := clientPods(ctx, net)

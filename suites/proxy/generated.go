@@ -21,8 +21,11 @@ import (
 // diagnosing marks a check that works out which requirement a failure breaks. It gets time for several failing batches, and for shrinking them.
 var diagnosing check.Option = func(d *check.Declaration) {
 	check.Timeout(15 * time.Minute)(d)
-	check.MayFail(oracle.Diagnosable...)(d)
+	check.MayFail(withoutTimeout...)(d)
 }
+
+// withoutTimeout is what a scenario can fail if it sets no session affinity timeout.
+var withoutTimeout = slices.DeleteFunc(slices.Clone(oracle.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
 
 var _ = ginkgo.Describe("generated scenarios", func() {
 	for _, group := range coverage.Plan() {
@@ -39,6 +42,9 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		case coverage.Triples:
 			name = "generated: routes traffic correctly for triples of field values, group " + group.Subject
 			options = append(options, check.Slow(), check.Deepens())
+		}
+		if group.Dimension() == nil { // see WithTimeout
+			options = append(options, check.MayFail(spec.ProxyAffinityTimeout))
 		}
 		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{func(ctx context.Context, net *check.Network) {
 			st := newStage(net)

@@ -157,7 +157,7 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 	}
 	return st.net.AwaitUnless(ctx, what, st.bound, func(i int, o check.Observation) bool {
 		t := &trials[i]
-		return repeats(t, t.broken(o.Outcomes)) || t.knownToBreak(t.broken(o.Outcomes)) && check.KnownSymptom(o.Failure)
+		return repeats(t, t.broken(o.Outcomes)) || t.showsKnownBug(o)
 	}, casesOf(trials)...)
 }
 
@@ -254,7 +254,16 @@ func (t *trial) broken(outcomes []candidate.Outcome) spec.ID {
 	return spec.ProxyAffinityTimeout
 }
 
-func (t *trial) knownToBreak(id spec.ID) bool { return !t.control && knownDeviation(t.probe, id) }
+func (t *trial) knownToBreak(id spec.ID) bool {
+	return !t.control && (check.KnownToBreak(id) || check.KnownToBreak(oracle.OutsideCore(t.probe, id)))
+}
+
+// showsKnownBug reports whether the failure of a trial is a known deviation.
+func (t *trial) showsKnownBug(o check.Observation) bool {
+	id := t.broken(o.Outcomes)
+	o.Case.Facts.Breaks = id
+	return !t.control && id != "" && o.Known(oracle.OutsideCore(t.probe, id))
+}
 
 func casesOf(trials []trial) []check.Case {
 	cases := make([]check.Case, len(trials))

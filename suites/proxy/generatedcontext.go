@@ -32,7 +32,7 @@ func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Cas
 		}
 	}
 	c.Destination.Kind, c.Destination.Name = destinationKinds[t.probe.To], t.placement.ServiceName(t.probe.Service)
-	if t.probe.Former {
+	if c.Facts.Breaks = broken; t.probe.Former {
 		c.Destination.Detail = "from before the last step"
 	}
 	if c.Step = "the objects are created"; index > 0 { // the step of the batch covers all its members

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -66,28 +67,48 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	slices.SortStableFunc(all, func(a, b finding) int {
 		return cmp.Or(b.weight()-a.weight(), a.phase()-b.phase(), a.detour()-b.detour())
 	})
-	// A reported failure stands in for others that it probably causes. It never does for one of a higher level, nor if it
-	// is a known deviation, because the run would then pass.
+	// A reported failure stands in for others that it probably causes, and keeps their facts. It never does for one of a higher
+	// level. A known deviation does only for those that it describes, because the run would then pass.
 	var causes []cause
+	var expected []check.Finding
+	standIn := func(among []check.Finding, id spec.ID, f *finding) bool {
+		i := slices.IndexFunc(among, func(d check.Finding) bool { return d.Requirement == id })
+		if i >= 0 {
+			c := &among[i].Observations[0]
+			c.Similar = bug.Add(c.Similar, f.seen.Facts)
+		}
+		return i >= 0
+	}
 	explained := func(f *finding, by func(cause) bool) bool {
-		return slices.ContainsFunc(causes, func(c cause) bool { return !c.known && c.weight() >= f.weight() && by(c) })
+		i := slices.IndexFunc(causes, func(c cause) bool {
+			return c.weight() >= f.weight() && by(c) && (!c.known || check.KnownBug(c.requirement, f.seen.Facts))
+		})
+		if i >= 0 && !standIn(diagnosed, causes[i].requirement, f) {
+			standIn(expected, causes[i].requirement, f)
+		}
+		return i >= 0
 	}
 	report := func(f finding, known bool) {
-		if first := !slices.ContainsFunc(diagnosed, func(d check.Finding) bool { return d.Requirement == f.requirement }); first || known {
-			probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
-			diagnosed = append(diagnosed, check.Finding{
-				Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
-				Observations: []verdict.Case{f.seen},
-			})
-			if first { // the report has one context for each requirement
-				d := &diagnosed[len(diagnosed)-1]
-				d.Context = st.contextOf(&f, all)
-				d.Context.Commands = d.Commands
-			}
+		into := &diagnosed
+		if known {
+			into = &expected
 		}
+		if !check.KnownInAnyForm(f.requirement) && standIn(*into, f.requirement, &f) { // a symptom is compared with every case
+			return
+		}
+		probe := fmt.Sprintf("# then connect %s", lastProbe(f.scenario))
+		d := check.Finding{
+			Requirement: f.requirement, Message: f.table, Uses: featuresOf(f.scenario), Commands: append(st.env.Commands(0, f.scenario), probe),
+			Observations: []verdict.Case{f.seen},
+		}
+		if !slices.ContainsFunc(*into, func(d check.Finding) bool { return d.Requirement == f.requirement }) { // the report has one context for each
+			d.Context = st.contextOf(&f, all)
+			d.Context.Commands = d.Commands
+		}
+		*into = append(*into, d)
 	}
 	for _, f := range all {
-		known := f.known() // every such case is reported, to be compared with the known symptom
+		known := f.known()
 		symptom, phase := f.requirement, f.phase()
 		alike := func(c cause) bool { return c.symptom == symptom }
 		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase || c.tookDown(&f) }) {
@@ -121,7 +142,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		}
 		id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
 		f.requirement = cmp.Or(id, f.requirement)
-		known = check.KnownToBreak(id)
+		known = f.known()
 		if i := slices.IndexFunc(causes, alike); i >= 0 && (f.unreduced || f.passesAlone) && id != "" && !known {
 			check.Record("failed probe of "+string(id), "%s", f.table)
 			check.Inconclusive(id, fmt.Sprintf("a probe failed, and the check cannot tell whether the failure of %s explains it", causes[i].requirement))
@@ -140,7 +161,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		report(f, known)
 	}
 	check.Record("failed probes", "%d", len(all))
-	return diagnosed
+	return append(diagnosed, expected...)
 }
 
 // removesEndpoint reports whether the Service of the last probe ever had an endpoint that it lacks in the end.
@@ -163,12 +184,11 @@ func removesEndpoint(s scenario.Scenario) bool {
 	})
 }
 
-// knownDeviation reports whether a failed probe would be reported, as it is, as a known deviation of the implementation.
-func knownDeviation(p scenario.Probe, broken spec.ID) bool {
-	return broken != "" && check.KnownToBreak(oracle.OutsideCore(p, broken))
+// known reports whether a finding would be reported, as it is, as a known deviation of the implementation.
+func (f *finding) known() bool {
+	id := oracle.OutsideCore(lastProbe(f.scenario), f.requirement)
+	return check.KnownInAnyForm(id) || check.KnownBug(id, f.seen.Facts)
 }
-
-func (f *finding) known() bool { return knownDeviation(lastProbe(f.scenario), f.requirement) }
 
 func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 var _ = ginkgo.Describe("generated scenarios", func() {
@@ -54,6 +55,7 @@ func (st *stage) expire(ctx context.Context, trials []trial, seen []check.Observ
 		seen[i].Failure = fmt.Sprintf("the client (%s) made %d connections to %s/%s, and none that moved to another pod after being idle for %s with an affinity timeout of %ds",
 			trials[i].From, rounds, trials[i].To, trials[i].Protocol, idle, scenario.ShortTimeout)
 		c := &seen[i].Case
+		c.Facts = st.net.FactsOf(trials[i].Case, bug.AffinityKept)
 		c.Met, c.Waited, c.Expected.Text = false, 0, fmt.Sprintf("another backend at least once, after the client was idle for %s", idle)
 		c.Observed.Text, c.Observed.Results = fmt.Sprintf("%s after each of %d idle periods", seen[i].Outcomes[0].Pod.Name, rounds), nil
 	}

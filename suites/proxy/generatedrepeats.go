@@ -27,7 +27,7 @@ func (st *stage) alreadyFailed() failedMusts {
 // repeatedBy returns the requirement that a probe fails again by breaking the given one, or "". A probe that no backend answers
 // on a cluster IP is left to withoutTriggers, because any setting may be at fault. A known deviation repeats nothing.
 func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
-	if len(failed) == 0 || broken == "" || broken == spec.ProxyClusterIPReachable || broken == spec.ProxyEveryWay || knownDeviation(p, broken) {
+	if len(failed) == 0 || broken == "" || broken == spec.ProxyClusterIPReachable || broken == spec.ProxyEveryWay || check.KnownToBreak(oracle.OutsideCore(p, broken)) {
 		return ""
 	}
 	if id := oracle.OutsideCore(p, broken); slices.Contains(failed, id) && slices.Contains(failed, broken) {

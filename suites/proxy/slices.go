@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // converge demands that the controllers follow a change, which what names, within the bound for changes of the data plane.
@@ -102,14 +103,17 @@ func differences(got, want []string) string {
 
 // compared is differences with a subject.
 func compared(got, want []string, subject string) (string, *check.Subject) {
-	text := differences(got, want)
+	text, about := differences(got, want), check.As("%s", subject)
+	if slices.ContainsFunc(want, func(address string) bool { return !slices.Contains(got, address) }) {
+		about.Kind(bug.Missing)
+	}
 	if len(got)+len(want) > 16 {
-		return text, check.As("%s", subject).Expected("%d endpoints", len(want)).Observed("%d endpoints: %s", len(got), text)
+		return text, about.Expected("%d endpoints", len(want)).Observed("%d endpoints: %s", len(got), text)
 	}
 	list := func(all []string) string {
 		return cmp.Or(strings.Join(slices.Sorted(slices.Values(all)), ", "), "none")
 	}
-	return text, check.As("%s", subject).Expected("%s", list(want)).Observed("%s", list(got))
+	return text, about.Expected("%s", list(want)).Observed("%s", list(got))
 }
 
 // endpointOf is the endpoint that a pod is, and the slice that it stands in; nil if it is none.

@@ -148,13 +148,13 @@ func (a *audit) published(c *report.CheckVerdict, x report.Expectation) bool {
 	}
 	if x.Universal && a.Revision >= 3 { // decoding the report has matched the symptom
 		return c.CoveredBy(&x, &a.Candidate, a.Started) && slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
-			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom
+			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom && d.Pattern == x.Pattern
 		})
 	}
 	if x.Universal {
 		return a.Revision == 2 && c.KnownDeviation != nil && a.universal(c)
 	}
-	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode, Symptom: x.Symptom}
+	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode, Symptom: x.Symptom, Pattern: x.Pattern}
 	if q.Part() == spec.DataPlanePart {
 		entry.Implementation = a.Candidate.DataPlane.Name
 	}

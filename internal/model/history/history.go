@@ -101,6 +101,9 @@ type Unexplained struct {
 	Operations []Operation
 	// Why says what is wrong with the last answer.
 	Why string
+	// Twice says that it got a register that was taken, and Leaked that it was refused one that nobody held. Stale says that it
+	// has a value that the register did not have then.
+	Twice, Leaked, Stale bool
 }
 
 // Decide returns a part of the history that no order of its operations explains, nil if there is an order. The

@@ -92,7 +92,11 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 			}
 		}
 	}
-	return &Unexplained{Register: s.register, Last: &end, Operations: operations, Why: s.why(&end)}
+	e := end.on(s.register)
+	return &Unexplained{
+		Register: s.register, Last: &end, Operations: operations, Why: s.why(&end),
+		Leaked: e.Others, Twice: !e.Others && e.From == Free && e.changes(), Stale: !e.Others && e.From != Free,
+	}
 }
 
 // parts are the histories that lack something without which an explained history stays explained. These are an operation

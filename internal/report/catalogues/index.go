@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
@@ -40,6 +41,7 @@ type Deviation struct {
 	Versions       string  `json:"versions,omitempty"`
 	ProxyMode      string  `json:"proxyMode,omitempty"`
 	Symptom        string  `json:"symptom,omitempty"`
+	bug.Pattern
 }
 
 // The names of the lists of known deviations of Kubernetes itself.

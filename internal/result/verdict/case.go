@@ -1,6 +1,9 @@
 package verdict
 
-import "github.com/service-conformance/conformance/framework/spec"
+import (
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
 
 // Case is one thing that a failed assertion tried, with what it expected and observed.
 type Case struct {
@@ -20,6 +23,11 @@ type Case struct {
 	Request  string      `json:"request,omitempty"`
 	Expected Observation `json:"expected,omitzero"`
 	Observed Observation `json:"observed,omitzero"`
+	// Facts identify the bug that the case shows. Similar has those of further failed probes that the case stands for.
+	Facts   bug.Facts   `json:"facts,omitzero"`
+	Similar []bug.Facts `json:"similar,omitempty"`
+	// Line is what the case adds to Outcome.Cases.
+	Line string `json:"-"`
 }
 
 // Place is where traffic comes from or goes to.
@@ -53,6 +61,12 @@ const (
 	ToNode         = "node IP"
 	ToPod          = "pod IP"
 )
+
+// Destinations has the word of bug.Facts for each kind of destination.
+var Destinations = map[string]string{
+	ToClusterIP: "clusterIP", ToNodePort: "nodePort", ToExternalIP: "externalIP", ToLoadBalancer: "loadBalancerIP",
+	ToHealthCheck: "healthCheckNodePort", ToNode: "nodeIP", ToPod: "podIP",
+}
 
 // Observation is an expected or an observed result.
 type Observation struct {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -39,12 +38,7 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 	decisions := make([]Decision, len(r.Outcomes))
 	seen := map[Verdict]bool{}
 	for i, o := range r.Outcomes {
-		d := Decision{Verdict: o.State.Verdict()}
-		for k, deviation := range r.Deviations {
-			if deviation.covers(&o) {
-				d = Decision{Verdict: Excused, Deviation: k}
-			}
-		}
+		d := excuse(&o, r.Deviations)
 		seen[d.Verdict] = true
 		if q := catalogue.Get(o.Requirement); q != nil && !claim.Includes(q) {
 			d.Verdict = NotApplicable
@@ -61,23 +55,6 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 		}
 	}
 	return decisions
-}
-
-// covers is true of a failure of the entry's requirement, or of the set-up of its check, if every failed case shows the symptom.
-func (d Deviation) covers(o *Outcome) bool {
-	if d.Inconclusive {
-		return d.Own && o.State == Inconclusive && o.Requirement == d.Requirement && d.Symptom != nil && d.Symptom.MatchString(strings.Join(strings.Fields(o.Evidence), " "))
-	}
-	if o.State != Violated || o.Requirement != d.Requirement && !o.SetUp {
-		return false
-	}
-	if len(d.Signatures) > 0 {
-		seen := o.Signatures()
-		if len(seen) == 0 || slices.ContainsFunc(seen, func(s Signature) bool { return !slices.Contains(d.Signatures, s) }) {
-			return false
-		}
-	}
-	return d.Symptom == nil || len(o.Cases) > 0 && !slices.ContainsFunc(o.Cases, func(c string) bool { return !d.Symptom.MatchString(c) })
 }
 
 // decideRequirements gives each requirement the worst verdict of its outcomes, and notes what evidence it lacks.

@@ -3,11 +3,11 @@ package verdict
 import (
 	"maps"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // run is a random input of Decide.
@@ -31,7 +31,7 @@ func (r *run) some() (*Record, *Outcome) {
 }
 
 func (r *run) spoil(o *Outcome, states ...State) {
-	o.State, o.Cases, o.Incidental = states[r.IntN(len(states))], []string{"observed 201"}, r.IntN(4) == 0
+	o.State, o.Observations, o.Incidental = states[r.IntN(len(states))], []Case{{Facts: bug.Facts{Observed: bug.Accepted}}}, r.IntN(4) == 0
 }
 
 // forRuns tests a law on runs in which every requirement has two checks, and a few outcomes are not Held.
@@ -173,15 +173,15 @@ func TestAKnownDeviationCoversOnlyItsCaseAndSymptom(t *testing.T) {
 		record, o := r.some()
 		r.replace(o.Requirement, Held, false)
 		r.spoil(o, Violated)
-		record.Deviations = []Deviation{{Requirement: o.Requirement, Symptom: regexp.MustCompile("observed 201")}}
+		record.Deviations = []Deviation{{Requirement: o.Requirement, Pattern: bug.Pattern{Observed: bug.Accepted}}}
 		if got := r.decide().of(o.Requirement); got.Verdict != Excused {
 			t.Errorf("the known failure is %s", got.Verdict)
 		}
 		switch r.IntN(4) {
 		case 0:
-			o.Cases = append(o.Cases, "observed 500")
+			o.Observations[0].Similar = []bug.Facts{{Observed: bug.Status(500)}}
 		case 1:
-			o.Cases = nil
+			o.Observations = nil
 		case 2:
 			record.Deviations[0].Requirement = "another"
 		default:

@@ -3,7 +3,6 @@
 package verdict
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -58,19 +57,6 @@ type Record struct {
 	Deviations []Deviation
 	// OutOfScope says that one ordinary cluster cannot show what the check left out.
 	OutOfScope bool
-}
-
-// Deviation is a known failure.
-type Deviation struct {
-	Requirement spec.ID
-	// Symptom must match every failed case. Nil matches any.
-	Symptom *regexp.Regexp
-	// Signatures, if there are any, must include that of every failed case.
-	Signatures []Signature
-	// Own marks an entry of the user's list. A run that needs one is not conformant.
-	Own bool
-	// Inconclusive makes such an entry cover an inconclusive outcome with that symptom, in place of a failure.
-	Inconclusive bool
 }
 
 // Claim is what the implementation claims, and how much of it the run set out to test and finished.

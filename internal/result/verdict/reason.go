@@ -16,6 +16,8 @@ const (
 	Interrupted Reason = "interrupted"  // the run ended before the check did
 	SetupFailed Reason = "setup-failed" // the run could not provide what the check needs
 	Disturbed   Reason = "disturbed"    // an outage, a drain or another client interfered
+	// Precondition means that the check saw a control or a step of its set-up go wrong, which a bug elsewhere can cause.
+	Precondition Reason = "precondition"
 )
 
 // Reasons for LeftOut.

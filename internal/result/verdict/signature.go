@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// Signature is a failed case without what differs between runs. It keeps the inputs that the check chose, so that a known
-// deviation covers one bug and not the next.
+// Signature is a failed case in words, as the `cases` of an earlier baseline list it. Its wording is frozen.
 type Signature struct {
 	Settings    string `json:"settings,omitempty"`
 	Step        string `json:"step,omitempty"`

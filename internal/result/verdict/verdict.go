@@ -57,8 +57,10 @@ type Verdicts struct {
 // Decision is the verdict on one outcome.
 type Decision struct {
 	Verdict Verdict
-	// Deviation is the index in Record.Deviations of the entry that covers an Excused outcome.
-	Deviation int
+	// Deviations are the indexes in Record.Deviations of the entries that together cover an Excused outcome. Deviation is the
+	// one that counts, which is a user's if there is one.
+	Deviations []int
+	Deviation  int
 	// Causes are the failed requirements under which a Blocked outcome is listed.
 	Causes []spec.ID
 	// Effect is Failed or Unknown if the outcome keeps the run from passing, and otherwise empty.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -51,7 +53,7 @@ func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
 			})
 			if holds, _ := recording.meets(s, c); holds && differs {
 				missing := s.recorded.text(subject) == "" || correct[0].responses[s].text(subject) == ""
-				if evidence := evidenceFor(message, subject, s.recorded.text(subject), stable(correct, s, subject), missing); evidence > 0 {
+				if evidence := p.evidenceFor(message, subject, s.recorded.text(subject), stable(correct, s, subject), missing); evidence > 0 {
 					found = append(found, difference{c, evidence})
 				}
 				break
@@ -138,13 +140,13 @@ func referenceHas(correct []*run, s *step, subject string) string {
 
 var (
 	notAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
-	// absent matches how messages describe a missing value.
+	// absent matches how the messages of reports without facts describe a missing value.
 	absent = regexp.MustCompile(`(?m)^(observed|expected) (nothing|no value|a value|nil|0|that this was false|\[\]|\{\})$|length|to have key|to contain`)
 )
 
 // evidenceFor rates how clearly a failure message is about a subject with a wrong and a right value. missing says
 // that one of the two responses lacks the subject.
-func evidenceFor(message, subject, wrong, right string, missing bool) (evidence int) {
+func (p *plan) evidenceFor(message, subject, wrong, right string, missing bool) (evidence int) {
 	key := notAlphanumeric.ReplaceAllString(strings.ToLower(strings.TrimPrefix(keyOf(subject), "x-kubernetes-")), "")
 	if len(key) > 3 && strings.Contains(notAlphanumeric.ReplaceAllString(strings.ToLower(message), ""), strings.TrimSuffix(key, "s")) {
 		evidence += 2
@@ -162,7 +164,11 @@ func evidenceFor(message, subject, wrong, right string, missing bool) (evidence 
 			evidence += 3
 		}
 	}
-	if missing && absent.MatchString(message) && !strings.Contains(subject, ".managedFields") {
+	if p.facts.Field != "" && strings.HasPrefix(recap.FieldName(subject), "."+p.facts.Field) {
+		evidence += 2
+	}
+	aboutAbsence := p.facts.Observed == bug.Missing || p.facts.Observed == bug.Unexpected || p.facts.Observed == "" && absent.MatchString(message)
+	if missing && aboutAbsence && !strings.Contains(subject, ".managedFields") {
 		evidence++
 	}
 	return evidence

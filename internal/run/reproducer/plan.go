@@ -10,12 +10,14 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
 // plan is a transcript in which variables have replaced whatever differs from run to run.
 type plan struct {
 	*transcript.Transcript
+	facts     bug.Facts // of the failure
 	cidrs     []netip.Prefix
 	nodePorts spec.PortRange
 	steps     []*step

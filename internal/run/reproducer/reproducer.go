@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -41,7 +42,13 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	}
 	var first error
 	for _, c := range failed[:min(len(failed), maxChecks)] {
-		p, err := planFor(ctx, c.Failure.Transcript, c.Failure.Message, r.Candidate.Version)
+		var facts []bug.Facts
+		for _, o := range c.Outcomes {
+			if o.Requirement == id {
+				facts = o.Facts(false)
+			}
+		}
+		p, err := planFor(ctx, c.Failure.Transcript, c.Failure.Message, r.Candidate.Version, facts...)
 		if err == nil {
 			p.policy = policy
 			return p.script(heading(r, c, spec.Default().Get(id))), nil
@@ -51,7 +58,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	return nil, cmp.Or(ctx.Err(), first)
 }
 
-func planFor(ctx context.Context, t *transcript.Transcript, message, version string) (*plan, error) {
+func planFor(ctx context.Context, t *transcript.Transcript, message, version string, facts ...bug.Facts) (*plan, error) {
 	switch {
 	case t == nil:
 		return nil, noScript("the report has no transcript of the check; it may come from an earlier release")
@@ -65,5 +72,6 @@ func planFor(ctx context.Context, t *transcript.Transcript, message, version str
 	if slices.ContainsFunc(t.Steps, func(s transcript.Step) bool { return len(s.Probes) > 0 }) {
 		return p, p.decideTraffic()
 	}
+	p.facts = cmp.Or(facts...)
 	return p, p.decideAPI(ctx, message, version)
 }

@@ -1,0 +1,198 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onsi/gomega/matchers"
+	"github.com/onsi/gomega/types"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file gives each case the facts by which a known deviation recognizes it.
+
+// withCluster calls f with the Services and endpoints as the check has left them so far.
+func (j *journal) withCluster(f func(*recap.Cluster)) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.cluster == nil {
+		j.cluster = recap.NewCluster()
+	}
+	for _, e := range j.changes {
+		if e.pod != nil {
+			j.cluster.FollowPod(e.pod.action, e.pod.pod)
+		} else {
+			j.cluster.Follow(e.request())
+		}
+	}
+	j.changes = nil
+	f(j.cluster)
+}
+
+// follow keeps an entry of a traffic check for withCluster, even if the journal drops it. The caller holds the lock.
+func (j *journal) follow(e *entry) {
+	if j.traffic && (e.pod != nil || e.code/100 == 2 && (e.writes() || e.method == http.MethodGet && strings.Contains(e.target, "/services/"))) {
+		j.changes = append(j.changes, e)
+	}
+}
+
+// FactsOf returns the facts of a case that the caller has found to fail with a kind of result. Its Go type is not a stable API.
+func (n *Network) FactsOf(c Case, observed string) bug.Facts {
+	f := n.trafficFacts(&c, nil)
+	f.Observed = observed
+	return f
+}
+
+// trafficFacts returns those of a case. wrong are its outcomes if it failed.
+func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
+	each := cmp.Or(c.Want.Still, &c.Want)
+	always := func(w *Want) func(candidate.Outcome) bool {
+		return func(o candidate.Outcome) bool { return w.Met(slices.Repeat([]candidate.Outcome{o}, len(wrong))) }
+	}
+	from, to := n.clientOf(c), n.destinationOf(c)
+	n.journal.withCluster(func(cluster *recap.Cluster) {
+		route := cluster.Route(new(c.probe()), from, to)
+		if f = route.Facts; len(wrong) > 0 {
+			f.Observed = route.WrongResult(recap.Expectation{Accepts: always(each), Sticky: always(&c.Want), AboutSource: c.Want.AboutSource}, wrong)
+		}
+	})
+	return f
+}
+
+// recordedLookups returns the cases of an assertion on the DNS.
+func (n *Network) recordedLookups(step string, within time.Duration, held int, lookups []Lookup, said []candidate.Resolution) (cases []verdict.Case) {
+	for i, l := range lookups {
+		c := verdict.Case{
+			Met: l.Want.Met(l.Question, said[i]), Step: step, Waited: within.Seconds(), Unstable: held > flaps,
+			Subject: fmt.Sprintf("the DNS response to %s %s", l.Type, l.Name), Facts: bug.Facts{Request: string(l.Type)},
+			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
+		}
+		n.journal.withCluster(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
+		if !c.Met {
+			c.Line = frozenLine(step, within, held, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
+			if c.Facts.Observed = cmp.Or(wrongAnswers[said[i].Said], bug.NoAnswer); l.Want.Absent && said[i].Said == candidate.Found {
+				c.Facts.Observed = bug.Unexpected
+			}
+		}
+		cases = append(cases, c)
+	}
+	return cases
+}
+
+var wrongAnswers = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}
+
+// facts returns those of a wrong response. field is the one that it should have objected to, if that is known.
+func (a Response) facts(field string) bug.Facts {
+	r := recap.Request{Code: a.Code, Response: a.Body}
+	r.Method, r.Target, _ = strings.Cut(a.Request, " ")
+	if current != nil && current.cp != nil {
+		j := current.cp.journal
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		if e := j.entryOf(a); e != nil {
+			r = e.request()
+		}
+	}
+	f := r.Facts(cmp.Or(field, cmp.Or(a.Fields()...)))
+	if f.Observed = bug.Status(a.Code); a.Accepted() {
+		f.Observed = bug.Accepted
+	}
+	return f
+}
+
+// valueFacts returns those of a value that does not satisfy a matcher, or that does although want is false.
+func valueFacts(actual any, m types.GomegaMatcher, want bool) bug.Facts {
+	if response, ok := actual.(Response); ok {
+		if m, ok := m.(*matcher); ok {
+			return response.facts(m.field)
+		}
+		return response.facts("")
+	}
+	if err, ok := actual.(apierrors.APIStatus); ok {
+		return bug.Facts{Observed: bug.Status(int(err.Status().Code))}
+	}
+	v := reflect.Indirect(reflect.ValueOf(actual))
+	f := bug.Facts{Observed: wrongValue(v, m, want)}
+	if v.IsValid() && (f.Observed == bug.WrongValue || f.Observed == bug.Unexpected) {
+		f.Value = recap.StableValue(v)
+	}
+	return f
+}
+
+func wrongValue(v reflect.Value, m types.GomegaMatcher, want bool) string {
+	either := func(first bool, a, b string) string { return map[bool]string{true: a, false: b}[first] }
+	list := v.Kind() == reflect.Slice || v.Kind() == reflect.Map
+	switch m := m.(type) {
+	case *matchers.BeNumericallyMatcher:
+		if strings.ContainsAny(m.Comparator, "<>") {
+			return either(strings.HasPrefix(m.Comparator, "<") == want, bug.TooHigh, bug.TooLow)
+		}
+	case *matchers.BeZeroMatcher, *matchers.BeEmptyMatcher, *matchers.BeNilMatcher:
+		return either(want, bug.Unexpected, bug.Missing)
+	case *matchers.ContainElementMatcher, *matchers.ContainElementsMatcher, *matchers.HaveKeyMatcher:
+		return either(want, bug.Missing, bug.Unexpected)
+	case *matchers.HaveLenMatcher:
+		if list && want {
+			return either(v.Len() > m.Count, bug.Unexpected, bug.Missing)
+		}
+	}
+	return either(!v.IsValid() || (list || v.Kind() == reflect.String) && v.Len() == 0, bug.Missing, bug.WrongValue)
+}
+
+// Kind says which kind of wrong result a failure is, where the matcher does not tell. docs/files.md lists the values of `observed`.
+func (s *Subject) Kind(observed string) *Subject {
+	s.kind = observed
+	return s
+}
+
+// Kind is a subject that has only a kind. The description of the assertion names it.
+func Kind(observed string) *Subject { return &Subject{kind: observed} }
+
+// completeFacts adds what the subject knows to the facts that follow from the matcher.
+func (s *Subject) completeFacts(c *verdict.Case) {
+	f := &c.Facts
+	if s.object != nil {
+		f.Field = strings.Trim(recap.FieldName(s.name.format)+"."+f.Field, ".")
+	}
+	if f.Field == "" && f.Request == "" || f.Request == "" && strings.HasPrefix(f.Field, "metadata.") { // a count, a name or a version
+		f.Value = ""
+	}
+	if svc, ok := s.object.(*corev1.Service); ok && svc != nil {
+		f.When = recap.ServiceSettings(svc)
+	}
+	if s.response != nil && f.Request == "" {
+		request := s.response.facts("")
+		if f.Request, f.When = request.Request, request.When; c.Observed.Status != 0 {
+			*f = request
+		}
+	}
+	f.Observed = cmp.Or(s.kind, f.Observed)
+}
+
+// settle gives the cases of an outcome the facts that only the whole check has.
+func (r *running) settle(o *Outcome) {
+	for i := range o.Observations {
+		c := &o.Observations[i]
+		if !c.Met {
+			c.Facts.Observed = cmp.Or(c.Facts.Observed, bug.WrongValue)
+		}
+		if o.Varies {
+			c.Facts.Value = ""
+		}
+		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
+			r.cp.journal.withCluster(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
+			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // although its marker Services lack it
+		}
+	}
+}

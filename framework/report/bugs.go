@@ -1,0 +1,115 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file finds the bugs of a report. The summary, the baseline and the comparison of reports all use it.
+
+// failure is a requirement that one check failed, with the facts of its failed cases.
+type failure struct {
+	*check.Outcome
+	check *CheckVerdict
+	index int // of the check
+	cases []bug.Facts
+}
+
+func (r *Report) failures() []failure { return r.outcomesIn(verdict.Violated) }
+
+func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
+	for i := range r.Checks {
+		for _, o := range r.Checks[i].found().Recorded() {
+			if slices.Contains(states, o.State) {
+				all = append(all, failure{new(o), &r.Checks[i], i, o.Facts(false)})
+			}
+		}
+	}
+	return all
+}
+
+// known returns the known deviation under which the report lists the failure, or nil.
+func (f failure) known() *Expectation { return f.check.For(f.Requirement).KnownDeviation }
+
+// without returns the failure with only the cases that none of the entries covers.
+func (f failure) without(entries []*Expectation) failure {
+	f.cases = slices.Clone(f.cases)
+	for _, x := range entries {
+		d := x.deviation(bugIdentity)
+		f.cases = slices.DeleteFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) })
+	}
+	return f
+}
+
+// shows reports whether a case of the failure shows a bug.
+func (f failure) shows(b bug.Bug) bool {
+	if f.State != verdict.Violated {
+		return f.Reason == verdict.Precondition && b.Blocks.Has(string(f.Requirement))
+	}
+	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
+}
+
+// coveredBy returns the failed and inconclusive outcomes of which an entry covers a case.
+func (r *Report) coveredBy(x *Expectation) []failure {
+	return slices.DeleteFunc(r.outcomesIn(verdict.Violated, verdict.Inconclusive), func(f failure) bool {
+		return !x.concerns(f.check.found(), &r.Candidate) || len(f.without([]*Expectation{x}).cases) == len(f.cases)
+	})
+}
+
+// passed has the requirements that some check saw hold, while it failed nothing else.
+func (r *Report) passed() map[spec.ID]bool {
+	all := map[spec.ID]bool{}
+	for _, o := range r.outcomesIn(verdict.Held, verdict.Bounded) {
+		all[o.Requirement] = all[o.Requirement] || o.check.Failure == nil
+	}
+	return all
+}
+
+// bugsOf groups failures by their identity.
+func (r *Report) bugsOf(failures []failure) []bug.Bug {
+	var all []bug.Failure
+	for _, f := range failures {
+		if len(f.cases) > 0 && f.State == verdict.Violated {
+			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
+			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.index, Incidental: f.Incidental})
+		}
+	}
+	return bug.Group(all, r.passed())
+}
+
+// openBugs returns the bugs that are no known deviations. A report below revision 5 identifies none.
+func (r *Report) openBugs() []bug.Bug {
+	return r.bugsOf(slices.DeleteFunc(r.failures(), func(f failure) bool { return f.known() != nil || r.Revision < bugIdentity }))
+}
+
+// bugIn returns the index of the bug that a check shows first in its failure of a requirement, or -1.
+func bugIn(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
+	for _, o := range c.found().Recorded() {
+		if o.Requirement == id {
+			return slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Covers(id, o.Facts(false)[0]) })
+		}
+	}
+	return -1
+}
+
+// forResults returns the run with the known deviations that follow from all its results. A bug that the run has shown to be gone
+// blocks nothing, and an entry in an earlier format also stands for the bug that it has matched.
+func (run Run) forResults(results []check.Result) Run {
+	r := &Report{Candidate: run.Candidate, Selection: run.Selection}
+	for _, result := range results {
+		r.Checks = append(r.Checks, CheckVerdict{Result: result})
+	}
+	entries := slices.Clone(run.Expectations.Deviations)
+	for i := range entries {
+		alone := entries[i]
+		if alone.Blocks = ""; entries[i].Blocks != "" && !run.Selection.ofShard() && r.noLongerShows(&alone) {
+			entries[i] = alone
+		}
+	}
+	run.Expectations.Deviations = append(r.impliedEntries(&run), entries...)
+	return run
+}

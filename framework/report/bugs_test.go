@@ -1,0 +1,185 @@
+package report
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+func ownList(t *testing.T, text string) Expectations {
+	t.Helper()
+	list, err := parseExpectations("known.yaml", []byte(text))
+	if err = errors.Join(err, list.MarkOwn(&candidate.Description{})); err != nil {
+		t.Fatal(err)
+	}
+	return list
+}
+
+// seeing returns the result of a check that fails a requirement with some cases, or passes if there are none.
+func seeing(id spec.ID, title string, cases ...bug.Facts) check.Result {
+	o := check.Outcome{Requirement: id, State: verdict.Held}
+	for _, f := range cases {
+		o.State, o.Evidence, o.Cases = verdict.Violated, title, []string{"reworded"}
+		o.Observations = append(o.Observations, verdict.Case{Step: "reworded", Facts: f})
+	}
+	return check.Result{Suite: "proxy", Check: string(id) + ": " + title, Failure: &check.Failure{Message: title}}.WithOutcomes([]check.Outcome{o})
+}
+
+// exitCodeWith also makes sure that the stored report verifies.
+func exitCodeWith(t *testing.T, file string, results ...check.Result) int {
+	t.Helper()
+	r, err := Decode(asJSON(Build(Run{Expectations: ownList(t, file)}, results)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.ExitCode()
+}
+
+const localDrops = spec.ProxyExternalLocalDrops
+
+var (
+	fallsBack = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none\nprotocol=UDP", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
+	overTCP   = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
+	noAnswer  = bug.Facts{When: fallsBack.When, From: "external", To: "nodePort", Observed: bug.NoAnswer}
+)
+
+const knownFallback = `deviations:
+- requirement: proxy-external-local-drops
+  when: {externalTrafficPolicy: Local, protocol: UDP}
+  to: [nodePort]
+  observed: answered-by-remote-endpoint
+  reason: https://example.com/issues/123
+`
+
+const fallbackInWords = `# Our bugs.
+deviations:
+# Since 2.3.
+- check: "proxy-external-local-drops: a" # seen in CI
+  cases:
+  - {step: the Service is created, client: external, destination: node port UDP, expected: no answer (dropped), observed: answered}
+  intermittent: true
+  reason: https://example.com/issues/123 # planned
+  requirement: proxy-external-local-drops
+`
+
+func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
+	withSymptom := `deviations: [{requirement: proxy-external-local-drops, check: "*: a", symptom: "^after: the Service is created", reason: r}]`
+	for _, file := range []string{knownFallback, fallbackInWords, withSymptom} {
+		for name, c := range map[string]struct {
+			later check.Result
+			want  int
+		}{
+			"a new check":                    {seeing(localDrops, "b", fallsBack), 0},
+			"a check of another requirement": {seeing(spec.ProxyEveryWay, "b", fallsBack), 0},
+			"another trigger":                {seeing(localDrops, "b", fallsBack, overTCP), 1},
+			"another result":                 {seeing(localDrops, "b", noAnswer), 1},
+		} {
+			if got := exitCodeWith(t, file, seeing(localDrops, "a", fallsBack), c.later); got != c.want {
+				t.Errorf("%s exits %d under\n%s", name, got, file)
+			}
+		}
+		if got := exitCodeWith(t, file, seeing(localDrops, "a", overTCP)); got != 1 && file != withSymptom {
+			t.Errorf("another bug in the same check exits %d under\n%s", got, file)
+		}
+	}
+	if got := exitCodeWith(t, knownFallback, seeing(localDrops, "a")); got != 0 {
+		t.Errorf("a selection without the bug exits %d", got)
+	}
+}
+
+func TestEntriesTogetherCoverACheck(t *testing.T) {
+	file := knownFallback + "- {requirement: proxy-external-local-drops, observed: no-answer, reason: r}"
+	if got := exitCodeWith(t, file, seeing(localDrops, "a", fallsBack, noAnswer)); got != 0 {
+		t.Errorf("exit code %d", got)
+	}
+}
+
+func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
+	unknown := func(reason verdict.Reason) check.Result {
+		return seeing(spec.ProxyEveryWay, "b").WithOutcomes([]check.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
+	}
+	failed := seeing(localDrops, "a", fallsBack)
+	file, _ := Build(Run{}, []check.Result{failed, unknown(verdict.Precondition)}).Baseline()
+	got := [...]int{
+		exitCodeWith(t, string(file), failed, unknown(verdict.Precondition)), exitCodeWith(t, string(file), failed, unknown("")),
+		exitCodeWith(t, string(file), seeing(localDrops, "a"), unknown(verdict.Precondition)),
+	}
+	if got != [...]int{0, 2, 2} {
+		t.Errorf("exit codes %v under\n%s", got, file)
+	}
+	if _, err := Build(Run{}, []check.Result{unknown("")}).Baseline(); err == nil {
+		t.Error("a run that decided nothing has a baseline")
+	}
+}
+
+func TestAnUpdateKeepsWhatTheUserWrote(t *testing.T) {
+	r := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack), seeing(spec.ProxyHairpin, "b"), seeing(spec.ProxyUDPForwarded, "c", noAnswer)})
+	const fixed = "- {requirement: proxy-hairpin, observed: no-answer, reason: old} # ours\n"
+	text, notes, err := r.UpdateBaseline("known.yaml", []byte(fallbackInWords+fixed))
+	want := `# Our bugs.
+deviations:
+# Since 2.3.
+# seen in CI
+- requirement: proxy-external-local-drops
+  when: {externalTrafficPolicy: Local, protocol: UDP}
+  observed: answered-by-remote-endpoint
+  reason: https://example.com/issues/123 # planned
+` + fixed + "- requirement: proxy-udp-forwarded\n"
+	if err != nil || !strings.HasPrefix(string(text), want) || !strings.Contains(fmt.Sprint(notes), "no longer fails: proxy-hairpin") {
+		t.Fatalf("%v %q\n%s", err, notes, text)
+	}
+	if again, _, _ := r.UpdateBaseline("known.yaml", text); !bytes.Equal(again, text) {
+		t.Errorf("a second update gives\n%s", again)
+	}
+}
+
+func TestAMistakenEntryIsExplained(t *testing.T) {
+	for mistake, want := range map[[2]string]string{
+		{"protocol:", "protokoll:"}: "is not one of allocate", {"UDP", "udp"}: "TCP, UDP, SCTP", {"UDP", "[TCP, UDP]"}: "exactly one value",
+		{"[nodePort]", "[]"}: "omit it", {"[nodePort]", ""}: "omit it", {"observed:", "source:"}: "observed is required", {"to:", "also:"}: "unknown requirement",
+	} {
+		if _, err := parseExpectations("f", []byte(strings.Replace(knownFallback, mistake[0], mistake[1], 1))); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", mistake, err)
+		}
+	}
+}
+
+func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
+	of := func(results ...check.Result) *Report { return Build(Run{}, results) }
+	a, b := seeing(localDrops, "a", fallsBack), seeing(spec.ProxyExternalIPReachable, "b", fallsBack)
+	none := of(seeing(localDrops, "a"), seeing(spec.ProxyExternalIPReachable, "b"), seeing(localDrops, "c"))
+	one, two := of(a, b, seeing(localDrops, "c")), of(a, b, seeing(localDrops, "c", noAnswer))
+	if len(one.failureViews()) != 1 || len(two.failureViews()) != 2 {
+		t.Errorf("one bug has %d entries, and two have %d", len(one.failureViews()), len(two.failureViews()))
+	}
+	for pair, want := range map[[2]*Report]string{
+		{none, one}: "1 new bug, 0 fixed bugs, 0 ", {one, two}: "1 new bug, 0 fixed bugs, 0 ", {one, none}: "0 new bugs, 1 fixed bug, 0 ",
+		{two, one}: "0 new bugs, 1 fixed bug, 0 ", {one, of(seeing(localDrops, "c"))}: "0 new bugs, 0 fixed bugs, 2 ",
+	} {
+		if changes := Changes(pair[0], pair[1]); !strings.HasPrefix(countBugs(changes), want) {
+			t.Errorf("got %s, want %s: %+v", countBugs(changes), want, changes)
+		}
+	}
+}
+
+func FuzzExpectationsFile(f *testing.F) {
+	for _, seed := range []string{knownFallback, fallbackInWords, emptyBaseline, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
+		f.Add([]byte(seed))
+	}
+	r := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack)})
+	f.Fuzz(func(t *testing.T, data []byte) {
+		text, _, err := r.UpdateBaseline("f", data)
+		if err == nil && !slices.ContainsFunc(ownList(t, string(text)).Deviations, func(x Expectation) bool { return len(r.coveredBy(&x)) > 0 }) {
+			t.Errorf("the updated file does not cover the bug:\n%s", text)
+		}
+	})
+}

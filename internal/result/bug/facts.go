@@ -1,0 +1,114 @@
+// Package bug identifies a bug by what triggers it and what goes wrong, whichever check saw it. Known deviations, baselines, the
+// summary and the comparison of reports share this identity.
+package bug
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Facts describe a case without sentences, names or anything else that differs between runs.
+type Facts struct {
+	// When has the settings of the case's own Service and request.
+	When Settings `json:"when,omitempty"`
+	// From and To are the kinds of client and destination of traffic.
+	From string `json:"from,omitempty"`
+	To   string `json:"to,omitempty"`
+	// Request is the verb of an API request, or the type of a DNS query.
+	Request string `json:"request,omitempty"`
+	// Field is the API field that is wrong, without list indexes. Value is what it was, unless that differs between runs.
+	Field string `json:"field,omitempty"`
+	Value string `json:"value,omitempty"`
+	// Observed is the kind of wrong result. It is empty for a case that held.
+	Observed string `json:"observed,omitempty"`
+	// Breaks is a requirement that the case breaks whichever one its check is about, if that is known.
+	Breaks spec.ID `json:"breaks,omitempty"`
+}
+
+// The kinds of wrong result of traffic.
+const (
+	NoAnswer            = "no-answer" // where one is expected, however that shows
+	Refused             = "refused"   // where a drop is expected
+	Dropped             = "dropped"   // where a refusal is expected
+	BrokenConnection    = "broken-connection"
+	NonEndpoint         = "answered-by-non-endpoint"
+	RemoteEndpoint      = "answered-by-remote-endpoint"
+	UnreadyEndpoint     = "answered-by-unready-endpoint"
+	TerminatingEndpoint = "answered-by-terminating-endpoint"
+	WrongEndpoint       = "answered-by-wrong-endpoint"
+	Answered            = "answered" // by a usable endpoint, where no answer is expected
+	AffinityLost        = "affinity-lost"
+	AffinityKept        = "affinity-kept"
+	Unbalanced          = "unbalanced"
+	WrongPort           = "wrong-port"
+	WrongSource         = "wrong-source-ip"
+)
+
+// The other kinds of wrong result, besides Status.
+const (
+	Accepted   = "accepted"
+	Missing    = "missing"
+	Unexpected = "unexpected"
+	TooHigh    = "too-high"
+	TooLow     = "too-low"
+	WrongValue = "wrong-value"
+	NXDomain   = "nxdomain"
+	Duplicate  = "allocated-twice"
+	Leaked     = "leaked"
+	Crash      = "crash"
+)
+
+// Status is the kind of result of an HTTP response that is wrong.
+func Status(code int) string { return "http-" + strconv.Itoa(code) }
+
+// The values of the fields. Users' files depend on them, so they can only be added to.
+var (
+	clients      = []string{"pod", "node", "external"}
+	destinations = []string{"clusterIP", "nodePort", "externalIP", "loadBalancerIP", "healthCheckNodePort", "nodeIP", "podIP"}
+	requests     = []string{"create", "update", "patch", "apply", "delete", "get", "A", "AAAA", "CNAME", "PTR", "SRV", "TXT"}
+	results      = []string{
+		NoAnswer, Refused, Dropped, BrokenConnection, NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Answered,
+		AffinityLost, AffinityKept, Unbalanced, WrongPort, WrongSource,
+		Accepted, Missing, Unexpected, TooHigh, TooLow, WrongValue, NXDomain, Duplicate, Leaked, Crash,
+	}
+)
+
+// Evident returns the requirement that a case of traffic breaks by its facts alone, or "".
+func (f Facts) Evident() spec.ID {
+	internal, drops := f.To == "clusterIP", f.When.Get("localEndpoints") == "none"
+	switch remote := f.Observed == RemoteEndpoint; {
+	case remote && internal && drops:
+		return spec.ProxyInternalLocalDrops
+	case remote && internal:
+		return spec.ProxyInternalLocalNodeEndpoints
+	case remote && drops:
+		return spec.ProxyExternalLocalDrops
+	case remote:
+		return spec.ProxyExternalLocalNodeEndpoints
+	case f.Observed == WrongSource && !internal && f.When.Get("externalTrafficPolicy") == "Local":
+		return spec.ProxyExternalLocalClientAddress
+	case f.Observed == NonEndpoint && f.When.Get("deleted") == "true":
+		return spec.ProxyServiceRemoved
+	}
+	return evident[f.Observed]
+}
+
+var evident = map[string]spec.ID{
+	AffinityLost: spec.ProxyAffinityClientIP, AffinityKept: spec.ProxyAffinityTimeout,
+	UnreadyEndpoint: spec.ProxyUnreadyEndpointAvoided, TerminatingEndpoint: spec.ProxyTerminatingAvoided,
+}
+
+// Add adds facts to a list that keeps only the simplest of those that differ by further settings alone.
+func Add(list []Facts, f Facts) []Facts {
+	simpler := func(a, b Facts) bool {
+		when := a.When
+		a.When = b.When
+		return a == b && when.holdIn(b.When)
+	}
+	if slices.ContainsFunc(list, func(g Facts) bool { return simpler(g, f) }) {
+		return list
+	}
+	return append(slices.DeleteFunc(list, func(g Facts) bool { return simpler(f, g) }), f)
+}

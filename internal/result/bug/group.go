@@ -1,0 +1,162 @@
+package bug
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Failure is what one check saw of a requirement that it failed.
+type Failure struct {
+	Requirement spec.ID
+	// Failed and Held are the cases of the assertions that failed.
+	Failed, Held []Facts
+	// Check is the same number for the failures of one check.
+	Check int
+	// Incidental says that the check was about something else.
+	Incidental bool
+}
+
+// group has the cases that broke one requirement in one way.
+type group struct {
+	Bug
+	failed, held []Facts
+	checks       []int
+	// direct counts the cases of checks that are about the requirement.
+	direct int
+}
+
+// Group returns bugs that cover all failed cases, and as little else as the evidence allows. passed has the requirements that
+// some check saw hold.
+func Group(failures []Failure, passed map[spec.ID]bool) (bugs []Bug) {
+	groups := collect(failures)
+	for _, g := range groups {
+		g.describe(passed[g.Requirement])
+	}
+	slices.SortFunc(groups, func(a, b *group) int {
+		return cmp.Or(slices.Compare(a.rank(), b.rank()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
+	})
+	var roots []*group
+	for _, g := range groups {
+		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) }); i >= 0 {
+			roots[i].absorb(g)
+		} else {
+			roots = append(roots, g)
+		}
+	}
+	for _, g := range roots {
+		bugs = append(bugs, g.Bug)
+	}
+	return bugs
+}
+
+// collect files each case under the most basic requirement that it breaks, among those that have failed.
+func collect(failures []Failure) (groups []*group) {
+	failed := map[spec.ID]bool{}
+	for _, f := range failures {
+		failed[f.Requirement] = true
+	}
+	for _, f := range failures {
+		for _, c := range f.Failed {
+			ids := []spec.ID{c.Evident(), c.Breaks, f.Requirement}
+			id := ids[slices.IndexFunc(ids, func(id spec.ID) bool { return failed[id] })]
+			i := slices.IndexFunc(groups, func(g *group) bool {
+				return g.Requirement == id && g.failed[0].Observed == c.Observed && g.failed[0].Field == c.Field
+			})
+			if i < 0 {
+				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
+			}
+			g := groups[i]
+			if g.failed = append(g.failed, c); !slices.Contains(g.checks, f.Check) {
+				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)
+			}
+			if id == f.Requirement && !f.Incidental {
+				g.direct++
+			}
+		}
+	}
+	return groups
+}
+
+// describe sets the pattern to what all failed cases share. If the requirement never held, nothing suggests that the bug depends on
+// the kinds of client and destination that happened to be tried, or on incidental settings.
+func (g *group) describe(passed bool) {
+	g.Pattern = g.failed[0].Pattern()
+	for _, f := range g.failed {
+		g.widen(f.Pattern())
+	}
+	heldWithout := func(p Pattern) bool { return slices.ContainsFunc(g.held, func(f Facts) bool { return !p.Matches(f) }) }
+	matters := func(p Pattern) bool { return passed || heldWithout(p) }
+	ofAPI := !strings.HasPrefix(string(g.Requirement), "proxy-")
+	g.When = g.When.filter(func(name, value string) bool {
+		switch {
+		case name == "type" && (g.To == "loadBalancerIP" || g.To == "healthCheckNodePort" || g.To == "nodePort" && value == "NodePort"),
+			name == "externalIPs" && g.To == "externalIP":
+			return false // the destination implies it
+		case name == "ports" && !ofAPI: // most Services have several, but for those of generated scenarios
+			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failed, func(f Facts) bool { return f.Breaks != "" })
+		}
+		return !vocabulary[name].incidental || ofAPI || matters(Pattern{When: Settings(name + "=" + value)})
+	})
+	if !matters(Pattern{From: g.From}) {
+		g.From = ""
+	}
+	if !matters(Pattern{To: g.To}) && g.failed[0].Evident() != "" {
+		g.To = ""
+	}
+}
+
+// widen makes the pattern match what another one does too.
+func (p *Pattern) widen(q Pattern) {
+	union := func(a, b Set) Set {
+		if a == "" || b == "" {
+			return ""
+		}
+		return SetOf(a, b)
+	}
+	p.When = Common(p.When, q.When)
+	p.From, p.To, p.Request = union(p.From, q.From), union(p.To, q.To), union(p.Request, q.Request)
+	p.Field, p.Value, p.Observed = union(p.Field, q.Field), union(p.Value, q.Value), union(p.Observed, q.Observed)
+	if len(p.From.List()) == len(clients) {
+		p.From = ""
+	}
+	if len(p.Value.List()) > 2 { // the bug does not depend on one
+		p.Value = ""
+	}
+}
+
+// rank puts the most general description of a bug first.
+func (g *group) rank() []int {
+	level := 0
+	if q := spec.Default().Get(g.Requirement); q != nil {
+		level = slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)
+	}
+	return []int{-level, len(Set(g.When).List()), -min(1, g.direct), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
+}
+
+// explains reports whether another group is the same bug. It must have the same trigger, and more than chance must link the two.
+func (g *group) explains(other *group) bool {
+	a, b := g.failed[0], other.failed[0]
+	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failed, func(f Facts) bool { return !g.When.holdIn(f.When) }) {
+		return false
+	}
+	together := slices.ContainsFunc(other.checks, func(c int) bool { return slices.Contains(g.checks, c) })
+	if !g.Observed.Has(b.Observed) {
+		return a.From != "" && together && g.Names(other.Requirement)
+	}
+	if !slices.ContainsFunc(other.failed, func(f Facts) bool { return g.Request.admits(f.Request) && g.To.admits(f.To) }) {
+		return together && g.When != ""
+	}
+	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
+}
+
+func (g *group) absorb(other *group) {
+	for _, f := range other.failed {
+		g.widen(f.Pattern())
+	}
+	if g.checks = append(g.checks, other.checks...); other.Requirement != g.Requirement {
+		g.Also = SetOf(g.Also, Set(other.Requirement))
+	}
+}

@@ -1,0 +1,108 @@
+package bug
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Pattern describes the cases in which a bug shows, by their Facts. A field that is empty admits any value.
+type Pattern struct {
+	When     Settings `json:"when,omitempty"`
+	From     Set      `json:"from,omitempty"`
+	To       Set      `json:"to,omitempty"`
+	Request  Set      `json:"request,omitempty"`
+	Field    Set      `json:"field,omitempty"`
+	Value    Set      `json:"value,omitempty"`
+	Observed Set      `json:"observed,omitempty"`
+	// Also are further requirements that such cases fail.
+	Also Set `json:"also,omitempty"`
+	// Blocks are requirements whose checks cannot reach a verdict, because the bug breaks their set-up or a control.
+	Blocks Set `json:"blocks,omitempty"`
+}
+
+// Bug is a requirement and the cases in which it is broken.
+type Bug struct {
+	Requirement spec.ID `json:"requirement"`
+	Pattern
+}
+
+// Typed reports whether the pattern says anything.
+func (p Pattern) Typed() bool { return p != Pattern{} }
+
+// Matches reports whether a case fits the pattern, whatever its requirement.
+func (p Pattern) Matches(f Facts) bool {
+	return p.Observed.admits(f.Observed) && p.From.admits(f.From) && p.To.admits(f.To) && p.Request.admits(f.Request) &&
+		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.holdIn(f.When)
+}
+
+// Names reports whether the bug lists a requirement as broken.
+func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || b.Also.Has(string(id)) }
+
+// Covers reports whether a case that failed a requirement shows the bug.
+func (b Bug) Covers(id spec.ID, f Facts) bool {
+	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident())) && b.Matches(f)
+}
+
+// Describe returns the pattern in one line, in the terms of an expectations file.
+func (p Pattern) Describe() string {
+	text := strings.Join(p.Observed.List(), " or ")
+	for i, s := range []Set{p.Request, p.Field, p.Value, p.From, p.To, Set(strings.ReplaceAll(string(p.When), "=", ": "))} {
+		if s != "" {
+			text += []string{" on ", " at ", " = ", " from ", " to ", " when "}[i] + strings.Join(s.List(), ", ")
+		}
+	}
+	return text
+}
+
+// Pattern returns the narrowest pattern that matches the facts.
+func (f Facts) Pattern() Pattern {
+	return Pattern{When: f.When, From: Set(f.From), To: Set(f.To), Request: Set(f.Request), Field: Set(f.Field), Value: Set(f.Value), Observed: Set(f.Observed)}
+}
+
+var status = regexp.MustCompile(`^http-\d{1,3}$`)
+
+// Problems returns what is wrong with a pattern that a user wrote.
+func (p Pattern) Problems() (problems []error) {
+	oneOf := func(what string, valid []string, given ...string) {
+		for _, word := range given {
+			if !slices.Contains(valid, word) {
+				problems = append(problems, fmt.Errorf("%s: %q is not one of %s", what, word, strings.Join(valid, ", ")))
+			}
+		}
+	}
+	for name, value := range p.When.all {
+		if s, ok := vocabulary[name]; ok {
+			oneOf("when: "+name, s.values, value)
+		} else {
+			oneOf("when", slices.Sorted(maps.Keys(vocabulary)), name)
+		}
+	}
+	oneOf("from", clients, p.From.List()...)
+	oneOf("to", destinations, p.To.List()...)
+	oneOf("request", requests, p.Request.List()...)
+	oneOf("observed", append(slices.Clip(results), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), status.MatchString)...)
+	for _, id := range SetOf(p.Also, p.Blocks).List() {
+		if spec.Default().Get(spec.ID(id)) == nil {
+			problems = append(problems, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id))
+		}
+	}
+	if p.Typed() && p.Observed == "" {
+		problems = append(problems, errors.New("observed is required, or the entry would cover other bugs; `conformance report baseline` shows its value"))
+	}
+	return problems
+}
+
+// Known is a known deviation as running checks need it.
+type Known struct {
+	Bug
+	// Check is a glob on the names of the checks that may show it.
+	Check string `json:"check"`
+	// Own marks a user's entry. Any other covers only failures of the requirements that it names.
+	Own bool `json:"own,omitempty"`
+}

@@ -1,0 +1,148 @@
+package bug
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Settings describe a Service, its endpoints and a request, as a Set of "name=value". In a file they are a mapping.
+type Settings string
+
+// setting is one of the things that can trigger a bug.
+type setting struct {
+	// values start with the default, which a record leaves out.
+	values []string
+	// incidental marks what many checks have for reasons of their own. It becomes part of a bug only if the run has also
+	// seen the requirement hold.
+	incidental bool
+}
+
+func field(values ...string) setting      { return setting{values, false} }
+func incidental(values ...string) setting { return setting{values, true} }
+
+// vocabulary has all settings. Users' files depend on these names and values, so they can only be added to.
+var vocabulary = map[string]setting{
+	"allocateLoadBalancerNodePorts": field("true", "false"),
+	"appProtocol":                   field("unset", "set"),
+	"clusterIP":                     field("set", "None"),
+	"dryRun":                        field("false", "true"),
+	"externalTrafficPolicy":         field("Cluster", "Local"),
+	"hints":                         field("unset", "set"),
+	"internalTrafficPolicy":         field("Cluster", "Local"),
+	"ipMode":                        field("VIP", "Proxy"),
+	"loadBalancerSourceRanges":      field("unset", "set"),
+	"protocol":                      field("TCP", "UDP", "SCTP"),
+	"publishNotReadyAddresses":      field("false", "true"),
+	"sessionAffinity":               field("None", "ClientIP"),
+	"subresource":                   field("none", "status"),
+	"targetPort":                    field("number", "name"),
+	"trafficDistribution":           field("unset", "set"),
+
+	"connection":           incidental("new", "reused"),
+	"deleted":              incidental("false", "true"),
+	"dualStack":            incidental("false", "true"),
+	"endpointSlices":       incidental("one", "several"),
+	"endpoints":            incidental("some", "none"),
+	"endpointsChanged":     incidental("false", "true"),
+	"externalIPs":          incidental("unset", "set"),
+	"hairpin":              incidental("false", "true"),
+	"hostNetwork":          incidental("false", "true"),
+	"ipFamily":             incidental("IPv4", "IPv6"),
+	"localEndpoints":       incidental("some", "none"),
+	"ports":                incidental("one", "several"),
+	"recreated":            incidental("false", "true"),
+	"terminatingEndpoints": incidental("none", "some"),
+	"timeoutSeconds":       incidental("default", "set"),
+	"type":                 incidental("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"),
+	"unreadyEndpoints":     incidental("none", "some"),
+	"updated":              incidental("false", "true"),
+}
+
+// Set adds a setting, unless the value is its default or invalid.
+func (s *Settings) Set(name, value string) {
+	if slices.Index(vocabulary[name].values, value) > 0 {
+		*s = Settings(SetOf(string(*s), name+"="+value))
+	}
+}
+
+// Flag adds a setting that has only one value besides its default, if on is true.
+func (s *Settings) Flag(name string, on bool) {
+	if on {
+		s.Set(name, vocabulary[name].values[1])
+	}
+}
+
+// Get returns the value of a setting, which may be its default.
+func (s Settings) Get(name string) string {
+	for pair := range strings.SplitSeq(string(s), separator) {
+		if n, value, _ := strings.Cut(pair, "="); n == name {
+			return value
+		}
+	}
+	return cmp.Or(vocabulary[name].values...)
+}
+
+// all yields the names and values in order.
+func (s Settings) all(yield func(name, value string) bool) {
+	for pair := range strings.SplitSeq(string(s), separator) {
+		if name, value, ok := strings.Cut(pair, "="); ok && !yield(name, value) {
+			return
+		}
+	}
+}
+
+// holdIn reports whether other has the same value for each of the settings.
+func (s Settings) holdIn(other Settings) bool {
+	for name, value := range s.all {
+		if other.Get(name) != value {
+			return false
+		}
+	}
+	return true
+}
+
+func (s Settings) filter(keep func(name, value string) bool) (kept Settings) {
+	for name, value := range s.all {
+		if keep(name, value) {
+			kept.Set(name, value)
+		}
+	}
+	return kept
+}
+
+// Essential returns the settings that are not incidental.
+func (s Settings) Essential() Settings {
+	return s.filter(func(name, _ string) bool { return !vocabulary[name].incidental })
+}
+
+// Common returns the settings that all have.
+func Common(all ...Settings) Settings {
+	return cmp.Or(all...).filter(func(name, value string) bool {
+		return !slices.ContainsFunc(all, func(s Settings) bool { return s.Get(name) != value })
+	})
+}
+
+// MarshalJSON implements json.Marshaler.
+func (s Settings) MarshalJSON() ([]byte, error) { return json.Marshal(maps.Collect(s.all)) }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *Settings) UnmarshalJSON(data []byte) error {
+	var values map[string]json.RawMessage
+	if json.Unmarshal(data, &values) != nil || values == nil {
+		return fmt.Errorf("json: when is %.60s; write a mapping such as {protocol: UDP}, or omit it", data)
+	}
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		value := scalar(values[name])
+		if value == "" || strings.ContainsAny(name, "="+separator) {
+			return fmt.Errorf("json: when: %q needs exactly one value, as in {protocol: UDP}", name)
+		}
+		pairs = append(pairs, name+"="+value)
+	}
+	*s = Settings(SetOf(pairs...))
+	return nil
+}

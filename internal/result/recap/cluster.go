@@ -1,0 +1,192 @@
+package recap
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"net/netip"
+	"reflect"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+)
+
+// Cluster follows the Services and endpoints of a check, to tell which ones a case of traffic is about. Unlike a Log, it is updated
+// as the check goes on.
+type Cluster struct {
+	services map[types.NamespacedName]*service
+	owners   map[address]owner
+	// listers has the Service of each EndpointSlice and Endpoints object.
+	listers map[string]*service
+	pods    map[candidate.PodName]*endpoint
+}
+
+// address is where a Service is reached. A node port has no IP, and a cluster IP also has an entry without a port.
+type address struct {
+	ip       string
+	port     int32
+	protocol corev1.Protocol
+}
+
+// owner is the Service that has an address, or had it last.
+type owner struct {
+	*service
+	kind string
+}
+
+type service struct {
+	corev1.Service
+	lists                                         map[string][]endpoint
+	deleted, recreated, updated, endpointsChanged bool
+}
+
+type endpoint struct {
+	candidate.Pod
+	terminating, hinted bool
+}
+
+// NewCluster returns a cluster without objects.
+func NewCluster() *Cluster {
+	return &Cluster{map[types.NamespacedName]*service{}, map[address]owner{}, map[string]*service{}, map[candidate.PodName]*endpoint{}}
+}
+
+func (c *Cluster) service(namespace, name string) *service {
+	key := types.NamespacedName{Namespace: namespace, Name: name}
+	if c.services[key] == nil {
+		c.services[key] = &service{lists: map[string][]endpoint{}}
+	}
+	return c.services[key]
+}
+
+// Follow records an accepted write, or a read of a Service.
+func (c *Cluster) Follow(r Request) {
+	kind, namespace, name := r.Object()
+	var stored struct {
+		metav1.ObjectMeta `json:"metadata"`
+		Endpoints         []discoveryv1.Endpoint
+		Subsets           []corev1.EndpointSubset
+	}
+	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
+	gone := (r.Method == http.MethodDelete || stored.DeletionTimestamp != nil) && len(stored.Finalizers) == 0
+	switch kind {
+	case "Service":
+		var now corev1.Service
+		if s := c.service(namespace, name); gone {
+			s.deleted = true
+		} else if json.Unmarshal(r.Response, &now) == nil && now.Name == name {
+			c.store(s, &now)
+		}
+	case "Pod":
+		if p := c.pods[candidate.PodName{Namespace: namespace, Name: name}]; p != nil && stored.Name != "" {
+			c.touch(p)
+			p.Labels = stored.Labels
+			c.touch(p)
+		}
+	case "EndpointSlice", "Endpoints":
+		key := kind + "/" + namespace + "/" + name
+		if was := c.listers[key]; was != nil {
+			was.endpointsChanged = true
+			delete(was.lists, key)
+		}
+		if kind == "EndpointSlice" {
+			name = stored.Labels[discoveryv1.LabelServiceName]
+		}
+		if !gone {
+			c.listers[key] = c.service(namespace, name)
+			c.listers[key].lists[key] = listed(stored.Endpoints, stored.Subsets)
+		}
+	}
+}
+
+func (c *Cluster) store(s *service, now *corev1.Service) {
+	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
+	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
+	for _, p := range now.Spec.Ports {
+		c.owners[address{"", p.NodePort, p.Protocol}] = owner{s, "nodePort"}
+		for _, ip := range now.Spec.ExternalIPs {
+			c.owners[address{ip, p.Port, p.Protocol}] = owner{s, "externalIP"}
+		}
+		for _, in := range now.Status.LoadBalancer.Ingress {
+			c.owners[address{cmp.Or(in.IP, in.Hostname), p.Port, p.Protocol}] = owner{s, "loadBalancerIP"}
+		}
+	}
+	for _, ip := range now.Spec.ClusterIPs {
+		c.owners[address{ip: ip}] = owner{s, "clusterIP"}
+	}
+	c.owners[address{"", now.Spec.HealthCheckNodePort, corev1.ProtocolTCP}] = owner{s, "healthCheckNodePort"}
+}
+
+func listed(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (all []endpoint) {
+	add := func(ip string, node *string, unready, terminating, hinted bool) {
+		if a, err := netip.ParseAddr(ip); err == nil {
+			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted})
+		}
+	}
+	for _, e := range endpoints {
+		ready, terminating := e.Conditions.Ready, *cmp.Or(e.Conditions.Terminating, new(false))
+		if terminating {
+			ready = e.Conditions.Serving
+		}
+		add(cmp.Or(e.Addresses...), e.NodeName, ready != nil && !*ready, terminating, e.Hints != nil)
+	}
+	for _, subset := range subsets {
+		for i, a := range slices.Concat(subset.Addresses, subset.NotReadyAddresses) {
+			add(a.IP, a.NodeName, i >= len(subset.Addresses), false, false)
+		}
+	}
+	return all
+}
+
+// FollowPod records what the check did to a pod.
+func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
+	p := cmp.Or(c.pods[pod.PodName], &endpoint{Pod: pod})
+	switch c.pods[pod.PodName] = p; action {
+	case transcript.Start:
+		*p = endpoint{Pod: pod}
+	case transcript.Ready, transcript.Unready:
+		p.Unready = action == transcript.Unready
+	case transcript.Terminate:
+		p.terminating = true
+	case transcript.Remove:
+		delete(c.pods, pod.PodName)
+	}
+	c.touch(p)
+}
+
+// touch marks the Services that select a pod which has changed.
+func (c *Cluster) touch(p *endpoint) {
+	for _, s := range c.services {
+		s.endpointsChanged = s.endpointsChanged || s.selects(p)
+	}
+}
+
+func (s *service) selects(p *endpoint) bool {
+	return len(s.Spec.Selector) > 0 && p.Namespace == s.Namespace && labels.ValidatedSetSelector(s.Spec.Selector).Matches(labels.Set(p.Labels))
+}
+
+// endpointsOf returns those in the IP family of an address, and the number of objects that list any.
+func (c *Cluster) endpointsOf(s *service, like netip.Addr) (all []endpoint, lists int) {
+	for _, list := range s.lists {
+		before := len(all)
+		for _, e := range list {
+			if e.Addresses[0].Is4() == like.Is4() {
+				all = append(all, e)
+			}
+		}
+		lists += min(1, len(all)-before)
+	}
+	for _, p := range c.pods {
+		if e := *p; s.selects(p) {
+			e.Unready = e.Unready && !s.Spec.PublishNotReadyAddresses
+			all = append(all, e)
+		}
+	}
+	return all, lists
+}

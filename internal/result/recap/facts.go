@@ -1,0 +1,225 @@
+package recap
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// ServiceSettings returns what can trigger a bug in a Service.
+func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
+	spec := &svc.Spec
+	s.Set("type", string(spec.Type))
+	s.Set("clusterIP", spec.ClusterIP)
+	s.Set("sessionAffinity", string(spec.SessionAffinity))
+	s.Set("externalTrafficPolicy", string(spec.ExternalTrafficPolicy))
+	if p := spec.InternalTrafficPolicy; p != nil {
+		s.Set("internalTrafficPolicy", string(*p))
+	}
+	if c := spec.SessionAffinityConfig; c != nil && c.ClientIP != nil && c.ClientIP.TimeoutSeconds != nil {
+		s.Flag("timeoutSeconds", *c.ClientIP.TimeoutSeconds != corev1.DefaultClientIPServiceAffinitySeconds)
+	}
+	s.Flag("allocateLoadBalancerNodePorts", !*cmp.Or(spec.AllocateLoadBalancerNodePorts, new(true)))
+	s.Flag("dualStack", len(spec.IPFamilies) > 1)
+	s.Flag("externalIPs", len(spec.ExternalIPs) > 0)
+	s.Flag("loadBalancerSourceRanges", len(spec.LoadBalancerSourceRanges) > 0)
+	s.Flag("ports", len(spec.Ports) > 1)
+	s.Flag("publishNotReadyAddresses", spec.PublishNotReadyAddresses)
+	s.Flag("trafficDistribution", spec.TrafficDistribution != nil)
+	for _, p := range spec.Ports {
+		s.Flag("appProtocol", p.AppProtocol != nil)
+		s.Flag("targetPort", p.TargetPort.StrVal != "")
+	}
+	for _, in := range svc.Status.LoadBalancer.Ingress {
+		s.Flag("ipMode", in.IPMode != nil && *in.IPMode == corev1.LoadBalancerIPModeProxy)
+	}
+	return s
+}
+
+func (s *service) settings() bug.Settings {
+	when := ServiceSettings(&s.Service)
+	when.Flag("deleted", s.deleted)
+	when.Flag("recreated", s.recreated)
+	when.Flag("updated", s.updated)
+	when.Flag("endpointsChanged", s.endpointsChanged)
+	return when
+}
+
+// Shared returns the settings that all Services have, for an assertion that names none of them.
+func (c *Cluster) Shared() bug.Settings {
+	var all []bug.Settings
+	for _, s := range c.services {
+		if s.Name != "" {
+			all = append(all, ServiceSettings(&s.Service))
+		}
+	}
+	return bug.Common(all...).Essential()
+}
+
+// Named returns the settings of the Service that a DNS name belongs to.
+func (c *Cluster) Named(name string) bug.Settings {
+	labels := strings.Split(strings.ToLower(name), ".")
+	if i := slices.Index(labels, "svc"); i >= 2 {
+		return c.service(labels[i-1], labels[i-2]).settings()
+	}
+	return ""
+}
+
+// Route is the way of a probe to the endpoints of its Service.
+type Route struct {
+	bug.Facts
+	cluster   *Cluster
+	endpoints []endpoint
+	// node is where the Service is looked up, and local says that a traffic policy keeps the probe there.
+	node  string
+	local bool
+}
+
+// Route finds the Service of a probe.
+func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
+	r := &Route{Facts: bug.Facts{From: from.Kind, To: verdict.Destinations[to.Kind]}, cluster: c, node: cmp.Or(to.Node, from.Node)}
+	ip, port := p.To.Addr().String(), int32(p.To.Port())
+	o := cmp.Or(c.owners[address{ip, port, p.Protocol}], c.owners[address{ip: ip}])
+	if to.Kind == verdict.ToNodePort || to.Kind == verdict.ToNode {
+		o = cmp.Or(o, c.owners[address{"", port, p.Protocol}])
+	}
+	if o.service != nil {
+		r.To, r.When = o.kind, o.settings()
+	}
+	if o.service != nil && !o.deleted {
+		r.addEndpoints(o.service, p)
+	}
+	r.When.Set("protocol", string(p.Protocol))
+	r.When.Flag("ipFamily", p.To.Addr().Is6())
+	r.When.Flag("connection", p.Connection != "" || p.SourcePort != 0)
+	return r
+}
+
+func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
+	var lists int
+	r.endpoints, lists = r.cluster.endpointsOf(s, p.To.Addr())
+	policy := "externalTrafficPolicy"
+	if r.To == "clusterIP" {
+		policy = "internalTrafficPolicy"
+	}
+	r.local = r.When.Get(policy) == "Local" && r.node != ""
+	some := func(is func(e endpoint) bool) bool { return slices.ContainsFunc(r.endpoints, is) }
+	r.When.Flag("endpointSlices", lists > 1)
+	r.When.Flag("endpoints", !some(func(e endpoint) bool { return !e.Unready }))
+	r.When.Flag("localEndpoints", r.local && !some(func(e endpoint) bool { return !e.Unready && e.Node == r.node }))
+	r.When.Flag("unreadyEndpoints", some(func(e endpoint) bool { return e.Unready }))
+	r.When.Flag("terminatingEndpoints", some(func(e endpoint) bool { return e.terminating }))
+	r.When.Flag("hints", some(func(e endpoint) bool { return e.hinted }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
+	r.When.Flag("hairpin", len(r.listings(p.From.Pod)) > 0)
+	for name, pod := range r.cluster.pods {
+		r.When.Flag("hostNetwork", pod.HostNetwork && len(r.listings(name)) > 0)
+	}
+}
+
+// listings returns the endpoints that stand for a pod.
+func (r *Route) listings(name candidate.PodName) []endpoint {
+	pod := r.cluster.pods[name]
+	return slices.DeleteFunc(slices.Clone(r.endpoints), func(e endpoint) bool {
+		return pod == nil || !slices.ContainsFunc(e.Addresses, func(a netip.Addr) bool { return slices.Contains(pod.Addresses, a) })
+	})
+}
+
+// objection returns the kind of result that says why a pod should not have answered, or "" if the objects give no reason.
+func (r *Route) objection(pod candidate.PodName) string {
+	listings := r.listings(pod)
+	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
+	switch {
+	case len(listings) == 0:
+		return bug.NonEndpoint
+	case none(func(e endpoint) bool { return !e.Unready }):
+		return bug.UnreadyEndpoint
+	case r.local && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }):
+		return bug.RemoteEndpoint
+	case none(func(e endpoint) bool { return !e.terminating }):
+		return bug.TerminatingEndpoint
+	}
+	return ""
+}
+
+// Facts returns those of an API request whose response is wrong about a field, which may be empty.
+func (r *Request) Facts(field string) bug.Facts {
+	f := bug.Facts{Request: verbs[r.Method], Field: FieldName(field)}
+	if strings.HasPrefix(r.ContentType, "application/apply-patch") {
+		f.Request = "apply"
+	}
+	data := r.Body
+	if r.Accepted() && r.Method != http.MethodPost {
+		data = r.Response // a patch has only what changes
+	}
+	var svc corev1.Service
+	_ = json.Unmarshal(data, &svc) // anything else has no settings
+	path, query, _ := strings.Cut(r.Target, "?")
+	f.When = ServiceSettings(&svc)
+	f.When.Flag("subresource", strings.HasSuffix(path, "/status"))
+	f.When.Flag("dryRun", strings.Contains(query, "dryRun="))
+	var value any
+	_ = decode(r.Body, &value) // nor a value
+	for part := range strings.FieldsFuncSeq(field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
+		object, _ := value.(map[string]any)
+		list, _ := value.([]any)
+		value = object[part]
+		if i, err := strconv.Atoi(part); err == nil && i >= 0 && i < len(list) {
+			value = list[i]
+		}
+	}
+	if object, _ := value.(map[string]any); field == "" {
+		if unusual := inputs("", object["spec"]); len(unusual) <= 2 {
+			f.Value = strings.Join(unusual, " ")
+		}
+	} else if value != nil {
+		f.Value = StableValue(value)
+	}
+	return f
+}
+
+// inputs lists the numbers in a spec other than the usual ones. They tell bugs apart if the response names no field.
+func inputs(name string, value any) (all []string) {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, key := range sortedKeys(v) {
+			all = append(all, inputs(key, v[key])...)
+		}
+	case []any:
+		for _, item := range v {
+			all = append(all, inputs(name, item)...)
+		}
+	case json.Number:
+		if pair := name + "=" + v.String(); pair != "port=80" && pair != "targetPort=80" && pair != "targetPort=0" && !strings.HasSuffix(name, "odePort") {
+			all = append(all, pair)
+		}
+	}
+	return all
+}
+
+var (
+	listIndex   = regexp.MustCompile(`\[[^]]*\]`)
+	simpleValue = regexp.MustCompile(`^[\w./-]{1,32}$`)
+)
+
+// FieldName returns the path of a field without its list indexes.
+func FieldName(path string) string { return listIndex.ReplaceAllString(path, "") }
+
+// StableValue returns a short scalar as text, unless the run or the server may have chosen it.
+func StableValue(value any) string {
+	if text := fmt.Sprint(value); simpleValue.MatchString(text) && verdict.Mask(text) == text {
+		return text
+	}
+	return ""
+}

@@ -1,0 +1,46 @@
+package recap
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+func TestACaseHasTheFactsOfItsOwnService(t *testing.T) {
+	c := NewCluster()
+	name := func(pod string) candidate.PodName { return candidate.PodName{Namespace: "ns", Name: pod} }
+	for i, pod := range []string{"near", "far", "unready", "foreign"} {
+		c.FollowPod(transcript.Start, candidate.Pod{
+			PodName: name(pod), Node: pod, Unready: pod == "unready", Labels: map[string]string{"app": fmt.Sprint(i < 3)},
+			Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 1, 0, byte(i)})}, Ports: []candidate.PodPort{{Number: 8080}},
+		})
+	}
+	for i, setting := range []string{`"internalTrafficPolicy":"Local"`, `"sessionAffinity":"ClientIP"`} {
+		c.Follow(Request{Method: http.MethodPost, Target: "/api/v1/namespaces/ns/services", Response: fmt.Appendf(nil,
+			`{"metadata":{"namespace":"ns","name":"s%d"},"spec":{"clusterIPs":["10.96.0.%[1]d"],"selector":{"app":"true"},%s}}`, i, setting)})
+	}
+	by := func(pod string, port int) candidate.Outcome {
+		return candidate.Outcome{Result: candidate.Answered, Pod: name(pod), PodPort: port}
+	}
+	want := Expectation{Accepts: func(o candidate.Outcome) bool { return o == by("near", 8080) }}
+	for to, service := range map[string][2]string{"10.96.0.0:80": {"internalTrafficPolicy=Local", bug.RemoteEndpoint}, "10.96.0.1:80": {"sessionAffinity=ClientIP", bug.WrongEndpoint}} {
+		route := c.Route(&candidate.Probe{To: netip.MustParseAddrPort(to)}, verdict.Place{Kind: verdict.FromPod, Node: "near"}, verdict.Place{})
+		if bug.Set(route.When) != bug.SetOf(service[0], "unreadyEndpoints=some") || route.To != "clusterIP" {
+			t.Errorf("%s: %+v", to, route.Facts)
+		}
+		for kind, o := range map[string]candidate.Outcome{
+			service[1]: by("far", 8080), bug.UnreadyEndpoint: by("unready", 8080), bug.NonEndpoint: by("foreign", 8080),
+			bug.WrongPort: by("near", 80), bug.NoAnswer: {Result: candidate.Refused},
+		} {
+			if got := route.WrongResult(want, []candidate.Outcome{by("near", 8080), {Result: candidate.Dropped}, o}); got != kind {
+				t.Errorf("%s: got %s, want %s", to, got, kind)
+			}
+		}
+	}
+}
