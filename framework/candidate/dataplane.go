@@ -246,6 +246,8 @@ type Outcome struct {
 	Pod     PodName        `json:"pod,omitzero"`
 	PodPort int            `json:"podPort,omitempty"`
 	Source  netip.AddrPort `json:"source,omitzero"`
+	// Local is the client's own address on an answered TCP connection, before any translation. It is optional.
+	Local netip.Addr `json:"local,omitzero"`
 	// Stranger is set when something accepted the connection and then proved to be no backend. It gave an answer of
 	// another kind or none, or reset the connection before any.
 	Stranger bool `json:"stranger,omitempty"`

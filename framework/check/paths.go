@@ -257,7 +257,8 @@ func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
 	return probes
 }
 
-// SourceIP returns the address that a client is seen from if nothing translates it. The pod must answer on BackendPort.
+// SourceIP returns the address that a client is seen from if nothing translates it. That is the address of its own socket,
+// because the pod network may masquerade even traffic to a pod IP. The pod, on any node, must answer on BackendPort.
 func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	n.sendable([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
@@ -268,6 +269,12 @@ func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod can
 	o := n.send(ctx, candidate.Probe{From: client, To: to, Protocol: corev1.ProtocolTCP, Timeout: LossTimeout})[0][0]
 	if o.Result != candidate.Answered {
 		Abort("the client (%s) cannot reach pod %s at %s: %s", client, pod.Name, to, o.Result)
+	}
+	switch node := n.nodeOf(client); {
+	case o.Local.IsValid():
+		return o.Local
+	case node != "" && node != pod.Node: // an older client does not report it; at least avoid a tunnel
+		return n.SourceIP(ctx, client, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: node, AnyName: true}), family)
 	}
 	return o.Source.Addr().Unmap()
 }

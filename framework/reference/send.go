@@ -149,6 +149,9 @@ func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
 	}
 	var opened flow // on the stack: few flows outlive their shot
 	o, answered := d.open(&opened, p, from, source)
+	if answered && p.Protocol == corev1.ProtocolTCP {
+		o.Local = source.Addr()
+	}
 	var f *flow
 	if answered && (lasting || p.SourcePort != 0) {
 		f = new(opened)

@@ -176,8 +176,7 @@ func inTurn(i int) corev1.Protocol {
 	return corev1.ProtocolUDP
 }
 
-// ownAddress is the address that a client is seen from when nobody changes it. A pod that the client sends to directly
-// sees it there.
+// ownAddress is the address that a client is seen from when nobody changes it.
 func ownAddress(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod) netip.Addr {
 	ginkgo.GinkgoHelper()
 	return net.SourceIP(ctx, client, pod, net.PrimaryFamily())

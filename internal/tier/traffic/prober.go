@@ -159,7 +159,7 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 			o.Stranger = classify(err) == candidate.Reset // somebody accepted it and ended it before the kernel told so
 			return err
 		}
-		o.Repeated = c.socket.repeated
+		o.Repeated, o.Local = c.socket.repeated, c.socket.local
 	}
 	if probe.Connection == "" {
 		defer p.release(c)

@@ -136,6 +136,8 @@ type socket struct {
 	fragments *os.File
 	// repeated is how often SYN was sent again until the connection was established.
 	repeated int
+	// local is the address of this end of a TCP connection.
+	local netip.Addr
 }
 
 // networkError is what the network made of a packet, other than an answer.
@@ -239,12 +241,22 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 		return nil, fmt.Errorf("connect to %s: %w", to, err)
 	}
 	if probe.Protocol == corev1.ProtocolTCP {
-		if err := s.raw.Control(s.countRepeats); err != nil {
+		if err := s.raw.Control(func(fd uintptr) { s.countRepeats(fd); s.local = localAddress(int(fd)) }); err != nil {
 			s.close()
 			return nil, err
 		}
 	}
 	return s, nil
+}
+
+func localAddress(fd int) netip.Addr {
+	switch name, _ := unix.Getsockname(fd); a := name.(type) {
+	case *unix.SockaddrInet4:
+		return netip.AddrFrom4(a.Addr)
+	case *unix.SockaddrInet6:
+		return netip.AddrFrom16(a.Addr).Unmap()
+	}
+	return netip.Addr{}
 }
 
 // countRepeats asks the kernel how often it sent SYN again. One that does not tell leaves it at none.
