@@ -55,11 +55,12 @@ func (n *Network) notePorts(svc *corev1.Service) {
 
 // requirement is the one that says that the path works.
 func (p path) requirement() spec.ID {
+	if id, optional := optionalPaths[path{client: p.client, feature: p.feature, laterPort: p.laterPort}]; optional {
+		return id
+	}
 	switch {
 	case p.feature == spec.FeatureNodePort:
 		return spec.ProxyNodePortReachable
-	case p.feature == spec.FeatureExternalIPs && p.client == "host":
-		return spec.ProxyExternalIPFromNode
 	case p.feature == spec.FeatureExternalIPs:
 		return spec.ProxyExternalIPReachable
 	case p.feature == spec.FeatureLoadBalancer && p.client == "external":
@@ -105,6 +106,9 @@ func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 	_, known := n.known(c)
 	if current == nil || known || c.From.Balanced || n.isPod(c.To) || (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod) {
 		return false
+	}
+	if id, optional := optionalPaths[path{client: p.client, feature: p.feature}]; optional && id == c.Decides {
+		return p.protocol == corev1.ProtocolUDP // the case already counts against its path
 	}
 	return p.feature != "" || p.protocol == corev1.ProtocolUDP
 }

@@ -38,6 +38,8 @@ type Case struct {
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
 	Unconnected bool
+	// ToExternalIP says that To is in spec.externalIPs. It is needed only if the Service was written without Expose or Change.
+	ToExternalIP bool
 	// Essential and Decides say what the case means for the requirements of the check; see Essential and About.
 	Essential bool
 	Decides   spec.ID
@@ -88,7 +90,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	}
 	pathBroken := false
 	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.failedBefore(ctx, what, within, s.cases, &pathBroken))
-	if pathBroken {
+	if pathBroken || n.foundUnserved(ctx, s.cases, outcomes) {
 		return n.ExpectWithin(ctx, what, within, cases...)
 	}
 	within, held := waited.Limit, waited.Relapses

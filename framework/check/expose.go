@@ -54,7 +54,11 @@ func (n *Network) noted(svc *corev1.Service) *corev1.Service {
 // create creates a Service whose name no other one of the check has.
 func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	svc = n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.claimedForm(svc)))
+	return n.createAsIs(ctx, n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.claimedForm(svc))))
+}
+
+func (n *Network) createAsIs(ctx context.Context, svc *corev1.Service) *corev1.Service {
+	ginkgo.GinkgoHelper()
 	path := n.servicePath(svc)
 	a, again := n.insist(ctx, http.MethodPost, path, "application/json", encode(svc))
 	if again && !a.Accepted() { // because of the name, or of an address or node port that it names

@@ -104,6 +104,9 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 		}
 	}
 	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, onlyKnown)
+	if n.foundUnserved(ctx, s.cases, outcomes) {
+		return n.AwaitUnless(ctx, what, within, known, cases...)
+	}
 	if failed != nil {
 		n.PodsLive(ctx)
 		s.cases = failed

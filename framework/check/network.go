@@ -30,6 +30,7 @@ type Network struct {
 	laterPorts sync.Map // the ports of its Services but for the first of each, as keys
 	hostPorts  sync.Map // those that HostPort has returned, as keys
 	openPaths  sync.Map // on which a UDP node port has answered or refused, as keys
+	triedPaths sync.Map // the optional paths that have worked or had a trial, as keys
 	plane      candidate.DataPlane
 	what       candidate.Description
 	virtual    bool

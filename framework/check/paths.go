@@ -94,6 +94,9 @@ func (n *Network) choose(cases []Case) (s selection) {
 		}
 		if left.unclaimed = n.beyondClaims(&c); left.unclaimed == "" {
 			c.From, left.missing = n.clientFor(c.From, c.To)
+			if n.isUnserved(&c) {
+				left.missing = &unservedPath
+			}
 		}
 		if left.unclaimed == "" && left.missing == nil && !n.isBroken(&c) {
 			s.cases, s.places = append(s.cases, c), append(s.places, i)
@@ -186,6 +189,9 @@ func (n *Network) account(s *selection) {
 	}
 	if unclaimed, count := unclaimedIn(s.left); count > 0 {
 		Record("skipped", "%d of %d cases, because they require %s", count, len(s.cases)+len(s.left), listed(unclaimed, len(unclaimed)))
+	}
+	if slices.ContainsFunc(s.left, func(l leftOut) bool { return l.missing == &unservedPath }) {
+		Record("skipped", "some cases, because %s", unservedPath.Reason)
 	}
 	for _, essential := range n.essentials(s) {
 		lost := slices.DeleteFunc(slices.Clone(s.left), func(l leftOut) bool { return !essential(l.Case) })

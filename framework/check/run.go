@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -68,6 +69,7 @@ func configure(runs []Setup) {
 	inTurn = slices.Clone(runs)
 	for i := range inTurn {
 		s := &inTurn[i]
+		s.unserved = &sync.Map{}
 		if s.RunID == "" {
 			s.RunID = strings.ToLower(rand.Text()[:6])
 		}

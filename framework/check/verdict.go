@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -264,4 +265,5 @@ type Setup struct {
 	Beside candidate.Shard
 
 	admission *candidate.Admission // of the candidate
+	unserved  *sync.Map            // the optional paths that it does not serve, as keys
 }

@@ -3,6 +3,7 @@ package reference
 import (
 	"slices"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/proxy"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
@@ -52,6 +53,10 @@ var wayFaults = []wrong{
 		spec.ProxyExternalIPReachable), closed(func(w *way) bool { return w.kind == proxy.ExternalIP && !w.local && w.to.host != w.entry })},
 	{rulebook.Fault("host-external-ips", "A node cannot reach external IPs.",
 		spec.ProxyExternalIPFromNode), closed(func(w *way) bool { return w.byHost() && w.kind == proxy.ExternalIP })},
+	{rulebook.Fault("pod-external-ips", "A Pod cannot reach external IPs that no node has.",
+		spec.ProxyExternalIPFromPod), closed(func(w *way) bool {
+		return w.byPod() && w.kind == proxy.ExternalIP && candidate.IsExternal(w.at)
+	})},
 	{rulebook.Fault("host-own-node-ports", "A node cannot reach node ports on its own IP address.",
 		spec.ProxyNodePortReachable), closed(func(w *way) bool { return w.byHost() && w.kind == proxy.NodePort && w.entry == w.from.entry })},
 	{rulebook.Fault("host-hairpin", "A node cannot reach its own host-network endpoint through a Service.",
@@ -70,5 +75,9 @@ var wayFaults = []wrong{
 
 // closed is a fault: some ways are closed.
 func closed(some func(*way) bool) func(*book) {
-	return func(b *book) { wayOpen.In(b).Replace(func(w *way) bool { return !some(w) }) }
+	return func(b *book) {
+		wayOpen.In(b).Wrap(func(open func(*way) bool) func(*way) bool {
+			return func(w *way) bool { return open(w) && !some(w) }
+		})
+	}
 }

@@ -20,7 +20,7 @@ type way struct {
 
 // It does not matter where client and endpoint are, or in whose network (document "Virtual IPs").
 var wayOpen = rulebook.Rule(registry, "every-way-open", func(*way) bool { return true }, spec.ProxyEveryWay, spec.ProxyEveryWayLocal,
-	spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyExternalIPReachable, spec.ProxyExternalIPFromNode, spec.ProxyLoadBalancerReachable, spec.ProxyExternalLocalFromCluster)
+	spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyExternalIPReachable, spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod, spec.ProxyLoadBalancerReachable, spec.ProxyExternalLocalFromCluster)
 
 // byPod, byHost and byOutside say who the client is.
 func (w *way) byPod() bool     { return w.from.pod != nil }

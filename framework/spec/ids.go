@@ -745,6 +745,7 @@ const (
 	ProxyExternalIPOtherFamily        ID = "proxy-external-ip-other-family"
 	ProxyExternalIPOfNode             ID = "proxy-external-ip-of-node"
 	ProxyExternalIPUserRouted         ID = "proxy-external-ip-user-routed"
+	ProxyExternalIPFromPod            ID = "proxy-external-ip-from-pod"
 	ProxyExternalIPFromNode           ID = "proxy-external-ip-from-node"
 
 	// proxy-reachability.yaml

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = ginkgo.Describe("an external IP", func() {
-	check.It(spec.ProxyExternalIPReachable, "routes traffic for an external IP to the Service's endpoints from every node", check.Aside(spec.ProxyExternalIPFromNode),
+	check.It(spec.ProxyExternalIPReachable, "routes traffic for an external IP to the Service's endpoints from every node", check.Aside(spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			one, two := net.ExternalAddress(), net.ExternalAddress()
@@ -21,8 +21,10 @@ var _ = ginkgo.Describe("an external IP", func() {
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				eachWay(exposedAt(one), want, slices.Concat(outsiders(net), clients)...),
 				eachWay(exposedAt(two), want, outsiders(net)...),
-				check.About(spec.ProxyExternalIPFromNode, eachWay(exposedAt(two), check.AnsweredBy(pods...), hosts(net)...)...),
 				toClusterIP(svc, want, clients[0]))...)
+			net.Expect(ctx, "the Service is created", slices.Concat(
+				check.About(spec.ProxyExternalIPFromPod, eachWay(exposedAt(one), check.AnsweredBy(pods...), clients...)...),
+				check.About(spec.ProxyExternalIPFromNode, eachWay(exposedAt(two), check.AnsweredBy(pods...), hosts(net)...)...))...)
 		})
 
 	check.It(spec.ProxyExternalIPReachable, "serves only the IPs currently in externalIPs, and only on the Service's ports", check.Long(),

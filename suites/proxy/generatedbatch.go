@@ -315,7 +315,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 			}
 			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
-				SourcePort: probe.SourcePort, Wire: probe.Wire, Want: want,
+				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want,
 			}
 			trials = append(trials, t)
 		}

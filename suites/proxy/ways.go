@@ -58,17 +58,7 @@ func everyWay(net *check.Network, svc *corev1.Service, addresses []netip.Addr, w
 // reachable are calls to the addresses of exposeOutside that decide whether the external IP is reachable, and the given
 // requirement for the load balancer IP.
 func reachable(addresses []netip.Addr, balancer spec.ID, want check.Want, clients ...candidate.Client) []check.Case {
-	return append(fromNodesApart(spec.ProxyExternalIPReachable, toOutside(addresses[:1], want, clients...)), check.About(balancer, toOutside(addresses[1:], want, clients...)...)...)
-}
-
-// fromNodesApart lets cases for an external IP decide a requirement, except those from a node, which have their own.
-func fromNodesApart(id spec.ID, cases []check.Case) []check.Case {
-	for i := range cases {
-		if cases[i].Decides = id; cases[i].From.Node != "" {
-			cases[i].Decides = spec.ProxyExternalIPFromNode
-		}
-	}
-	return cases
+	return append(check.About(spec.ProxyExternalIPReachable, toOutside(addresses[:1], want, clients...)...), check.About(balancer, toOutside(addresses[1:], want, clients...)...)...)
 }
 
 var _ = ginkgo.Describe("every client", func() {
@@ -93,8 +83,7 @@ var _ = ginkgo.Describe("every client", func() {
 			want := check.AnsweredBy(pods...)
 			inside := append(slices.Clone(clients), hosts(net)...)
 			cases := slices.Concat(toClusterIP(svc, want, inside...),
-				fromNodesApart(spec.ProxyExternalLocalFromCluster, toOutside(addresses[:1], want, inside...)),
-				check.About(spec.ProxyExternalLocalFromCluster, toOutside(addresses[1:], want, inside...)...),
+				check.About(spec.ProxyExternalLocalFromCluster, toOutside(addresses, want, inside...)...),
 				reachable(addresses, spec.ProxyLoadBalancerReachable, want, check.Outside(net.Node(0))))
 			for _, c := range append(inside, outsiders(net)...) {
 				for k := range 2 {

@@ -630,6 +630,7 @@ var PatchRefusalLost = New("patch-refusal-lost", "A patch with an invalid result
 var PatchedPortsByNumber = New("patched-ports-by-number", "A patch merges ports that have the same number.", spec.APIJSONPatchSameNumber, spec.APIMergePatchSameNumber, spec.APIStrategicMergeSameNumber, spec.APIStrategicMergePorts, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault)
 var PeriodicSyncMissing = New("periodic-sync-missing", "Nothing is programmed unless something changes.", spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 var PlaceholderSliceClears = New("placeholder-slice-clears", "An EndpointSlice without ports and endpoints hides the Service's other EndpointSlices.", spec.ProxyEndpointSlicesJoined)
+var PodExternalIps = New("pod-external-ips", "A Pod cannot reach external IPs that no node has.", spec.ProxyExternalIPFromPod)
 var PodFarBalancer = New("pod-far-balancer", "Through a load balancer IP, Pods can reach only endpoints on their own node.", spec.ProxyLoadBalancerFromCluster)
 var PodNodePortAround = New("pod-node-port-around", "A Pod cannot reach an endpoint on a third node through a second node's node port.", spec.ProxyNodePortReachable)
 var PodNodePortBack = New("pod-node-port-back", "A Pod cannot reach an endpoint on its own node through another node's node port.", spec.ProxyNodePortReachable)

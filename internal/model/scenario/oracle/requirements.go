@@ -7,7 +7,7 @@ var Diagnosable = []spec.ID{
 	spec.ProxyAddressWithdrawn, spec.ProxyAffinityBackendAdded, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout, spec.ProxyAppProtocolForwarded,
 	spec.ProxyCapturesPort, spec.ProxyClientAddressKept, spec.ProxyClusterIPReachable, spec.ProxyConditionUnset, spec.ProxyDualStackAddresses,
 	spec.ProxyEndpointAdded, spec.ProxyEndpointPortNameMatched, spec.ProxyEndpointRemoved, spec.ProxyEndpointSlicesJoined, spec.ProxyEndpointWithoutNodeRemote,
-	spec.ProxyEqualPortsSeparate, spec.ProxyEveryEndpointSelected, spec.ProxyEveryWay, spec.ProxyExternalIPFromNode, spec.ProxyExternalIPReachable,
+	spec.ProxyEqualPortsSeparate, spec.ProxyEveryEndpointSelected, spec.ProxyEveryWay, spec.ProxyExternalIPReachable,
 	spec.ProxyExternalIPShared, spec.ProxyExternalLocalClientAddress, spec.ProxyExternalLocalClusterIPType, spec.ProxyExternalLocalDrops,
 	spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalNameStopsProxying, spec.ProxyExternalPolicyScope, spec.ProxyHairpin,
 	spec.ProxyHairpinDeclared, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalFromCluster,

@@ -287,11 +287,7 @@ func (r *route) finish(local bool) {
 	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
 		r.Premise = spec.ProxyInternalLocalFromCluster
 	}
-	switch {
-	case p.To != scenario.ToExternal:
-	case p.From == scenario.FromHost:
-		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyExternalIPFromNode
-	case len(r.service.Sources) > 0:
+	if p.To == scenario.ToExternal && len(r.service.Sources) > 0 {
 		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyLoadBalancerSourceRangesExternalIPs
 	}
 	several := r.Backends.Len() > 1
