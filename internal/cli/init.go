@@ -87,6 +87,7 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 	for _, pattern := range observe.Focus() {
 		f.pin("focus", pattern)
 	}
+	f.pin("skip", observe.Skip)
 	if !f.given.Changed("report-dir") {
 		dir, err := scratch.New("init")
 		if err != nil {

@@ -31,16 +31,20 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	comment := func(indent, format string, args ...any) {
 		fmt.Fprintf(&b, "%s# %s\n", indent, oneLine(fmt.Sprintf(format, args...)))
 	}
+	switch {
+	case f.needsNoName:
+	case f.Proxy.Name == "":
+		b.WriteString("# The service proxy was not identified as kube-proxy. Name it for the reports.\n# dataPlane: {name: my-proxy, version: 1.0.0}\n\n")
+	default:
+		fmt.Fprintf(&b, "# The service proxy.\ndataPlane: {name: %q%s}\n\n", f.Proxy.Name, either(f.Proxy.Version == "", "", fmt.Sprintf(", version: %q", f.Proxy.Version)))
+	}
 	for _, text := range f.ServiceCIDRs {
 		comment("", "IP families: %s (Service CIDR %s).", families(text), text)
 	}
 	claimed := spec.ExpandProfiles(f.Profiles())
 	comment("", "The profiles to test. A few basic checks of each were run, so certify may still find failures.")
+	comment("", "Those beyond distribution may need more than one cluster for a certificate.")
 	fmt.Fprintf(&b, "profiles: [%s]\n", plaintext.List(f.Profiles()))
-	if more := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(claimed, p) }); len(more) > 0 {
-		comment("", "These also work, and can be added. Some need more than one cluster to be tested completely.")
-		comment("", "  %s", plaintext.List(more))
-	}
 	if len(f.Missing) > 0 {
 		comment("", "These were not seen to work:")
 	}

@@ -22,14 +22,21 @@ type Findings struct {
 	Missing map[spec.Profile]string
 	// ServiceCIDRs are those that the run used, if it knows them.
 	ServiceCIDRs []string
+	// Proxy is the service proxy, if the run could name it.
+	Proxy candidate.Implementation
 
 	detected map[spec.Declarable]string // from the proxy's configuration
+	// needsNoName is set without a proxy, and for kube-proxy, whose version each run detects.
+	needsNoName bool
 }
 
 // Read extracts the findings from the report of a run.
 func Read(r *report.Report) *Findings {
 	f := &Findings{
 		Declarations: map[spec.Declarable]string{}, Unobserved: map[spec.Declarable]string{}, Missing: map[spec.Profile]string{}, detected: r.Candidate.Declarations,
+	}
+	if f.Proxy = r.Candidate.DataPlane; r.Candidate.Has(spec.KubeProxy) || !r.Candidate.Has(spec.DataPlane) {
+		f.needsNoName = true
 	}
 	if r.Selection != nil {
 		f.ServiceCIDRs = r.Selection.ServiceCIDRs
@@ -57,6 +64,17 @@ func Read(r *report.Report) *Findings {
 	for p, d := range shownBy {
 		enter(p, f.Unobserved[d])
 	}
+	var absent []string
+	for p := range f.Missing {
+		absent = append(absent, string(p))
+	}
+	possible := spec.Default().FeaturesWithout(absent...)
+	f.Working = slices.DeleteFunc(f.Working, func(p spec.Profile) bool {
+		if spec.IsOptional(string(p)) && !slices.Contains(possible, string(p)) {
+			f.Missing[p] = "it works, but depends on another feature in this list"
+		}
+		return f.Missing[p] != ""
+	})
 	slices.SortFunc(f.Working, spec.CompareProfiles)
 	return f
 }
@@ -80,7 +98,7 @@ func (f *Findings) readObserver(o *observer, results []report.CheckVerdict) {
 	}
 }
 
-// whyNot says why some checks do not show that something works. It is empty if one passed and none failed.
+// whyNot says why some checks do not show that something works. It is empty if one passed its first requirement.
 func whyNot(results []report.CheckVerdict) string {
 	failure := func(own bool) string {
 		for i := range results {
@@ -94,10 +112,10 @@ func whyNot(results []report.CheckVerdict) string {
 	switch {
 	case len(results) == 0:
 		return "not observed: no check ran"
+	case slices.ContainsFunc(results, func(c report.CheckVerdict) bool { return c.VerdictOn(c.Requirements[0]) == check.Conformant }):
+		return ""
 	case failure(true) != "":
 		return "failed: " + failure(true)
-	case slices.ContainsFunc(results, func(c report.CheckVerdict) bool { return c.Verdict == check.Conformant }):
-		return ""
 	case failure(false) != "":
 		return "not observed, because something else failed: " + failure(false)
 	case results[0].JudgedBy != "":
@@ -115,11 +133,12 @@ func leftToNetwork(observed string, around []candidate.Surrounding) bool {
 	})
 }
 
-// Profiles returns what to claim: distribution if all of its parts work, and otherwise core and the parts that do.
+// Profiles returns what to claim: core and all that works. The parts of distribution go by that name if all of them work.
 func (f *Findings) Profiles() []spec.Profile {
 	parts := spec.ProfileDistribution.Parts()
+	others := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(parts, p) })
 	if !slices.ContainsFunc(parts, func(p spec.Profile) bool { return f.Missing[p] != "" }) {
-		return []spec.Profile{spec.ProfileDistribution}
+		return append([]spec.Profile{spec.ProfileDistribution}, others...)
 	}
-	return slices.DeleteFunc(parts, func(p spec.Profile) bool { return p != spec.ProfileCore && f.Missing[p] != "" })
+	return append(slices.DeleteFunc(parts, func(p spec.Profile) bool { return p != spec.ProfileCore && f.Missing[p] != "" }), others...)
 }

@@ -60,7 +60,8 @@ var _ = ginkgo.Describe("the behavior of an implementation", func() {
 // found records the value of a declaration. A later call for the same declaration replaces it.
 func found(d spec.Declarable, value string) { check.Record(string(d), "%s", value) }
 
-// samples are the basic requirements of each profile. It counts as working if all of them pass.
+// samples are the basic requirements of each profile. It counts as working if each passes in some check. A failure in
+// another check is a bug in a feature that exists, which leaving it unclaimed would hide.
 var samples = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
 	spec.FeatureDryRun:              {spec.APIDryRunCreate},
@@ -70,7 +71,7 @@ var samples = map[spec.Profile][]spec.ID{
 	spec.FeatureExternalName:        {spec.APITypeExternalName},
 	spec.FeatureFieldValidation:     {spec.APIFieldValidationStrict},
 	spec.FeatureHeadlessService:     {spec.APIClusterIPNone},
-	spec.FeatureHealthCheckNodePort: {spec.ProxyHealthCheckResponse},
+	spec.FeatureHealthCheckNodePort: {spec.ProxyHealthCheckLocalEndpoints},
 	spec.FeatureLoadBalancer:        {spec.ProxyLoadBalancerReachable},
 	spec.FeatureNodePort:            {spec.ProxyNodePortEveryNode},
 	spec.FeatureOpenAPI:             {spec.APIOpenapiPublished},
@@ -87,6 +88,9 @@ var samples = map[spec.Profile][]spec.ID{
 
 // shownBy are the profiles that work if a declaration can be observed. That takes no external client.
 var shownBy = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
+
+// Skip leaves the generated checks out of Focus. They take minutes if they fail.
+const Skip = "*: generated*"
 
 // Focus selects the observers and the checks of the sample requirements.
 func Focus() (patterns []string) {

@@ -85,11 +85,15 @@ func (s *stage) reaches(ctx context.Context, from candidate.Client, to netip.Add
 func (s *stage) turnedAway(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, other string) {
 	ginkgo.GinkgoHelper()
 	// Kernels limit the rate of ICMP errors, so one refusal among several attempts decides.
-	outcomes := s.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP, Count: 3})[0]
+	// As in the checks, "unreachable" is a refusal unless the network says the same of any unused address.
+	refused := check.ConnectionRefused()
+	anything := refused
+	anything.Met = func([]candidate.Outcome) bool { return true }
+	outcomes := check.NeedSent(s.ExpectNow(ctx, "there is no endpoint", check.Case{From: from, To: to, Want: anything, Shots: 3}))[0]
 	switch {
 	case slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Pod.Name != "" }):
 		check.LeaveUnjudged("", "a pod answered a connection that should reach no endpoint")
-	case slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Refused }):
+	case slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return refused.Met([]candidate.Outcome{o}) }):
 		found(d, "reject")
 	case check.Dropped().Met(outcomes):
 		found(d, "drop")
