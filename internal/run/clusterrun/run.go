@@ -3,6 +3,7 @@
 package clusterrun
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/util/scratch"
@@ -170,9 +172,17 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 // work returns what is planned for each cluster.
 func (r *Run) work() []work {
 	all := make([]work, len(r.cidrs))
-	for i, u := range r.units {
-		all[i] = work{checks: len(u.Items), each: map[string]float64{}}
-		for _, item := range u.Items {
+	for i, cidr := range r.cidrs {
+		var items []durations.Item
+		if i < len(r.units) {
+			items = r.units[i].Items
+		} else { // a cluster that the run has not planned, as with --reuse
+			s := r.Selection
+			s.ServiceCIDRs = []string{cmp.Or(cidr, spec.DefaultServiceCIDRs[:1].String())}
+			items = durations.Items(s)
+		}
+		all[i] = work{checks: len(items), each: map[string]float64{}}
+		for _, item := range items {
 			all[i].each[item.Name] = item.Time.Seconds()
 			all[i].seconds += item.Time.Seconds()
 		}
