@@ -106,6 +106,10 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 		if setUpBy == "" {
 			return nil
 		}
+		// A proxy may reload its data path when a node gains an address, as Cilium does.
+		if err := k.onAllNodes(ctx, witnessScript()); err != nil {
+			return err
+		}
 		return setUp(ctx, setUpBy, name, kubeconfig, logs)
 	}, asNodes(nodes))
 }

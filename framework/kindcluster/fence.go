@@ -90,9 +90,7 @@ func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", limits)
 	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", limits)
-	for _, six := range []bool{false, true} {
-		fmt.Fprintf(&s, "ip addr add %s dev lo 2>/dev/null || true\n", candidate.Witness(six)) // it may be there, and a node may have one family
-	}
+	s.WriteString(witnessScript())
 	s.WriteString("nft delete table inet conformance 2>/dev/null || true\nnft -f - <<END\ntable inet conformance {\n\tchain fence {\n")
 	nobody := slices.Concat(ranges, testNetworks)
 	of := func(ranges []netip.Prefix, verdict string) {
@@ -111,6 +109,11 @@ func fenceScript(ranges []netip.Prefix) string {
 	of(nobody, "oifname != \"lo\" counter")
 	s.WriteString("\t}\n}\nEND\n")
 	return s.String()
+}
+
+// witnessScript gives a node the addresses candidate.Witness. It may have them already, or have one IP family only.
+func witnessScript() string {
+	return fmt.Sprintf("ip addr add %s dev lo 2>/dev/null || true\nip addr add %s dev lo 2>/dev/null || true\n", candidate.Witness(false), candidate.Witness(true))
 }
 
 func nftFamily(p netip.Prefix) string {
