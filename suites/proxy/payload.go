@@ -49,8 +49,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 
 	check.It(spec.ProxyNarrowLinks, "forwards large TCP and UDP payloads when the client's link has a smaller MTU", check.Long(), func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
-		var cases []check.Case
+		var cases, fromPod []check.Case
 		for i, app := range []string{"app", "far"} {
 			pod := pods[0]
 			if i == 1 {
@@ -61,7 +60,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 			if i == 0 {
 				want = check.AnsweredBy(pods...)
 			}
-			cases = append(cases, toClusterIP(svc, want, inside)...)
+			fromPod = append(fromPod, toClusterIP(svc, want, candidate.Client{})...)
 			for k := range 2 {
 				for _, c := range arrivals(net, k, svc, addresses, want) {
 					c.From.Address = candidate.NarrowAddress
@@ -70,6 +69,12 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 			}
 		}
 		net.Expect(ctx, "Services are created", loaded(cases)...)
+		// This comes last, because the check ends here if the pod network has no per-pod routes.
+		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
+		for i := range fromPod {
+			fromPod[i].From = inside
+		}
+		net.Expect(ctx, "Services are created", loaded(fromPod)...)
 	})
 })
 
