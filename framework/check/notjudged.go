@@ -25,6 +25,8 @@ const (
 	ByZones          = "three nodes in two zones"
 )
 
+const bySpareNodes = "--tier lab, or a new kind cluster with kube-proxy"
+
 // byCapability is what decides a check that needs the capability. Those that are not here tell what an implementation is, such as kube-proxy in a mode: without one of
 // them, a check does not bind the candidate.
 var byCapability = map[spec.Capability]string{
@@ -40,12 +42,12 @@ var byCapability = map[spec.Capability]string{
 	spec.RestartControlPlane:   "--tier lab or kind",
 	spec.SeveralAPIServers:     "--tier lab or kind",
 	spec.EndpointControllers:   "a cluster that runs the endpoint controllers",
-	spec.RestartControllers:    "--tier lab or kind",
+	spec.RestartControllers:    "--tier lab, or a disposable kind cluster",
 	spec.GarbageCollector:      "--tier kind or cluster",
 	spec.DataPlane:             "a cluster with nodes, and --agent-image",
-	spec.OwnNodes:              "--tier lab or kind",
-	spec.ProxyConfiguration:    "--tier lab or kind",
-	spec.ProxyStops:            "--tier lab or kind",
+	spec.OwnNodes:              bySpareNodes,
+	spec.ProxyConfiguration:    bySpareNodes,
+	spec.ProxyStops:            "--tier lab, or a disposable kind cluster with kube-proxy or --proxy-daemonset",
 	spec.ProxyMetrics:          "a proxy whose metrics can be read",
 	spec.NarrowLinks:           "--tier lab or kind",
 	spec.RawSockets:            ByLab,

@@ -20,11 +20,20 @@ type Proxies interface {
 	Stop(ctx context.Context, node string) error
 }
 
+// otherProxies are Proxies of another DaemonSet than kube-proxy.
+type otherProxies interface {
+	Proxy() candidate.Implementation
+	Restart(ctx context.Context, node string) error
+}
+
 // kubeProxyPods selects the pods of kube-proxy, as kubeadm makes them.
 const kubeProxyPods = "k8s-app=kube-proxy"
 
 // startProxy deletes the pod of a node's kube-proxy. Its DaemonSet makes another one.
 func (c *Cluster) startProxy(ctx context.Context, node string) error {
+	if other, ok := c.options.Proxies.(otherProxies); ok {
+		return other.Restart(ctx, node)
+	}
 	pods := c.client.CoreV1().Pods(metav1.NamespaceSystem)
 	there, err := pods.List(ctx, metav1.ListOptions{LabelSelector: kubeProxyPods, FieldSelector: "spec.nodeName=" + node})
 	if err != nil {
@@ -52,7 +61,7 @@ var _ candidate.NodeOwner = (*dataPlane)(nil)
 
 // notOurs says why the nodes are as they are.
 func notOurs() error {
-	return candidate.UnavailableHere("--tier lab or kind", "checks cannot modify these nodes or reconfigure their proxies")
+	return candidate.UnavailableHere("--tier lab, or a new kind cluster with kube-proxy", "checks cannot modify these nodes or reconfigure their proxies")
 }
 
 // StopProxy implements candidate.NodeOwner: for a node that was lent, and one that checks share (capability proxy-stops).
@@ -87,7 +96,7 @@ func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.Pro
 }
 
 // startWithin bounds how long it may take to start what a check has left stopped.
-const startWithin = 30 * time.Second
+const startWithin = 3 * time.Minute
 
 // startStopped starts the proxies that a check has left stopped.
 func (d *dataPlane) startStopped() {

@@ -45,6 +45,9 @@ func (c *Cluster) describeOwn() {
 	if c.options.Proxies != nil {
 		add(spec.ProxyStops)
 	}
+	if other, ok := c.options.Proxies.(otherProxies); ok && c.description.DataPlane.Name == "" {
+		c.description.DataPlane = other.Proxy()
+	}
 	if c.options.Servers != nil {
 		add(c.options.Servers.Capabilities()...)
 		c.description.Components["API servers of checks"] = "of the cluster's image and flags, but for ranges and port"

@@ -17,6 +17,7 @@ func (f *runFlags) clusterOptions() options.Table {
 		}.For(options.NoForward, onKind, onCluster),
 		options.Table{
 			{Name: "service-cidr-pool", Value: &f.cluster.pool, Help: "unused `CIDRs` from which checks add temporary ServiceCIDRs to a disposable cluster, or \"none\" (default 198.18.0.0/16, 100.127.0.0/16, 2001:db8:52::/110)"},
+			{Name: "proxy-daemonset", Value: &f.cluster.proxySet, Help: "on kind, the `[NAMESPACE/]NAME` of your proxy's DaemonSet, whose pods checks may then stop and restart (default namespace: kube-system)"},
 		}.For(0, onKind, onCluster),
 		options.Table{
 			{Name: "kubeconfig", Value: &f.cluster.kubeconfig, Help: "kubeconfig file (default: $KUBECONFIG, ~/.kube/config, or the service account of the pod)"},

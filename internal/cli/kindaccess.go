@@ -45,6 +45,12 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 	if controllers, err := kindcluster.OpenControllers(ctx, t.ofKind); opened("controller restarts", err, spec.RestartControllers) {
 		o.Controllers = controllers
 	}
+	if t.proxySet != "" {
+		if set, err := t.openProxySet(ctx); opened("--proxy-daemonset", err, spec.ProxyStops) {
+			o.Proxies = set
+		}
+		return
+	}
 	if spares, err := kindcluster.OpenSpares(ctx, t.ofKind); opened("spare nodes", err, spec.OwnNodes, spec.ProxyConfiguration) && spares != nil {
 		o.Spares = spares
 	} else if proxies, err := kindcluster.OpenProxies(ctx, t.ofKind); opened("proxy restarts", err, spec.ProxyStops) {

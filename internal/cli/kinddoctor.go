@@ -90,7 +90,7 @@ func expectedOf(c *kindcluster.Options) candidate.Description {
 	lacks := map[spec.Capability]bool{
 		spec.VirtualClock: true, spec.PodObjects: true, spec.SCTP: true,
 		spec.IPTablesMode: true, spec.NFTablesMode: true, spec.IPVS: true,
-		spec.KubeProxy: !proxy, spec.ProxyMetrics: !proxy, spec.ProxyStops: !proxy || c.Spares > 0,
+		spec.KubeProxy: !proxy, spec.ProxyMetrics: !proxy, spec.ProxyStops: !proxy && c.SetUp == "" || c.Spares > 0,
 		spec.OwnNodes: c.Spares == 0, spec.ProxyConfiguration: c.Spares == 0,
 		spec.TwoNodes: trafficNodes(c) < 2, spec.ThreeNodes: trafficNodes(c) < 3,
 	}

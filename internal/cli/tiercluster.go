@@ -36,7 +36,8 @@ type clusterTier struct {
 	reportedTier string
 	parentOutput string
 	deletedAfter bool
-	setUp        bool   // a command has installed what is judged
+	setUp        bool // a command has installed what is judged
+	proxySet     string
 	ofKind       string // name of the cluster
 	sharing      []string
 	others       string
@@ -51,6 +52,9 @@ func (t *clusterTier) validate(f *runFlags) error {
 		return usage("--outside needs test pods; omit --base-image none, or pass --agent-image")
 	}
 	if _, err := t.serviceCIDRPool(); err != nil {
+		return err
+	}
+	if err := f.validateProxySet(); err != nil {
 		return err
 	}
 	if err := t.policy.parse(); err != nil {

@@ -59,6 +59,9 @@ func (t *kindTier) validate(f *runFlags) error {
 	if err := candidate.CheckProxyMode(f.proxyMode); err != nil {
 		return usage("%w", err)
 	}
+	if err := f.validateProxySet(); err != nil {
+		return err
+	}
 	_, err := f.cluster.serviceCIDRPool()
 	return err
 }

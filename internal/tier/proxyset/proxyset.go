@@ -1,0 +1,127 @@
+// Package proxyset stops and restarts a service proxy that runs as a DaemonSet.
+package proxyset
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+// ParseName reads NAMESPACE/NAME, or a NAME in kube-system.
+func ParseName(text string) (types.NamespacedName, error) {
+	namespace, name, qualified := strings.Cut(text, "/")
+	if !qualified {
+		namespace, name = metav1.NamespaceSystem, text
+	}
+	if len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return types.NamespacedName{}, fmt.Errorf("%q does not name a DaemonSet; use NAME or NAMESPACE/NAME, such as kube-system/cilium", text)
+	}
+	return types.NamespacedName{Namespace: namespace, Name: name}, nil
+}
+
+// Shell runs a script as root on a node.
+type Shell func(ctx context.Context, node, script string) error
+
+// Set is the DaemonSet of a proxy. Its methods are safe for concurrent use.
+type Set struct {
+	set   *appsv1.DaemonSet
+	pods  apiclient.Pods
+	shell Shell
+}
+
+// Open finds the DaemonSet, and resumes the pods that a killed run has left stopped.
+func Open(ctx context.Context, client apiclient.Interface, name types.NamespacedName, shell Shell) (*Set, error) {
+	set, err := client.AppsV1().DaemonSets(name.Namespace).Get(ctx, name.Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil, fmt.Errorf("the cluster has no DaemonSet %s; `kubectl get daemonsets -A` lists them", name)
+	} else if err != nil {
+		return nil, fmt.Errorf("get DaemonSet %s: %w", name, err)
+	}
+	s := &Set{set: set, pods: client.CoreV1().Pods(name.Namespace), shell: shell}
+	pods, err := s.list(ctx)
+	for i := 0; err == nil && i < len(pods); i++ {
+		if pods[i].Status.Phase == corev1.PodRunning {
+			err = s.signal(ctx, &pods[i], "CONT")
+		}
+	}
+	return s, err
+}
+
+// Proxy names the proxy after the DaemonSet. Its version is the tag of the first container's image.
+func (s *Set) Proxy() candidate.Implementation {
+	image, _, _ := strings.Cut(s.set.Spec.Template.Spec.Containers[0].Image, "@")
+	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
+	return candidate.Implementation{Name: s.set.Name, Version: tag}
+}
+
+// list returns the pods of the DaemonSet that are not being deleted.
+func (s *Set) list(ctx context.Context) ([]corev1.Pod, error) {
+	list, err := s.pods.List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list the pods of DaemonSet %s: %w", s.set.Name, err)
+	}
+	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, s.set) || p.DeletionTimestamp != nil }), nil
+}
+
+func (s *Set) podOn(ctx context.Context, node string) (*corev1.Pod, error) {
+	pods, err := s.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == node }); i >= 0 {
+		return &pods[i], nil
+	}
+	return nil, fmt.Errorf("DaemonSet %s has no pod on node %s", s.set.Name, node)
+}
+
+// signal signals every process of a pod. The name of its cgroup has its UID, with underscores under systemd.
+func (s *Set) signal(ctx context.Context, pod *corev1.Pod, signal string) error {
+	return s.shell(ctx, pod.Spec.NodeName, fmt.Sprintf(`pids=$(grep -ls 'pod%s' /proc/[0-9]*/cgroup | cut -d/ -f3)
+test -n "$pids" || { echo 'pod %s has no processes' >&2; exit 1; }
+for pid in $pids; do kill -%s $pid || ! test -e /proc/$pid; done
+`, strings.ReplaceAll(string(pod.UID), "-", "[-_]"), pod.Name, signal))
+}
+
+// Stop suspends the pod on a node until Restart replaces it.
+func (s *Set) Stop(ctx context.Context, node string) error {
+	pod, err := s.podOn(ctx, node)
+	if err != nil {
+		return err
+	}
+	return s.signal(ctx, pod, "STOP")
+}
+
+// Restart deletes the pod on a node, and waits until its replacement is ready: the proxy may also be the CNI plugin,
+// without which no pod starts there.
+func (s *Set) Restart(ctx context.Context, node string) error {
+	old, err := s.podOn(ctx, node)
+	if err != nil {
+		return err
+	}
+	if err := s.pods.Delete(ctx, old.Name, *metav1.NewDeleteOptions(1)); err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("delete pod %s: %w", old.Name, err)
+	}
+	err = wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
+		pod, _ := s.podOn(ctx, node) // there is none for a moment
+		return pod != nil && pod.UID != old.UID && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+		}), nil
+	})
+	if err != nil {
+		return fmt.Errorf("wait for a new, ready pod of DaemonSet %s on node %s: %w", s.set.Name, node, err)
+	}
+	return nil
+}
