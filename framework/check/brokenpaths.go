@@ -55,7 +55,8 @@ func (n *Network) notePorts(svc *corev1.Service) {
 
 // requirement is the one that says that the path works.
 func (p path) requirement() spec.ID {
-	if id, optional := optionalPaths[path{client: p.client, feature: p.feature, laterPort: p.laterPort}]; optional {
+	// Pods may be the only clients that can show a mix-up of ports, which is a bug on any path.
+	if id, optional := optionalPaths[path{client: p.client, feature: p.feature}]; optional && (p.client == "host" || !p.laterPort) {
 		return id
 	}
 	switch {
