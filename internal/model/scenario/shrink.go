@@ -261,12 +261,15 @@ func paths(node any) (all []removal) {
 func (e edit) apply(s Scenario) (Scenario, bool) {
 	edited, _ := json.Marshal(e(s)) // scenarios always encode
 	smaller, err := Parse(edited)
-	if err != nil || tests(smaller) != tests(s) || changes(smaller) > changes(s) {
+	if err != nil || tests(smaller) != tests(s) {
 		return s, false
 	}
 	before, _ := json.Marshal(s)
 	after, _ := json.Marshal(smaller)
-	return smaller, string(before) != string(after)
+	if string(before) == string(after) || len(smaller.States) > 1 && changes(smaller) > changes(s) { // counting is the slow part
+		return s, false
+	}
+	return smaller, true
 }
 
 func tests(s Scenario) int {
