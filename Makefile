@@ -4,29 +4,40 @@ REPORT_DIR ?= conformance-report
 VERSIONS   ?= v1.37.1
 FUZZ_RUNS  ?= 200000
 
-.PHONY: escapes escapes-sample disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+# Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
+export CGO_ENABLED := 0
+
+.PHONY: test-all selftest-faults lab-quick escapes escapes-sample disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ## conformance: build, then test the reference implementation
 conformance: build
 	$(BIN) run --report-dir $(REPORT_DIR)
 
 ## build: build bin/conformance
-# Without cgo the program is static, as pods need it. It carries the agent alone for this machine's processors.
+# It carries the agent alone for this machine's processors.
 # -w leaves out the debugger's tables. Stack traces and profiles do not need them.
 build:
-	@CGO_ENABLED=0 hack/agent.sh $$(go env GOARCH) -- go build -ldflags=-w -o $(BIN) ./cmd/conformance
+	@hack/agent.sh $$(go env GOARCH) -- go build -ldflags=-w -o $(BIN) ./cmd/conformance
 
 ## test: run the unit tests, then all suites against the reference implementation
+TEST_FLAGS ?=
 test: build
-	hack/test.sh go test -timeout 30m ./... # the limit is for tests that hang: a busy machine takes long
-	cd docs/examples/allocator && go test ./...
+	hack/test.sh -short $(TEST_FLAGS)
 	$(BIN) run --report-dir $(REPORT_DIR)/reference
+
+## test-all: run the unit tests with all their samples, and those that sweep over whole suites or many faults
+test-all:
+	hack/test.sh $(TEST_FLAGS)
 
 ## lab: test kube-apiserver at each of VERSIONS
 # The first run downloads or builds the servers (docs/lab.md).
 LAB_FLAGS ?=
 lab: build
 	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema $(LAB_FLAGS) --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
+
+## lab-quick: test kube-apiserver and kube-proxy with the checks of --quick (needs iptables)
+lab-quick: build
+	$(BIN) run --tier lab --quick $(LAB_FLAGS) --report-dir $(REPORT_DIR)/lab-quick
 
 ## lab-proxy: test kube-proxy in each of PROXY_MODES
 # It needs iptables and nftables on the machine.
@@ -106,6 +117,10 @@ selftest: build
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
 
+## selftest-faults: check that every fault is caught, and compare the failures with the golden files
+selftest-faults:
+	GOGC=400 go test -vet=off -timeout 30m ./internal/selfcheck/failures -run TestFailures -selftest
+
 ## escapes: record which faults pass on kind, on a cluster in use and under a certificate
 escapes: build
 	$(BIN) selftest escapes --update >bin/escapes.yaml
@@ -145,6 +160,7 @@ selftest-complete: build
 ## verify: check that the catalogue, checks, faults and generated files are consistent
 verify: build
 	go vet -tags lab,kind ./... # the tests of real programs, too
+	go -C docs/examples/allocator vet ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
 	$(BIN) verify README.md docs/specification.md docs/differential.md docs/public-bugs.md docs/e2e-parity.md
@@ -166,7 +182,7 @@ plan:
 RELEASED := $(CURDIR)/internal/cli/testdata/released
 compat:
 	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"
-	go test ./internal/cli -run '^TestReleased'
+	go test -vet=off ./internal/cli -run '^TestReleased'
 
 ## compat-baseline: record the current API, commands and flags as released
 compat-baseline: compat
@@ -189,11 +205,11 @@ bench-allocators: build
 
 ## budget: check the requests, servers, pods and allocated bytes of a reference run against bench/budget.json
 budget:
-	CGO_ENABLED=0 go run ./hack/budget bench/budget.json
+	go run ./hack/budget bench/budget.json
 
 ## budget-update: record the current counts in bench/budget.json
 budget-update:
-	CGO_ENABLED=0 go run ./hack/budget -write bench/budget.json
+	go run ./hack/budget -write bench/budget.json
 
 ## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/performance.md
 MEASURE ?=
@@ -229,7 +245,7 @@ lint: prose
 
 ## cross: compile for every supported platform
 cross:
-	for os in linux darwin windows; do for arch in amd64 arm64; do echo $$os/$$arch; GOOS=$$os GOARCH=$$arch CGO_ENABLED=0 go build -o /dev/null ./cmd/conformance || exit 1; done; done
+	for os in linux darwin windows; do for arch in amd64 arm64; do echo $$os/$$arch; GOOS=$$os GOARCH=$$arch go build -o /dev/null ./cmd/conformance || exit 1; done; done
 
 ## release: build the release archives and checksums in DIST
 DIST ?= dist

@@ -27,7 +27,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: make verify
       - run: hack/prepare-runner.sh lab
-      - run: make test
+      - run: make conformance test-all
         env:
           CONFORMANCE_REQUIRE_ALL_TESTS: "1"
       - run: make compat

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // lawRun is a few results of related requirements, with every state and reason.
@@ -37,7 +38,7 @@ var lawFacts = []bug.Facts{
 
 func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
 	all := slices.DeleteFunc(slices.Clone(spec.Default().Requirements), func(q spec.Requirement) bool { return q.Level == spec.Info })
-	for seed := range uint64(300) {
+	for seed := range effort.Samples(uint64(300)) {
 		r := &lawRun{Rand: rand.New(rand.NewPCG(seed, 0))}
 		r.Candidate = candidate.Description{Implementation: "some", Version: "v1.37.1"}
 		r.RequireComplete, r.Interrupted = r.IntN(3) == 0, r.IntN(20) == 0

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
@@ -312,7 +313,7 @@ func TestJUnitIsRedExactlyIfTheExitCodeSaysSo(t *testing.T) {
 	}
 	verdicts := []check.Verdict{check.Conformant, check.Conformant, check.Conformant, check.NonConformant, check.Unknown, check.NotApplicable}
 	codes := map[int]int{}
-	for seed := range uint64(3000) {
+	for seed := range effort.Samples(uint64(3000)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		var results []check.Result
 		run := Run{Planned: random.IntN(6), Interrupted: random.IntN(12) == 0}

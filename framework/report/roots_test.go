@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // catalogue has requirements of the given levels, of the feature G where the ID ends in g and F elsewhere, and what builds on what.
@@ -179,7 +180,7 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 
 // Blocking tells roots from what follows from them. It never changes what a run says as a whole, and leaves a root to everything that it takes away.
 func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
-	for seed := range uint64(1500) {
+	for seed := range effort.Samples(uint64(1500)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		levels := map[spec.ID]spec.Level{}
 		var ids []spec.ID

@@ -8,14 +8,13 @@ import (
 	"strings"
 	"sync"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // checkAliases has, for each requirement and check title, the text under which that check was released.
 var checkAliases = sync.OnceValue(func() (aliases map[ID]map[string]string) {
-	if err := yaml.UnmarshalStrict(fixtures.CheckAliases, &aliases); err != nil {
+	if err := yamlcache.UnmarshalStrict(fixtures.CheckAliases, &aliases); err != nil {
 		panic(fmt.Sprintf("embedded check aliases: %v", err))
 	}
 	return aliases

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // CheckNames are the titles of the checks of each requirement. The place in a list makes the stable name of a check. To
@@ -20,7 +21,7 @@ type CheckNames map[ID][]string
 // DefaultCheckNames returns the embedded names. It panics if the file is broken, which `make verify` rules out for a released binary. Callers must not modify it.
 var DefaultCheckNames = sync.OnceValue(func() CheckNames {
 	var names CheckNames
-	if err := yaml.UnmarshalStrict(fixtures.CheckNames, &names); err != nil {
+	if err := yamlcache.UnmarshalStrict(fixtures.CheckNames, &names); err != nil {
 		panic(fmt.Sprintf("embedded check names: %v", err))
 	}
 	return names

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // BugClass says how well the checks cover a public bug report. The classes are model-labelled; docs/public-bugs.md defines them.
@@ -80,7 +79,7 @@ func RealBugs(id ID) (found []RealBug) {
 func AllRealBugs() []RealBug { return realBugs() }
 
 var realBugs = sync.OnceValue(func() (all []RealBug) {
-	if err := yaml.Unmarshal(fixtures.RealBugs, &all); err != nil {
+	if err := yamlcache.UnmarshalStrict(fixtures.RealBugs, &all); err != nil {
 		panic(fmt.Sprintf("embedded bugs: %v", err))
 	}
 	return all

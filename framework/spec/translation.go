@@ -9,9 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/service-conformance/conformance/fixtures"
+	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // Languages are the languages that every statement is written in (BCP 47). The English sentence is the one that counts.
@@ -66,7 +65,7 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 		var f struct {
 			Statements []translated `json:"statements"`
 		}
-		if err := yaml.UnmarshalStrict(data, &f); err != nil {
+		if err := yamlcache.UnmarshalStrict(data, &f); err != nil {
 			bad("%s: %w", name, err)
 			continue
 		}

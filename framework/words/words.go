@@ -18,10 +18,9 @@ import (
 	"strings"
 	"sync"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/service-conformance/conformance/fixtures"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // Section is a part of the words: what one kind of page needs.
@@ -56,7 +55,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 			return nil, fmt.Errorf("read the message translations: %w", err)
 		}
 		of := map[Section]map[string]string{}
-		if err := yaml.UnmarshalStrict(data, &of); err != nil {
+		if err := yamlcache.UnmarshalStrict(data, &of); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		all[language] = of

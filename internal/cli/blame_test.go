@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // withFaults runs the hand-written checks of some requirements on the reference with faults.
@@ -25,6 +26,7 @@ func withFaults(t *testing.T, ids []spec.ID, faults ...string) *report.Report {
 }
 
 func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	r := withFaults(t, []spec.ID{spec.ProxyInternalLocalNodeEndpoints, spec.ProxyAffinityTimeout}, "internal-local-ignored", "affinity-never-expires")
 	if len(r.Roots) != 2 {
@@ -59,6 +61,7 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample")
 
 func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	// They have cases that expect silence, nodes of their own, SCTP and a second IP family.
 	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains, spec.ProxyEndpointAdded}

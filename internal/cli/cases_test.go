@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // verdictsOf runs the reference, and returns the report with the verdict of each requirement.
@@ -71,6 +72,7 @@ func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
 }
 
 func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for _, lacking := range []string{"three-nodes,routed-client", "two-nodes,external-client"} {
 		t.Run(lacking, func(t *testing.T) {

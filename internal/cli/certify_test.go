@@ -21,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 const claimOfTests = `organization: Example
@@ -130,6 +131,7 @@ func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 }
 
 func TestADistributionIsCertifiedByItsParts(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	one := certified(t, "one", "profiles: [distribution]")
 	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
@@ -258,6 +260,7 @@ func writeBundle(t *testing.T, dir string, files bundle.Files) {
 }
 
 func TestEveryTamperedBundleIsRejected(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	sound, err := bundle.Open(certified(t, "sound", smallClaim))
 	if err != nil {
@@ -512,7 +515,7 @@ func TestBadArchivesAreRefused(t *testing.T) {
 		"a link": {archive(func(w *tar.Writer) {
 			_ = w.WriteHeader(&tar.Header{Name: "a/x", Typeflag: tar.TypeSymlink, Linkname: "/etc/passwd"})
 		}), "not a regular file"},
-		"a bomb": {archive(func(w *tar.Writer) { file(w, "a/x", 1<<30, io.LimitReader(zeros{}, 1<<30)) }), "larger than 64 MiB"},
+		"a bomb": {archive(func(w *tar.Writer) { file(w, "a/x", 65<<20, io.LimitReader(zeros{}, 65<<20)) }), "larger than 64 MiB"},
 		"many files": {archive(func(w *tar.Writer) {
 			for i := range 2001 {
 				file(w, fmt.Sprint("a/", i), 1, strings.NewReader("x"))

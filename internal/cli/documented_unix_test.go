@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // documented is a command that a document shows.
@@ -140,6 +141,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 
 // What the documents show of the reference, and of the catalogue, is run as it stands there. The self-test has a CI step of its own.
 func TestDocumentedCommandsWork(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test ends with that one

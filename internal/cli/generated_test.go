@@ -12,9 +12,11 @@ import (
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for fault, want := range map[string]struct {
 		broken spec.ID
@@ -53,6 +55,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 }
 
 func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for faults, want := range map[string][]spec.ID{
 		// A relabeled EndpointSlice, an unset condition or a second port is in the failing scenario, but is not the cause.
@@ -82,6 +85,7 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 }
 
 func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	const policy, expiry = "update of spec.externalTrafficPolicy", "expires session affinity *"
 	for _, c := range []struct {
@@ -126,6 +130,7 @@ func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
 
 // The second fault needs another Service, so its scenarios pass on their own. Both faults leave a load balancer IP unanswered.
 func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  reason: Known.\n"
 	for faults, want := range map[string]int{
@@ -187,6 +192,7 @@ func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
 }
 
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	files, err := bundle.Open(certified(t, "diagnosed"))
 	if err != nil {

@@ -21,9 +21,11 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestNoNodePortShadowsAPortOfTheNodes(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for _, ports := range []spec.PortRange{{First: 1, Last: 65535}, {First: 80, Last: 32767}, {First: 9000, Last: 11000}} {
 		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", nodePorts: ports})
@@ -43,7 +45,7 @@ func TestNoNodePortShadowsAPortOfTheNodes(t *testing.T) {
 				}
 			}
 		})
-		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --suite allocation,apischema --seed 1 --parallel 1")...)
+		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --suite allocation,apischema --seed 1 --parallel 1"+withoutLargeFills)...)
 		events.Stop()
 		watching.Wait()
 		if code != 0 || !strings.Contains(stdout, ports.String()) {

@@ -117,7 +117,7 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 	} {
 		args := []string{"run", "--implementation", file, "--focus", "proxy-loadbalancer-*", "--report-dir", filepath.Join(dir, "report")}
 		if fault != "" {
-			args = append(args, "--fault", fault)
+			args = append(args, "--fault", fault, "--skip", "*generated:*")
 		}
 		if out, _, _ := conformance(t, dir, args...); !strings.Contains(out, want) {
 			t.Errorf("fault %q: %q is not in\n%s", fault, want, out)

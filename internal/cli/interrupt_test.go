@@ -27,13 +27,14 @@ import (
 // TestSignalToAllProcessesLeavesNothing ends a run with all of its workers at once, as a terminal or a program such as
 // timeout does. The run must remove its namespaces from the cluster. So must a run without workers.
 func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
+	t.Parallel()
 	for _, told := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
 		if signal.Ignored(told) { // this test runs under nohup
 			continue
 		}
 		for _, parallel := range []string{"1", "4"} {
 			t.Run(told.String()+" to "+parallel, func(t *testing.T) {
-				run := startInterruptible(t, false, "--parallel", parallel)
+				run := startInterruptible(t, false, "--parallel", parallel, "--skip", strings.Join(largeFills, ","))
 				for range 20 { // every worker is at work
 					<-run.created.ResultChan()
 				}
@@ -48,6 +49,7 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 
 // TestRunUnderNohupOutlivesTheTerminal demands that the program ignores SIGHUP if its parent process did.
 func TestRunUnderNohupOutlivesTheTerminal(t *testing.T) {
+	t.Parallel()
 	run := startInterruptible(t, true, "--parallel", "1", "--focus", "alloc-dynamic-assigned")
 	<-run.created.ResultChan()
 	if code, out := run.end(syscall.SIGHUP); code != report.ExitConformant {

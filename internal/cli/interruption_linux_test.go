@@ -181,6 +181,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 	t.Parallel()
 	for _, parallel := range []string{"1", "2"} {
 		t.Run(parallel, func(t *testing.T) {
+			t.Parallel()
 			held := make(chan struct{})
 			var once sync.Once
 			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
@@ -206,6 +207,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 
 // TestASignalToTheOuterProcessOfALabEndsIt sends one to the process that waits for the one in namespaces of its own, while the latter waits for etcd.
 func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
+	t.Parallel()
 	requireNamespaces(t)
 	for _, told := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		t.Run(told.String(), func(t *testing.T) {
@@ -348,6 +350,7 @@ func TestAKilledRunOfTheReferenceLeavesNothing(t *testing.T) {
 
 // TestAProgramThatEndsIsInTheReport demands that each face of the report tells of it, and that its log is kept.
 func TestAProgramThatEndsIsInTheReport(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	programs := labPrograms(t, "echo it breaks; exit 7")
 	stdout, stderr, code := conformance(t, dir, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", "alloc-dynamic-assigned", "--report-dir", "report")

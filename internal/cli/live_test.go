@@ -72,7 +72,7 @@ func TestABaselineCoversItsBugAndNoOther(t *testing.T) {
 
 func TestASecondRunRefusesAtTheStart(t *testing.T) {
 	t.Parallel()
-	const run = "run --focus api-port-name* "
+	const run = "run --parallel 1 --focus api-port-name* "
 	for _, c := range []struct {
 		first, second string
 		refused       bool
@@ -169,7 +169,7 @@ func TestBehaviorsComeFirstOnACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
-	expectExit(t, dir, 1, s.line("run --suite allocation,apischema --fail-fast --parallel 1"))
+	expectExit(t, dir, 1, s.line("run --suite allocation,apischema --fail-fast --parallel 1"+withoutLargeFills))
 	if r := reportOf(t, dir); len(r.Checks) > r.NotRun/10 {
 		t.Errorf("%d checks ran before the failure, and %d did not", len(r.Checks), r.NotRun)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
+	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
 // TestMain lets the test binary stand in for the program: with the variable set it is `conformance`.
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 	if digest := os.Getenv(programDigest); digest != "" {
 		digestOfProgram = func() (string, error) { return digest, nil }
 	}
+	yamlcache.Dir = os.Getenv(decodedFixtures)
 	if os.Getenv(asProgram) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
 		os.Exit(Main())
 	}
@@ -38,6 +40,7 @@ func TestMain(m *testing.M) {
 	if digest, err := digestOfProgram(); err == nil {
 		os.Setenv(programDigest, digest)
 	}
+	os.Setenv(decodedFixtures, certifiedOnce())
 	code := m.Run()
 	os.RemoveAll(certifiedOnce())
 	os.Exit(code)
@@ -45,11 +48,14 @@ func TestMain(m *testing.M) {
 
 const asProgram, programDigest = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
 
-// withoutLongChecks skips the few checks that take half the time of a run, for tests that are not about the checks.
-var withoutLongChecks = []string{
-	"--skip", "*-history-explained,alloc-update-frees-own,alloc-cut-update-leaks-nothing",
-	"--skip", "*divides added*", "--skip", "* of 10.96.0.0/19?*", "--skip", "* of 10.96.0.0/20", "--skip", "* of 10.96.0.0/21",
-}
+// decodedFixtures passes yamlcache.Dir to child processes.
+const decodedFixtures = "CONFORMANCE_TEST_DECODED_FIXTURES"
+
+// largeFills matches the checks that fill large ranges with plain Services. Smaller fills send the same kinds of requests.
+var largeFills = []string{"*divides added*", "* of 10.96.0.0/19?*", "* of 10.96.0.0/20", "* of 10.96.0.0/21", "* of 10.96.0.0/22"}
+
+// withoutLargeFills can be appended to a command line.
+var withoutLargeFills = " --skip " + strings.ReplaceAll(strings.Join(largeFills, ","), " ", "?")
 
 // conformance runs the program in a folder and returns what it printed and its exit code.
 func conformance(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {

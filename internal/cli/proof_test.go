@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func profileOf(r *report.Report, name spec.Profile) check.Verdict {
@@ -27,6 +28,7 @@ func profileOf(r *report.Report, name spec.Profile) check.Verdict {
 
 // The laws of package verdict, on the outcomes that real checks record.
 func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	faults := slices.DeleteFunc(slices.Clone(fault.All()), func(f *fault.Fault) bool { return f.Slow })
@@ -69,6 +71,7 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 }
 
 func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for args, failsCore := range map[string]bool{
 		"--profile distribution --fault lower-band-first --service-cidr 10.96.0.0/12 --focus alloc-upper-band-first":                        true,

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
@@ -29,6 +30,7 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 }
 
 func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
 	stdout, stderr, _ := conformance(t, dir, "run", "--quick", "--slow=false")
@@ -40,6 +42,7 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 // Without --slow, a run on kind must pass in full, and refuse each fault of the six behaviors that --slow refuses.
 // Only `make escapes` tries the faults, which it takes from the list that it has just measured.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
+	effort.Sweep(t)
 	t.Setenv(asProgram, "1")
 	o, kind := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}, selftest.Setups()[0]
 	if os.Getenv("TRY_ESCAPES") == "" { // the faults take minutes

@@ -36,6 +36,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // sent is a request to an API server, and what came of it.
@@ -146,6 +147,9 @@ func recordChecks() int {
 			return err
 		}
 		selection := runner.Selection{Slow: o.Slow}
+		if !o.Slow {
+			selection.Skip = largeFills
+		}
 		if o.Disposable {
 			selection.ServiceCIDRs = []string{spec.ServiceCIDRs(o.ServiceCIDRs).String()}
 		}
@@ -169,7 +173,7 @@ func recordChecks() int {
 	return 0
 }
 
-// checksOn returns what the checks send to a cluster. A thorough run includes the slow checks, whose kinds of requests
+// checksOn returns what the checks send to a cluster. A thorough run includes the slow checks and large fills, whose kinds of requests
 // are the same on every cluster. It also shows that no verdict changes where a policy requires labels, although some
 // checks use the same keys themselves.
 func checksOn(t *testing.T, like standInOptions, thorough bool) []sent {
@@ -534,6 +538,7 @@ func documents(t *testing.T, path string) (texts [][]byte) {
 
 // TestRBACGrantsWhatIsSentAndNothingElse compares both directions. A check with a new kind of request, or one that goes, must change the manifest.
 func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	_, account, role, binding := rbacObjects(t)
 	bound := rbacv1.Subject{Kind: "ServiceAccount", Name: account.Name, Namespace: account.Namespace}
@@ -578,6 +583,7 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 }
 
 func TestTheDisposableRoleAddsWhatSuchARunSendsAndNothingElse(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	_, _, basic, _ := rbacObjects(t)
 	var role rbacv1.ClusterRole

@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // A job that is green with a baseline stays green when its user upgrades, and one with a new bug stays red.
 func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make compat runs the jobs")
-	}
+	effort.Sweep(t)
 	t.Parallel()
 	for _, path := range releasedFiles(t, "jobs.yaml") {
 		var jobs []struct {

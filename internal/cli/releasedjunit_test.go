@@ -2,11 +2,12 @@ package cli
 
 import (
 	"encoding/xml"
-	"os"
-	"path/filepath"
 	"testing"
 
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/runner"
 )
 
 func junitClasses(t *testing.T, data []byte) map[string]string {
@@ -33,7 +34,11 @@ func TestReleasedJUnitCasesKeepTheirClasses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	data, err := os.ReadFile(filepath.Join(certified(t, "current"), "junit_01.xml"))
+	var results []check.Result
+	for d, cidr := range new(runner.Selection).Each() {
+		results = append(results, check.Result{Suite: d.Suite, Check: d.Name, ServiceCIDR: cidr, Requirements: d.Requirements, Verdict: check.Conformant})
+	}
+	data, err := report.Build(report.Run{}, results).JUnit()
 	if err != nil {
 		t.Fatal(err)
 	}

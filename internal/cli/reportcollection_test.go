@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/collection"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // published puts a bundle into a collection.
@@ -28,6 +29,7 @@ func published(t *testing.T, dir, entry, archive string) {
 
 // TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem is what CI demands of a pull request that adds a report.
 func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
+	t.Parallel()
 	const dir = "../../reports"
 	all, err := openCollection(dir)
 	if err != nil {
@@ -65,6 +67,7 @@ func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 }
 
 func TestACollectionIsComparedAndShown(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	dir, out := t.TempDir(), t.TempDir()
 	archive := certified(t, "one") + ".tar.gz"

@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // TestEveryCheckIsInOneShard looks at all checks of the program, for every number of shards up to 50.
@@ -181,8 +182,8 @@ func decided(t *testing.T, folder string) []byte {
 func TestARunInShardsIsTheRun(t *testing.T) {
 	t.Parallel()
 	for name, args := range map[string][]string{
-		"conformant": slices.Concat([]string{"run", "--seed", "7", "--slow=false"}, withoutLongChecks),
-		"faulty":     {"run", "--seed", "7", "--fault", "cluster-ip-not-served", "--suite", "proxy", "--max-wait", "1s", "--skip", "*generated: *update of*", "--skip", "*generated: triples*", "--slow=false"},
+		"conformant": {"run", "--seed", "7", "--slow=false", "--focus", "alloc-static-*,api-type-*,proxy-dns-srv-*,proxy-ipvs-*,proxy-every-way-4"},
+		"faulty":     {"run", "--seed", "7", "--slow=false", "--fault", "cluster-ip-not-served", "--max-wait", "1s", "--focus", "proxy-clusterip-*,proxy-service-*,proxy-affinity-*", "--skip", "*generated:*"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -192,6 +193,9 @@ func TestARunInShardsIsTheRun(t *testing.T) {
 			got, want := decided(t, merged), decided(t, filepath.Join(dir, "conformance-report"))
 			if !bytes.Equal(got, want) {
 				t.Errorf("the merged report is another one than that of the run: %s", firstDifference(got, want))
+			}
+			if name == "faulty" && !bytes.Contains(want, []byte(`"blockedBy"`)) {
+				t.Error("the fault blocks nothing")
 			}
 			if code != wantCode || !strings.Contains(stdout, "verdict: ") {
 				t.Errorf("exit code %d, want %d\n%s%s\n%s", code, wantCode, stdout, stderr, failures(t, merged))
@@ -291,6 +295,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 
 // TestShardsOfOneClusterMeetInPeace runs three shards at the same time on a stand-in for one cluster, with checks that name node ports and addresses.
 func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	const n = 3

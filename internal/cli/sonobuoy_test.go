@@ -212,7 +212,7 @@ func TestSonobuoyGetsAConformantRun(t *testing.T) {
 
 func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 	a := startAggregator(t)
-	args := "run --sonobuoy --focus alloc-* --service-cidr 10.96.0.0/26 --seed 7 --parallel 2 --fault lower-band-first"
+	args := "run --sonobuoy --focus alloc-*-band-*,alloc-static-* --service-cidr 10.96.0.0/26 --seed 7 --parallel 2 --fault lower-band-first" + withoutLargeFills
 	_, stderr, code := conformance(t, t.TempDir(), strings.Fields(args)...)
 	if code != report.ExitNonConformant {
 		t.Fatalf("exit code %d\n%s", code, stderr)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestNoEndingLeavesAnOldResult(t *testing.T) {
@@ -53,7 +54,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 		{"run --disposable", "never uses the default context", report.ExitUsage},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded", "reports:", report.ExitConformant},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested: proxy-tcp-forwarded", report.ExitUnknown},
-		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first", candidate.SetupFailed, report.ExitUnknown},
+		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first" + withoutLargeFills, candidate.SetupFailed, report.ExitUnknown},
 		{"doctor", "problem  API server", report.ExitUnknown},
 		{"doctor --context c --focus proxy-tcp-forwarded --agent-image agent", "ok       host network", report.ExitConformant},
 	} {
@@ -109,6 +110,7 @@ func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
 // TestChecksWithheldFromAClusterInUse runs every check as on a cluster in use. The golden file is the audit: a change
 // to it needs review. UPDATE_GOLDEN=1 rewrites it.
 func TestChecksWithheldFromAClusterInUse(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	const golden = "testdata/withheld.golden"
 	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables"}).tier()

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 var rounds = flag.Int("rounds", 1, "how many random changes of each kind to try on each published bundle")
@@ -109,6 +110,7 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 		t.Fatal("no published bundles", err)
 	}
 	rnd := rand.New(rand.NewPCG(1, 2))
+	paths = paths[:effort.Samples(len(paths))]
 	for _, path := range paths {
 		files, original := open(t, path)
 		if spec.Published(original.Catalogue) == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // run is a random input of Decide.
@@ -37,7 +38,7 @@ func (r *run) spoil(o *Outcome, states ...State) {
 // forRuns tests a law on runs in which every requirement has two checks, and a few outcomes are not Held.
 func forRuns(t *testing.T, law func(t *testing.T, r *run)) {
 	all := spec.Default().Requirements
-	for seed := range uint64(120) {
+	for seed := range effort.Samples(uint64(120)) {
 		r := &run{Rand: rand.New(rand.NewPCG(seed, 0)), claim: Claim{CoversDistribution: true}}
 		for _, cidr := range []string{"", "10.96.0.0/24"} {
 			for indexes := range slices.Chunk(r.Perm(len(all)), 3) {

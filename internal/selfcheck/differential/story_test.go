@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // storyServer starts a reference with the ranges of stories that ends with the test.
@@ -56,7 +57,7 @@ func tellStories(t *testing.T, most int, faults ...string) (found []random.Found
 }
 
 func TestTheReferenceTellsTheSameStories(t *testing.T) {
-	const most = 200
+	most := effort.Samples(200)
 	found, tally := tellStories(t, most)
 	for _, f := range found {
 		data, _ := json.Marshal(f.Input)
@@ -82,6 +83,7 @@ func TestAnotherStoryIsFoundAndShrunk(t *testing.T) {
 
 // TestControllersAreCompared has controllers with a bug beside sound ones.
 func TestControllersAreCompared(t *testing.T) {
+	effort.Sweep(t)
 	for _, c := range []struct {
 		fault string
 		most  int

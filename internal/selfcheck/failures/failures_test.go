@@ -21,6 +21,8 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
@@ -66,7 +68,11 @@ func runAll(t *testing.T, trials []*trial) {
 		}
 		t.Cleanup(func() { _ = candidate.Close(context.Background()) })
 		x.run = report.Run{Candidate: candidate.Describe(), Seed: 1}
-		turns = append(turns, runner.Turn{Only: checksOf(x.Fault), Options: runner.Options{Candidate: candidate, RunID: "golden", Seed: 1, Sink: func(e check.Event) {
+		only := map[string]bool{}
+		for _, name := range checksOf(x.Fault) {
+			only[name] = true
+		}
+		turns = append(turns, runner.Turn{Only: only, Options: runner.Options{Candidate: candidate, RunID: selftest.RunID, Seed: 1, Sink: func(e check.Event) {
 			if e.Result != nil {
 				x.results = append(x.results, *e.Result)
 			}
@@ -75,13 +81,18 @@ func runAll(t *testing.T, trials []*trial) {
 	runner.InTurn(t.Context(), turns)
 }
 
-func checksOf(f *fault.Fault) map[string]bool {
-	names := map[string]bool{}
+func checksOf(f *fault.Fault) (names []string) {
+	needed := onlyCaughtBy[f.Name]
 	for _, d := range check.All() {
 		breaks := slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(f.Breaks, id) })
-		for _, cidr := range append([]string{""}, d.ServiceCIDRs...) {
-			name, needed := check.DisplayName(d.Name, cidr), onlyCaughtBy[f.Name]
-			names[name] = breaks && (*show != "" || !costly.MatchString(name)) || needed != "" && strings.Contains(name, needed)
+		cidrs := d.ServiceCIDRs
+		if len(cidrs) == 0 {
+			cidrs = []string{""}
+		}
+		for _, cidr := range cidrs {
+			if name := check.DisplayName(d.Name, cidr); breaks && (*show != "" || !costly.MatchString(name)) || needed != "" && strings.Contains(name, needed) {
+				names = append(names, name)
+			}
 		}
 	}
 	return names
@@ -103,6 +114,7 @@ func (x *trial) output() (failures, all string) {
 
 // TestFailures compares the failures with testdata, which UPDATE_GOLDEN=1 rewrites.
 func TestFailures(t *testing.T) {
+	effort.Sweep(t)
 	var trials []*trial
 	for _, f := range fault.All() {
 		if *show == "" && behaviorOf(f) != "" || slices.Contains(strings.Split(*show, ","), f.Name) {
@@ -112,7 +124,11 @@ func TestFailures(t *testing.T) {
 	if len(trials) == 0 {
 		t.Fatal("no such fault; `conformance selftest --list` lists them")
 	}
-	runAll(t, trials)
+	if *everyFault {
+		runSelfTest(t, trials)
+	} else {
+		runAll(t, trials)
+	}
 	if *show != "" {
 		for _, x := range trials {
 			_, all := x.output()

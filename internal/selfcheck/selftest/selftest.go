@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
@@ -34,6 +35,10 @@ type Options struct {
 	Complete bool
 	// Quick tries each fault against the checks of the requirements that it breaks. It says nothing of precision.
 	Quick bool
+	// FirstTry, if set, returns the checks that a quick run tries first on a fault. The others run only if those do not catch it.
+	FirstTry func(*fault.Fault) []string
+	// Tried, if set, gets the results of each try of a fault, for further questions about them.
+	Tried func(*fault.Fault, candidate.Description, []check.Result)
 	// Earlier is the card of an earlier self-test, or nil. What it shows to be flawless is not tried again.
 	Earlier *Card
 	// Parallel is how many references are judged at a time; it is at least 1.
@@ -69,14 +74,15 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	s.Declarations = left.Declarations
 	var jobs []*weighed
 	for _, x := range left.Faults {
-		jobs = append(jobs, s.faultJob(card, x, x.Breaks))
+		jobs = append(jobs, s.faultJob(card, x, s.tries(x)))
 	}
 	for _, without := range left.Without {
 		jobs = append(jobs, s.ablationJobs(card, without)...)
 	}
 	slices.SortStableFunc(jobs, func(a, b *weighed) int { return int(1000 * (b.weight - a.weight)) })
-	s.judge(ctx, jobs)
-	s.judge(ctx, s.combinations)
+	for ; len(jobs) > 0; jobs, s.retries = s.retries, nil {
+		s.judge(ctx, jobs)
+	}
 	s.tryDeclarations(ctx, card)
 	if ctx.Err() != nil {
 		card.interrupted(&o)
@@ -88,9 +94,8 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 
 // session is a self-test under way.
 type session struct {
-	// combinations are the second tries of a quick run. The generated pairs name the requirement that a failure breaks
-	// without declaring it, and only they catch a fault that takes two ingredients.
-	combinations []*weighed
+	// retries are the next tries of the faults that are not caught yet.
+	retries []*weighed
 	Options
 	workers
 	checks []check.Declaration
@@ -176,29 +181,41 @@ func dealt(names []string, hands int) [][]string {
 	return out
 }
 
-// faultJob is the job that tries a fault, in a quick run with only the checks of some requirements.
-func (s *session) faultJob(card *Card, x *fault.Fault, requirements []spec.ID) *weighed {
-	j := &weighed{job: job{Label: "fault " + x.Name, Faults: []string{x.Name}, Lacks: s.Lacks, Slow: x.Slow}}
+// tries returns the selections of checks that are tried on a fault, in turn until one catches it. A nil selection is every check.
+func (s *session) tries(x *fault.Fault) (all [][]string) {
+	var reached []string
 	if s.Selected && !s.reached.everywhere[x] {
-		j.Only = s.runsOf(func(d *check.Declaration) bool { return s.slowFor(x, d) })
+		reached = s.runsOf(func(d *check.Declaration) bool { return s.slowFor(x, d) })
 		for name := range s.reached.checks[x] {
-			if !slices.Contains(j.Only, name) {
-				j.Only = append(j.Only, name)
+			if !slices.Contains(reached, name) {
+				reached = append(reached, name)
 			}
 		}
 	}
-	if s.Quick {
+	if !s.Quick {
+		return [][]string{reached}
+	}
+	if s.FirstTry != nil {
+		if first := s.FirstTry(x); len(first) > 0 {
+			all = append(all, first)
+		}
+	}
+	in := func(ids []spec.ID) func(spec.ID) bool {
+		return func(id spec.ID) bool { return slices.Contains(ids, id) }
+	}
+	// The generated pairs name the requirement that a failure breaks without declaring it, and only they catch a fault that takes two ingredients.
+	for _, requirements := range [][]spec.ID{x.Breaks, append([]spec.ID{spec.ProxyEveryWay}, x.Breaks...)} {
 		of := s.runsOf(func(d *check.Declaration) bool {
-			in := func(ids []spec.ID) func(spec.ID) bool {
-				return func(id spec.ID) bool { return slices.Contains(ids, id) }
-			}
 			return slices.ContainsFunc(d.Requirements, in(requirements)) && slices.ContainsFunc(d.CanFail(), in(x.Breaks)) // as --focus selects
 		})
-		if j.Only != nil {
-			of = slices.DeleteFunc(of, func(name string) bool { return !slices.Contains(j.Only, name) })
-		}
-		j.Only = of
+		all = append(all, slices.DeleteFunc(of, func(name string) bool { return reached != nil && !slices.Contains(reached, name) }))
 	}
+	return slices.CompactFunc(all, slices.Equal)
+}
+
+// faultJob is the job of the first of the tries of a fault.
+func (s *session) faultJob(card *Card, x *fault.Fault, tries [][]string) *weighed {
+	j := &weighed{job: job{Label: "fault " + x.Name, Faults: []string{x.Name}, Lacks: s.Lacks, Slow: x.Slow, Only: tries[0]}}
 	s.weigh(j)
 	s.runs += j.specs
 	j.ended = func(f *finding) {
@@ -209,8 +226,12 @@ func (s *session) faultJob(card *Card, x *fault.Fault, requirements []spec.ID) *
 		if score.Problem == "" {
 			score.judge(f.reportOver(s.results))
 		}
-		if s.Quick && score.Problem != "" && f.problem == "" && !slices.Contains(requirements, spec.ProxyEveryWay) {
-			s.combinations = append(s.combinations, s.faultJob(card, x, append([]spec.ID{spec.ProxyEveryWay}, requirements...)))
+		if s.Tried != nil {
+			s.Tried(x, f.candidate, f.results)
+		}
+		missesBug := slices.ContainsFunc(claimedBugs([]Score{score}), func(b Bug) bool { return len(b.Red) == 0 })
+		if (score.Problem != "" || missesBug) && f.problem == "" && len(tries) > 1 {
+			s.retries = append(s.retries, s.faultJob(card, x, tries[1:]))
 			return
 		}
 		card.Faults = append(card.Faults, score)

@@ -19,6 +19,9 @@ import (
 // seed is the same in every job, so that two score cards agree.
 const seed = 1
 
+// RunID is in the names of the namespaces of every job, so that failures can be compared with golden files.
+const RunID = "golden"
+
 // Work judges the references that in names, one after another in this process, and writes what it finds to out. It is what Run
 // starts processes for. It may be called once per process. The checks are those of the suites that the process imports.
 func Work(ctx context.Context, in io.Reader, out io.Writer) error {
@@ -87,7 +90,7 @@ func (w *worker) prepare(i int, j *job) (*runner.Turn, error) {
 	}
 	w.jobs = append(w.jobs, work)
 	turn := &runner.Turn{Options: runner.Options{
-		Selection: selection, Candidate: declaring{work.candidate, j.Declared}, RunID: runner.NewRunID(), Seed: seed, Version: check.BuildVersion(),
+		Selection: selection, Candidate: declaring{work.candidate, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion(),
 		Sink: func(e check.Event) { w.heed(i, e) },
 	}}
 	if j.Only != nil {

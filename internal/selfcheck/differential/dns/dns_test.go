@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
@@ -57,7 +58,7 @@ func try(t *testing.T, most int, faults ...string) (found []random.Found[scenari
 }
 
 func TestTheReferenceIsLikeItself(t *testing.T) {
-	const most = 200
+	most := effort.Samples(200)
 	found, tally := try(t, most)
 	for _, f := range found {
 		t.Errorf("zone %d: %s", f.Number, f.Difference)
@@ -68,6 +69,7 @@ func TestTheReferenceIsLikeItself(t *testing.T) {
 }
 
 func TestADifferenceIsFoundAndShrunk(t *testing.T) {
+	effort.Sweep(t)
 	for _, name := range []string{"dns-headless-unready-listed", "dns-reverse-unknown", "dns-headless-reverse-unknown", "dns-case-matters", "dns-external-name-unknown"} {
 		found, _ := try(t, 60, name)
 		if len(found) == 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
@@ -57,7 +58,7 @@ func try(t *testing.T, most int, faults ...string) (found []random.Found[scenari
 }
 
 func TestTheReferenceIsLikeItself(t *testing.T) {
-	const most = 150
+	most := effort.Samples(150)
 	found, tally := try(t, most)
 	for _, f := range found {
 		t.Errorf("topology %d: %s", f.Number, f.Difference)
@@ -68,6 +69,7 @@ func TestTheReferenceIsLikeItself(t *testing.T) {
 }
 
 func TestADifferenceIsFoundAndShrunk(t *testing.T) {
+	effort.Sweep(t)
 	for _, name := range []string{"cluster-prefers-local", "external-local-ignored"} {
 		found, _ := try(t, 60, name)
 		if len(found) == 0 {

@@ -1,0 +1,34 @@
+// Package yamlcache decodes the embedded YAML files, which takes most of the program's start-up time. Tests that start the program
+// hundreds of times let its processes share the results.
+package yamlcache
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"sigs.k8s.io/yaml"
+)
+
+// Dir is a private directory in which processes of one binary keep decoded files. Only a TestMain sets it.
+var Dir string
+
+// UnmarshalStrict is that of sigs.k8s.io/yaml.
+func UnmarshalStrict(data []byte, into any) error {
+	if Dir == "" {
+		return yaml.UnmarshalStrict(data, into)
+	}
+	path := filepath.Join(Dir, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%T\n%s", into, data))))
+	if cached, err := os.ReadFile(path); err == nil && json.Unmarshal(cached, into) == nil { // a half-written file is invalid JSON
+		return nil
+	}
+	if err := yaml.UnmarshalStrict(data, into); err != nil {
+		return err
+	}
+	if decoded, err := json.Marshal(into); err == nil {
+		_ = os.WriteFile(path, decoded, 0o600) // without it, the next process decodes the YAML again
+	}
+	return nil
+}
