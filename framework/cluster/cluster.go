@@ -341,8 +341,16 @@ func (c *Cluster) Describe() candidate.Description { return c.description }
 
 // Close implements candidate.Candidate: it removes the agents that leases shared, and ends the servers of checks.
 func (c *Cluster) Close(ctx context.Context) error {
-	err := errors.Join(c.backends.namespaces.remove(ctx, c), c.apiNamespaces.remove(ctx, c),
-		c.hosts.namespace.remove(ctx, c), c.sources.namespace.remove(ctx, c), c.trialNamespace.remove(ctx, c), c.endPresence(ctx))
+	removals := []func(context.Context, *Cluster) error{
+		c.backends.namespaces.remove, c.apiNamespaces.remove, c.hosts.namespace.remove, c.sources.namespace.remove, c.trialNamespace.remove,
+	}
+	errs := make([]error, len(removals))
+	var removing sync.WaitGroup
+	for i, remove := range removals {
+		removing.Go(func() { errs[i] = remove(ctx, c) })
+	}
+	removing.Wait()
+	err := errors.Join(append(errs, c.endPresence(ctx))...)
 	if c.options.Servers != nil {
 		err = errors.Join(err, c.options.Servers.Close(ctx))
 	}

@@ -96,7 +96,7 @@ func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Con
 
 // remove deletes all namespaces of the pool.
 func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
-	p.cleaning.Wait()
+	defer p.cleaning.Wait() // not before: it may wait for pods, and an interrupted run has little time
 	p.mu.Lock()
 	made := slices.Clone(p.made)
 	p.mu.Unlock()

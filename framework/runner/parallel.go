@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
 
+	"github.com/onsi/ginkgo/v2/formatter"
 	"github.com/onsi/ginkgo/v2/ginkgo/command"
 	ginkgorun "github.com/onsi/ginkgo/v2/ginkgo/run"
 
@@ -51,7 +53,7 @@ func runParallel(ctx context.Context, o Options, again []string) error {
 		return err
 	}
 	defer os.Unsetenv(workerVariable)
-	return ginkgoRun([]string{"--procs=" + strconv.Itoa(o.Parallel), "--seed=" + strconv.FormatInt(o.Seed, 10), "--timeout=24h", worker})
+	return ginkgoRun(ctx, []string{"--procs=" + strconv.Itoa(o.Parallel), "--seed=" + strconv.FormatInt(o.Seed, 10), "--timeout=24h", worker})
 }
 
 // linkSelf gives this binary a name that Ginkgo takes for a compiled suite.
@@ -71,13 +73,26 @@ func linkSelf(dir string) (string, error) {
 	return link, nil
 }
 
+// abortIfStopped ends Ginkgo's command when it starts to complain that the workers of a stopped run have exited without
+// reporting. It would go on to print their exit status directly to os.Stderr (runParallel in ginkgo/internal/run.go).
+type abortIfStopped func() error
+
+func (stopped abortIfStopped) Write(b []byte) (int, error) {
+	if stopped() != nil {
+		command.Abort(command.AbortDetails{})
+	}
+	return len(b), nil
+}
+
 // ginkgoRun runs `ginkgo run` with the arguments, silently. That a check failed is not an error here.
-func ginkgoRun(args []string) (err error) {
+func ginkgoRun(ctx context.Context, args []string) (err error) {
 	null, err := devNull()
 	if err != nil {
 		return err
 	}
 	defer null.Close()
+	formatter.ColorableStdErr = abortIfStopped(ctx.Err)
+	defer func() { formatter.ColorableStdErr = io.Discard }()
 	stdout := os.Stdout
 	os.Stdout = null
 	defer func() { os.Stdout = stdout }()

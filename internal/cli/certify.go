@@ -102,7 +102,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
 		return usage("--out: %w", err)
 	}
-	judging := f.run(ctx, io.MultiWriter(out, &log))
+	judging := f.run(ctx, io.MultiWriter(&log, out)) // out may be a closed pipe
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reported {
 		return judging // nothing was judged, and the error says why; or the process in namespaces of its own has made the bundle
 	}

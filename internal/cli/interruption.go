@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ const (
 	sameSignal = time.Second
 	// endsWithin is how long the program takes to end.
 	endsWithin = 8 * time.Second
+	// cleansWithin replaces it for as long as the cluster that is being cleaned responds. A pod gets 30 seconds by default.
+	cleansWithin = 25 * time.Second
 	// passedOnWithin is how much longer it waits for a process that a signal was passed on to.
 	passedOnWithin = 500 * time.Millisecond
 )
@@ -39,6 +42,9 @@ type interruption struct {
 	leaves string    // what the program leaves if it ends at once; empty if nothing
 	first  time.Time // zero until there is one
 	passed chan<- os.Signal
+
+	responds func() bool // see waitWhile
+	code     *int        // that the summary has announced
 }
 
 // ending is the interruption of this process; nil in tests that call commands directly.
@@ -100,7 +106,8 @@ var causes = map[os.Signal]string{
 func (i *interruption) heed(s os.Signal, now time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.left {
+	// Ctrl-C also ends the other commands of a pipeline, and a parent may exit first. Neither asks to skip the cleanup.
+	if i.left || !i.first.IsZero() && (s == syscall.SIGPIPE || s == syscall.SIGHUP) {
 		return
 	}
 	if i.passed != nil {
@@ -113,17 +120,17 @@ func (i *interruption) heed(s os.Signal, now time.Time) {
 	case i.first.IsZero():
 		i.first = now
 		within := endsWithin
-		if i.passed == nil { // else the other process says it
+		if i.passed != nil { // the other process says it
+			within += passedOnWithin
+		} else if os.Getenv(clusterrun.FollowsVariable) == "" {
 			over := ""
 			if isTerminal(os.Stderr) {
 				over = "\r\x1b[K" // the progress, and what the terminal shows of the key
 			}
-			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: stopping within %s; interrupt again to exit immediately\n", over, causes[s], endsWithin)
-		} else {
-			within += passedOnWithin
+			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: cleaning up; interrupt again to exit immediately\n", over, causes[s])
 		}
 		i.end(errInterrupted)
-		time.AfterFunc(within, i.timeIsOver)
+		time.AfterFunc(within, func() { i.awaitCleanup(now.Add(cleansWithin)) })
 	case now.Sub(i.first) < sameSignal:
 	case i.passed == nil:
 		fmt.Fprintln(os.Stderr, "conformance: interrupted again: exiting immediately")
@@ -131,6 +138,37 @@ func (i *interruption) heed(s os.Signal, now time.Time) {
 	default:
 		time.AfterFunc(passedOnWithin, i.timeIsOver)
 	}
+}
+
+// awaitCleanup ends the program at the deadline, or as soon as waiting is of no use.
+func (i *interruption) awaitCleanup(deadline time.Time) {
+	i.mu.Lock()
+	responds := i.responds
+	i.mu.Unlock()
+	for responds != nil && time.Now().Before(deadline) && responds() {
+		time.Sleep(time.Second)
+	}
+	i.timeIsOver()
+}
+
+// waitWhile gives the cleanup up to cleansWithin, as long as responds returns true.
+func (i *interruption) waitWhile(responds func() bool) {
+	if i == nil {
+		return
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.responds = responds
+}
+
+// exitWith fixes the exit code, even if the cleanup is cut short.
+func (i *interruption) exitWith(code int) {
+	if i == nil {
+		return
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.code = &code
 }
 
 func (i *interruption) timeIsOver() {
@@ -186,7 +224,7 @@ func (i *interruption) atOnce() {
 	if i.leaves != "" {
 		fmt.Fprintln(os.Stderr, "conformance: this may leave", i.leaves)
 	}
-	i.quit(report.ExitUnknown)
+	i.quit(*cmp.Or(i.code, new(report.ExitUnknown)))
 }
 
 // quit ends the program without waiting for anything, and removes what it has on disk, but what the next start needs to remove the rest. Other processes of its own end with it.

@@ -33,6 +33,9 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 		return nil, usage("%w", err)
 	}
 	ending.mayLeave(clusters.Leaves)
+	if f.Tier == onKind || f.keep { // a child gives up by itself on a cluster that does not respond
+		ending.waitWhile(func() bool { return true })
+	}
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
 }
 

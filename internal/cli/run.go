@@ -98,6 +98,11 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 	if done {
 		return entering
 	}
+	p.OnReport = func(r *report.Report) {
+		if !p.Certificate || r.ExitCode() != report.ExitConformant { // a certificate still needs its bundle
+			ending.exitWith(r.ExitCode())
+		}
+	}
 	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
 		if entering != nil {
 			return nil, entering
@@ -138,6 +143,8 @@ func exitOf(ctx context.Context, result *report.Report, err error) error {
 			return &exitError{code: code}
 		}
 		return nil
+	case ctx.Err() != nil && result != nil && result.ExitCode() != report.ExitConformant:
+		return &exitError{result.ExitCode(), errInterrupted}
 	case ctx.Err() != nil:
 		return interrupted(ctx, err)
 	case errors.As(err, &exit):

@@ -182,6 +182,9 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if err != nil {
 		return nil, err
 	}
+	if !t.deletedAfter {
+		ending.waitWhile(func() bool { return responds(ctx, c.Client()) })
+	}
 	if !p.Part { // a cluster that was created for this run has no leftovers
 		ending.mayLeave("namespaces: `conformance cleanup` removes them")
 		sweep(ctx, p.Out, c.Client())
@@ -285,13 +288,16 @@ func sweep(ctx context.Context, out io.Writer, client apiclient.Interface) {
 	}
 }
 
-// removeRun deletes the namespaces of a stopped run. After a signal there is little time for that.
+// responds reports whether the API server answers promptly.
+func responds(ctx context.Context, client apiclient.Interface) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	return client.CoreV1().RESTClient().Get().AbsPath("/version").Do(ctx).Error() == nil
+}
+
+// removeRun deletes the namespaces of a stopped run.
 func removeRun(ctx context.Context, client apiclient.Interface, id string) {
-	timeout := time.Minute
-	if ctx.Err() != nil {
-		timeout = 2 * time.Second
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	if err := cluster.RemoveRun(ctx, client, id); err != nil {
 		fmt.Fprintf(os.Stderr, "conformance: the interrupted run may have left namespaces, `conformance cleanup` removes them: %v\n", err)

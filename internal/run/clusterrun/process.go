@@ -20,7 +20,7 @@ const FollowsVariable = "CONFORMANCE_FOLLOWS"
 // How long a process that judges may take after an interruption. A cluster that goes is still to be deleted. In one that stays, the process cleans up.
 const (
 	reportsWithin = 3 * time.Second
-	cleansWithin  = 6 * time.Second
+	cleansWithin  = 20 * time.Second
 )
 
 // judged is what is known of the i-th cluster before it exists.

@@ -43,6 +43,9 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		_, written := r.WriteFaces(filepath.Dir(o.Metrics), report.MetricsAs(filepath.Base(o.Metrics)))
 		err = errors.Join(err, written)
 	}
+	if o.OnReport != nil && err == nil {
+		o.OnReport(r)
+	}
 	if o.Part { // the parent prints the summary of all parts
 		return err
 	}

@@ -67,6 +67,8 @@ type Output struct {
 	// OnStart receives the number of checks, and OnVerdict each result.
 	OnStart   func(checks int)
 	OnVerdict func(*report.CheckVerdict)
+	// OnReport receives the report once it is written, before its summary is printed.
+	OnReport func(*report.Report)
 	// OnProgress takes over the display of progress, and receives each event.
 	OnProgress func(check.Event)
 }

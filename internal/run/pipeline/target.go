@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -76,7 +77,9 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 		defer t.Release()
 	}
 	if t.stoppedRun != "" && t.RemoveRun != nil {
-		t.RemoveRun(t.stoppedRun)
+		var removing sync.WaitGroup // beside Close, because the process may be killed soon
+		defer removing.Wait()
+		removing.Go(func() { t.RemoveRun(t.stoppedRun) })
 	}
 	if t.KeepOpen || t.Candidate == nil {
 		return nil

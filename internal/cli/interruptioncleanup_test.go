@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"os"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+func TestWhenAndHowAnInterruptedRunIsCutShort(t *testing.T) {
+	for name, c := range map[string]struct {
+		then  func(*interruption)
+		after time.Duration
+		code  int
+	}{
+		"tee has exited":        {func(i *interruption) { i.heed(syscall.SIGPIPE, time.Now()) }, endsWithin, report.ExitUnknown},
+		"the parent has exited": {func(i *interruption) { i.heed(syscall.SIGHUP, time.Now()) }, endsWithin, report.ExitUnknown},
+		"slow cluster":          {func(i *interruption) { i.waitWhile(func() bool { return true }) }, cleansWithin, report.ExitUnknown},
+		"lost cluster":          {func(i *interruption) { i.waitWhile(func() bool { return false }) }, endsWithin, report.ExitUnknown},
+		"reported failure":      {func(i *interruption) { i.exitWith(report.ExitNonConformant) }, endsWithin, report.ExitNonConformant},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			codes, start := make(chan int, 2), time.Now()
+			i := &interruption{end: func(error) {}, quit: func(code int) { codes <- code }}
+			i.heed(os.Interrupt, start)
+			time.Sleep(2 * sameSignal)
+			c.then(i)
+			if code := <-codes; code != c.code || time.Since(start) != c.after {
+				t.Errorf("%s: exit code %d after %s, want %d after %s", name, code, time.Since(start), c.code, c.after)
+			}
+		})
+	}
+}
