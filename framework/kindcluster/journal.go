@@ -13,7 +13,7 @@ type journal struct {
 	mu    sync.Mutex
 	stage string
 
-	onStage func(string) // if set, kind waits for it at the start of each stage
+	hooks []func(stage string) // kind waits for them at the start of each stage
 }
 
 var _ log.Logger = (*journal)(nil)
@@ -48,12 +48,27 @@ func (s stages) Info(message string) {
 		}
 		return r
 	}, strings.TrimRight(text, " .")))
-	if s.journal.onStage != nil {
-		s.journal.onStage(text)
+	for _, hook := range s.journal.hooks {
+		hook(text)
 	}
 	s.journal.mu.Lock()
 	defer s.journal.mu.Unlock()
 	s.journal.stage = text
+}
+
+// Stages of kind. The first follows the creation of its network, and the second the start of the node containers.
+const (
+	preparingNodes       = "Preparing nodes"
+	writingConfiguration = "Writing configuration"
+)
+
+// before has kind call f at the start of a stage.
+func (j *journal) before(stage string, f func()) {
+	j.hooks = append(j.hooks, func(begun string) {
+		if begun == stage {
+			f()
+		}
+	})
 }
 
 // last is the stage that was begun last; empty if none was.

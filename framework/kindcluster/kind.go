@@ -90,12 +90,24 @@ func (k *Kind) nodes() ([]nodes.Node, error) {
 // polling is how often creation that was interrupted is looked at and hindered.
 const polling = 300 * time.Millisecond
 
+// creatingNetwork lets one cluster at a time pull the node image and create kind's network. On Podman, kind fails if the
+// network appears after it has looked for it.
+var creatingNetwork = make(chan struct{}, 1)
+
 // CreateWithConfig implements Provider. kind's library takes no context. When the context ends, the nodes are removed
 // while kind still works, and again until it has noticed.
 func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if err := cmp.Or(ctx.Err(), k.engineErr); err != nil {
 		return "", err
 	}
+	select {
+	case creatingNetwork <- struct{}{}:
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+	release := sync.OnceFunc(func() { <-creatingNetwork })
+	defer release()
+	k.said.before(preparingNodes, release)
 	done := make(chan error, 1)
 	go func() {
 		// Nodes are retained when it fails, because their logs say why.

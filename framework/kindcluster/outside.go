@@ -154,7 +154,8 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	}
 	args := []string{
 		"create", "--name", o.name, "--hostname", o.name, "--network", networks[0],
-		"--label", "io.x-k8s.kind.cluster=" + cluster, "--label", "io.x-k8s.kind.role=" + outsideRole, "--cap-add", "NET_ADMIN",
+		"--label", "io.x-k8s.kind.cluster=" + cluster, "--label", "io.x-k8s.kind.role=" + outsideRole,
+		"--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW", // Podman does not grant raw sockets by default
 		"--env", agent.ConfigVariable + "=" + string(variable), "--publish", fmt.Sprintf("127.0.0.1::%d/tcp", outsideControl),
 	}
 	if slices.ContainsFunc(o.nodes[0].addresses, netip.Addr.Is6) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
+	"sync"
 
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 )
@@ -12,21 +14,23 @@ import (
 // AddSecondaryAddresses gives each node of a kind cluster a second address of each IP family, which its Node object does
 // not list. It returns them by node. They stay until the node restarts.
 func AddSecondaryAddresses(ctx context.Context, cluster string) (map[string][]netip.Addr, error) {
-	all, err := NewKind(cluster, "").nodes()
+	k := NewKind(cluster, "")
+	all, err := k.nodes()
 	if err != nil {
 		return nil, err
 	}
-	return addSecondaryAddresses(ctx, all)
+	return k.addSecondaryAddresses(ctx, all)
 }
 
-func addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map[string][]netip.Addr, error) {
+func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map[string][]netip.Addr, error) {
 	said, err := onNodes(ctx, all, func(int) string { return "ip -o addr show dev eth0 scope global" })
 	if err != nil {
 		return nil, fmt.Errorf("read the addresses of the nodes: %w", err)
 	}
+	taken := sync.OnceValue(func() []string { return k.containerAddresses(ctx) })
 	secondary, scripts := map[string][]netip.Addr{}, make([]string, len(all))
 	for i, n := range all {
-		secondary[n.String()] = furtherAddresses(said[i])
+		secondary[n.String()] = furtherAddresses(said[i], taken)
 		for _, a := range secondary[n.String()] {
 			options := ""
 			if a.Is6() { // deprecated, or the kernel may choose it as the node's source address
@@ -41,8 +45,9 @@ func addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map[string][]
 	return secondary, nil
 }
 
-// furtherAddresses finds in what `ip -o addr` prints a second address for the node in each of its networks, which are large: containers have the first ones.
-func furtherAddresses(printed string) (further []netip.Addr) {
+// furtherAddresses finds in what `ip -o addr` prints a second address for the node in each of its networks. Engines assign
+// addresses in order, so it is far from the first. In a small network, such as Podman's /24, it may be taken all the same.
+func furtherAddresses(printed string, taken func() []string) (further []netip.Addr) {
 	for line := range strings.Lines(printed) {
 		words := strings.Fields(line)
 		if len(words) < 4 || words[2] != "inet" && words[2] != "inet6" {
@@ -57,7 +62,29 @@ func furtherAddresses(printed string) (further []netip.Addr) {
 			bytes[place] = 254
 			a, _ := netip.AddrFromSlice(bytes)
 			further = append(further, a)
+		} else if a := opposite(p.Addr()); p.Bits() <= a.BitLen()-8 && !slices.Contains(taken(), a.String()) {
+			further = append(further, a)
 		}
 	}
 	return further
+}
+
+// opposite moves the last byte of an address halfway around the values that a container can have, 2 to 254.
+func opposite(a netip.Addr) netip.Addr {
+	const first, count = 2, 253
+	bytes := a.AsSlice()
+	last := &bytes[len(bytes)-1]
+	*last = byte(first + (int(*last)-first+count/2)%count)
+	a, _ = netip.AddrFromSlice(bytes)
+	return a
+}
+
+// containerAddresses returns the addresses of the engine's running containers, as far as it tells.
+func (k *Kind) containerAddresses(ctx context.Context) (all []string) {
+	ids, _ := k.engine.Run(ctx, "ps", "--quiet")
+	for id := range strings.FieldsSeq(ids) { // one by one, because any may have been removed since
+		out, _ := k.engine.Run(ctx, "inspect", "--format", "{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}} {{end}}", id)
+		all = append(all, strings.Fields(out)...)
+	}
+	return all
 }

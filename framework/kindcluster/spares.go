@@ -43,7 +43,8 @@ const (
 // OpenSpares prepares the spare nodes of a cluster of kind; nil if it has none. The error is a *candidate.UnavailableError if the cluster
 // has no kube-proxy, or the node image no nft.
 func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
-	all, err := NewKind(cluster, "").nodes()
+	k := NewKind(cluster, "")
+	all, err := k.nodes()
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err := s.readProxy(plane[0], onPlane); err != nil {
 		return nil, err
 	}
-	if _, err := onNodes(ctx, spare, func(int) string { return takeProgram + takeIPSet }); err != nil {
+	if _, err := onNodes(ctx, spare, func(int) string { return takeTools + takeProgram }); err != nil {
 		return nil, fmt.Errorf("copy the kube-proxy binary: %w", err)
 	}
 	if _, err := onPlane(leaveSpares); err != nil {
@@ -112,7 +113,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 		s.nodes[n.String()] = &shells{node: n}
 		s.ipvs, s.ipset = strings.Contains(said[i], "ipvs\n"), strings.Contains(said[i], "ipset\n")
 	}
-	if s.secondary, err = addSecondaryAddresses(ctx, spare); err != nil {
+	if s.secondary, err = k.addSecondaryAddresses(ctx, spare); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -215,12 +216,21 @@ const (
 	takeProgram = "mkdir -p " + spareFolder + "\n" +
 		"test -x " + spareFolder + "/kube-proxy || { pid=$(pidof kube-proxy | cut -d' ' -f1); cp /proc/$pid/exe " + spareFolder + "/new; mv " + spareFolder + "/new " + spareFolder + "/kube-proxy; }\n"
 
-	// In ipvs mode kube-proxy runs ipset, which is in its own image but not in the official node image.
-	takeIPSet = `if ! command -v ipset >/dev/null && pid=$(pidof -s kube-proxy) && chroot /proc/$pid/root ipset help >/dev/null 2>&1; then
-	cp -ax /proc/$pid/root/. ` + spareFolder + `/image
-	printf '#!/bin/sh\nexec chroot ` + spareFolder + `/image ipset "$@"\n' >/usr/local/bin/ipset
-	chmod +x /usr/local/bin/ipset
+	// kube-proxy must run the nft of its own image: versions differ in the rules of other programs that they can read. In
+	// ipvs mode it also runs ipset, which the official node image lacks. nft reads its input from /dev/stdin.
+	takeTools = `mkdir -p ` + spareFolder + `/bin
+cd ` + spareFolder + `
+if ! test -x kube-proxy; then
+	pid=$(pidof -s kube-proxy)
+	cp -ax /proc/$pid/root/. image
+	ln -sf /proc/self/fd/0 image/dev/stdin
 fi
+from_image() { printf '#!/bin/sh\nexec chroot %s/image %s "$@"\n' $PWD $1 >$2/$1; chmod +x $2/$1; }
+if test -L image/dev/stdin && chroot image nft --version >/dev/null 2>&1; then
+	test -e image/proc/self || mount --rbind --make-rslave /proc image/proc
+	from_image nft bin
+fi
+if ! command -v ipset >/dev/null && chroot image ipset help >/dev/null 2>&1; then from_image ipset /usr/local/bin; fi
 `
 	// Nodes load modules into the user's kernel, and kube-proxy runs `modprobe ip_vs` with --cleanup and in nftables mode.
 	neverLoadIPVS = `cat >/usr/local/sbin/modprobe <<'END'
@@ -274,7 +284,24 @@ table inet conformance-cut {
 }
 END
 `
-	disconnect = cutOff + "ss -K 'dport = :" + sparePort + "' >/dev/null\n"
+	// ss -K needs CONFIG_INET_DIAG_DESTROY, which Docker Desktop's kernel lacks. There the proxy's next packet is answered
+	// with a reset. client-go sends one within 30 seconds.
+	disconnect = cutOff + `connected() { ss -Htn state established 'dport = :` + sparePort + `' | grep -q .; }
+ss -K 'dport = :` + sparePort + `' >/dev/null 2>&1 || true
+connected || exit 0
+nft -f - <<END
+flush table inet conformance-cut
+table inet conformance-cut {
+	chain output {
+		type filter hook output priority -300;
+		tcp dport ` + sparePort + ` tcp flags & syn == syn drop
+		tcp dport ` + sparePort + ` reject with tcp reset
+	}
+}
+END
+tries=0
+while connected; do tries=$((tries+1)); test $tries -lt 225 || { echo 'the connection of kube-proxy was not reset' >&2; exit 1; }; sleep 0.2; done
+`
 )
 
 // resetScript leaves the node without a proxy, and without what one has left: rules, addresses, settings, and what the kernel remembers of connections.
@@ -330,7 +357,7 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 	// In place, as an administrator would: kube-proxy watches the file.
 	fmt.Fprintf(&script, "echo %s | base64 -d >%s/config.yaml\n", base64.StdEncoding.EncodeToString(content), spareFolder)
 	if !p.Rewrite {
-		fmt.Fprintf(&script, "setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2", spareFolder)
+		fmt.Fprintf(&script, "PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2", spareFolder)
 		for _, f := range p.Flags {
 			fmt.Fprintf(&script, " '%s'", strings.ReplaceAll(f, "'", `'\''`))
 		}
