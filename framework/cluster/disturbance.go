@@ -148,7 +148,10 @@ func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 		return c.nodes, nil
 	}
 	for waited := false; ; waited = true {
-		c.lookForDrains(ctx, len(c.nodesLeft()) >= min(2, len(c.nodes)))
+		// Nobody cordons the nodes of a disposable kind cluster, and a failed check still looks for lost ones.
+		if enough := len(c.nodesLeft()) >= min(2, len(c.nodes)); !enough || !c.options.Fenced || !c.options.Disposable {
+			c.lookForDrains(ctx, enough)
+		}
 		nodes, now := c.nodesLeft(), time.Now()
 		switch {
 		case c.outages.since(now.Add(-recovery)) != "", c.drains.since(now.Add(-recovery)) != "":

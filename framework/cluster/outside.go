@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
@@ -79,7 +81,12 @@ func (c *Cluster) withoutAgentOutside() error {
 }
 
 // agent returns the client of the agent.
-func (o *Outside) agent() *agent.Client { return httpAgent(http.DefaultClient, o.URL, o.Token) }
+func (o *Outside) agent() *agent.Client { return httpAgent(outsideClient, o.URL, o.Token) }
+
+var outsideClient = &http.Client{Transport: &http.Transport{
+	Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
+	MaxIdleConnsPerHost: agentConnections, IdleConnTimeout: 90 * time.Second,
+}}
 
 // routed reports whether there is to be an agent with routes through the nodes.
 func (o *Outside) routed() bool { return o != nil && !o.Direct }

@@ -44,6 +44,10 @@ func (c *Cluster) agentOf(p *pod, port int) *agent.Client {
 	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}
 	p.tunnel = t
 	proxied, forwarded := c.proxyTo(p.PodName, port), httpAgent(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
+	if c.options.Fenced && p.serves == nil { // on kind, no gateway drops idle connections
+		at := c.client.CoreV1().RESTClient().Post().Namespace(p.Namespace).Resource("pods").Name(p.Name + ":" + t.port).SubResource("proxy").URL()
+		return connectedAgent(c.config, at.String(), c.token, proxied)
+	}
 	key, probe := route{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
 		defer cancel()

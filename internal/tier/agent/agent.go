@@ -16,6 +16,7 @@
 //   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that answers as this pod, and says at which addresses and
 //     ports. Only an agent outside of the cluster does. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
 //   - POST PathEnd?lease=ID: closes the connections and such backends of a lease.
+//   - POST PathConnect: answers 101, so that a proxy in between passes the rest of the connection on unread. Further commands follow on it.
 //   - POST PathExit: ends the agent.
 //
 // Every POST must carry the run's token in TokenHeader. A refusal has a code and {"error":"why"}. The code is 400 for

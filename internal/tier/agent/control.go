@@ -31,7 +31,11 @@ const (
 	PathEnviron    = "/environment"
 	PathEnd        = "/end"
 	PathExit       = "/exit"
+	PathConnect    = "/connect"
 )
+
+// Protocol is the Upgrade header of PathConnect.
+const Protocol = "conformance-agent"
 
 // leaseParameter is the query parameter that names a lease.
 const leaseParameter = "lease"
@@ -120,6 +124,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 		}
 		return a.resolve(ctx, in.Domain, in.Questions)
 	},
+	PathConnect: func(context.Context, *agent, url.Values, []byte) (any, error) { return struct{}{}, nil },
 	PathEnviron: func(context.Context, *agent, url.Values, []byte) (any, error) { return containerEnvironment() },
 	PathEnd: func(_ context.Context, a *agent, query url.Values, _ []byte) (any, error) {
 		lease := query.Get(leaseParameter)
@@ -164,6 +169,12 @@ func refusal(code int, format string, args ...any) error {
 // ServeHTTP answers one request to the control server.
 func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer, err := a.do(w, r)
+	if err == nil && r.URL.Path == PathConnect {
+		w.Header().Set("Connection", "Upgrade")
+		w.Header().Set("Upgrade", Protocol)
+		w.WriteHeader(http.StatusSwitchingProtocols)
+		return
+	}
 	code := http.StatusOK
 	if err != nil {
 		answer, code = failure{err.Error()}, http.StatusInternalServerError
