@@ -230,6 +230,9 @@ func (r *Report) profileItems() (items []summaryItem) {
 // runItems says how the results came about.
 func (r *Report) runItems() []summaryItem {
 	all := []words.Phrase{words.Say("took", fmt.Sprintf("%.1f", r.Seconds), r.Seed)}
+	if seconds := int(r.Seconds); seconds >= 120 {
+		all[0] = words.Say("took-minutes", seconds/60, seconds%60, r.Seed)
+	}
 	if r.Selection.ofShard() {
 		all = append(all, words.Say("of-shard", r.Selection.Shard))
 	}
