@@ -274,6 +274,8 @@ func (d Declaration) declare(turn int, body any) {
 		switch {
 		case len(inTurn) > 1:
 			decorators = append(decorators, ginkgo.SpecPriority(-turn))
+		case setup.Priorities != nil:
+			decorators = append(decorators, ginkgo.SpecPriority(setup.Priorities[full]))
 		case d.Traffic && slices.Contains(setup.ExpectedToFail, d.Name):
 			decorators = append(decorators, ginkgo.SpecPriority(2))
 		case d.long || d.Slow && setup.Slow:

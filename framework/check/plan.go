@@ -69,6 +69,9 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
 }
 
+// Scheduling reports whether the check has the options Long and Exclusive.
+func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
+
 // AloneWith reports whether the check runs while no other does because the candidate lacks a capability, see AloneUnless.
 func (d *Declaration) AloneWith(what *candidate.Description) bool {
 	return d.aloneUnless != "" && !what.Has(d.aloneUnless)

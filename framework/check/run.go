@@ -46,7 +46,7 @@ func RunInTurn(t ginkgo.GinkgoTestingT, runs []Setup, suite types.SuiteConfig, r
 	}
 	hasRun = true
 	configure(runs)
-	if len(runs) > 1 {
+	if len(runs) > 1 || setup.Priorities != nil {
 		suite.RandomizeAllSpecs = true // so that Ginkgo orders checks by their priority, and not by their container
 	}
 	gomega.RegisterFailHandler(ginkgo.Fail)

@@ -231,6 +231,8 @@ type Setup struct {
 	// ExpectedToFail are names of checks. Those of them that send traffic begin before all others, with what stands in
 	// the same container. They wait in vain, which takes as long as a demand may take to hold.
 	ExpectedToFail []string
+	// Priorities, by DisplayName, replace the default order of the checks. The highest starts first.
+	Priorities map[string]int
 	// KnownDeviations has, for each requirement that the implementation is known to break, globs on the names of the
 	// checks that may show it.
 	KnownDeviations map[spec.ID][]string

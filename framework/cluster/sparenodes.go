@@ -67,6 +67,14 @@ func newSpares(c *Cluster, list *corev1.NodeList, nodes SpareNodes) *spares {
 	return s
 }
 
+// SpareNodeCount returns the number of nodes that checks can borrow.
+func (c *Cluster) SpareNodeCount() int {
+	if c.spares == nil {
+		return 0
+	}
+	return len(c.spares.objects)
+}
+
 // lend waits until so many nodes, or all that there are, are free.
 func (s *spares) lend(ctx context.Context, n int) (*lentNodes, error) {
 	if s == nil || n == 0 {

@@ -61,6 +61,9 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	if o.Isolated {
 		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == ""})
 	}
+	if o.APIOnly && !o.Lasting {
+		k.said.before(writingConfiguration, func() { k.yieldCPU(ctx) })
+	}
 	var mounts []v1alpha4.Mount
 	if o.Isolated && !o.Lasting { // a node does not restart once a mounted file is gone
 		var err error

@@ -39,6 +39,8 @@ type Options struct {
 	Workers int
 	// Spares is the number of further workers that are for checks alone (candidate.SpareLabel).
 	Spares int
+	// APIOnly says that no check will send traffic or start pods. The cluster then yields the CPU to others.
+	APIOnly bool
 	// Isolated keeps traffic, including upstream DNS queries of pods, inside the cluster from its creation on. Nodes can still pull images. With
 	// SetUp, whose pods may need the network, it covers only Service, pod and test addresses.
 	Isolated bool

@@ -60,9 +60,10 @@ const (
 	serverPrefix = "conformance-server-"
 	// firstServerPort is the port of the first server; nothing on a node of kind listens there.
 	firstServerPort = 16500
-	// minServers and maxServers bound the size of the pool, and serverMemory is what one server needs.
+	// minServers and maxServers bound the size of the pool.
 	minServers, maxServers = 6, 20
-	serverMemory           = 400 << 20
+	// ServerMemory is what one of the Servers needs, in bytes.
+	ServerMemory = 400 << 20
 	// serverWithin bounds how long a server may take to become usable.
 	serverWithin = 2 * time.Minute
 )
@@ -141,7 +142,15 @@ func (s *Servers) poolSize(ctx context.Context) int {
 	if limit, ok := memory.Available(); ok {
 		available = min(available, limit)
 	}
-	return min(max(int(available/2/serverMemory), minServers), maxServers)
+	return min(max(int(available/2/ServerMemory), minServers), maxServers)
+}
+
+// Limit lowers the number of servers that are kept at once.
+func (s *Servers) Limit(servers int) { s.pool.Limit(servers) }
+
+// MemoryPressure returns /proc/pressure/memory of the kernel that runs the nodes.
+func (s *Servers) MemoryPressure(ctx context.Context) (string, error) {
+	return s.on(ctx, "cat /proc/pressure/memory")
 }
 
 // read takes from the manifest of the cluster's API server what further ones are started with.

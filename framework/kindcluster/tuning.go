@@ -1,6 +1,7 @@
 package kindcluster
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"slices"
@@ -50,6 +51,21 @@ scheduler:
   extraArgs: {leader-elect: "false"}
 `
 
+// noEndpoints is for a cluster without test pods. No check there reads what these controllers write
+// for every Service (spec.EndpointControllers).
+const noEndpoints = `kind: ClusterConfiguration
+controllerManager:
+  extraArgs: {controllers: "-endpoint,-endpointslice,*,bootstrapsigner,tokencleaner"}
+`
+
+// yieldCPU halves the CPU weight of the nodes, so that checks that measure time on other clusters come first.
+func (k *Kind) yieldCPU(ctx context.Context) {
+	all, _ := k.nodes()
+	for _, n := range all {
+		_, _ = k.engine.Run(ctx, "update", "--cpu-shares", "512", n.String()) // a rootless engine may lack the CPU controller
+	}
+}
+
 // cheapControlPlane trades memory for the CPU time of garbage collection, and avoids RSA: every extra API server opens
 // dozens of TLS connections to etcd. kind applies it from Kubernetes 1.36 on, where it uses this version of kubeadm's API.
 const cheapControlPlane = `apiVersion: kubeadm.k8s.io/v1beta4
@@ -93,6 +109,9 @@ func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
 	}
 	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {
 		patches = append(patches, noLeaderElection)
+	}
+	if o.plain() && o.APIOnly && !o.Lasting {
+		patches = append(patches, noEndpoints)
 	}
 	if !o.Lasting && clusterPatches(c).Value(kindconfig.ClusterConfiguration, "etcd", "external") == nil {
 		patches = append(patches, etcdInMemory)

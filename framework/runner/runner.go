@@ -65,6 +65,8 @@ type Selection struct {
 	Beside bool `json:"beside,omitempty"`
 	// ExpectedToFail are names of checks that begin first (check.Setup).
 	ExpectedToFail []string `json:"expectedToFail,omitempty"`
+	// Priorities are those of check.Setup.
+	Priorities map[string]int `json:"priorities,omitempty"`
 	// KnownDeviations and KnownSymptoms are those of check.Setup.
 	KnownDeviations map[spec.ID][]string `json:"knownDeviations,omitempty"`
 	KnownSymptoms   map[string][]string  `json:"knownSymptoms,omitempty"`
@@ -230,6 +232,7 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
+	setup.Priorities = s.Priorities
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -11,6 +12,9 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
 // openKind gives checks what only a kind cluster offers: API servers, nodes and links of their own, and control over
@@ -26,9 +30,15 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 		}
 		return err == nil
 	}
+	capacity := preflight.KindCapacity(ctx)
+	t.cores = cmp.Or(t.cores, capacity.Cores())
 	servers, err := kindcluster.OpenServers(ctx, t.ofKind, runner.NewRunID(), filepath.Dir(t.kubeconfig))
 	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.SmallServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {
 		o.Servers = servers
+		servers.Limit(schedule.Servers(t.cores))
+		if capacity.Remote() && p.Traffic {
+			memory.MirrorPressure(ctx, t.kubeconfig+".pressure", servers.MemoryPressure)
+		}
 	}
 	if links, err := kindcluster.OpenLinks(t.ofKind); opened("low-MTU links", err, spec.NarrowLinks) {
 		o.Links = links

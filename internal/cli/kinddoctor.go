@@ -16,6 +16,7 @@ import (
 )
 
 func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
+	t.capacity = preflight.KindCapacity(ctx)
 	clusters, err := t.planned(f, p)
 	if err != nil {
 		return nil, err

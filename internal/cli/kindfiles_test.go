@@ -43,10 +43,10 @@ func plannedClusters(t *testing.T, arguments string) (*runFlags, []kindcluster.O
 func TestKindConfigDescribesTheClusters(t *testing.T) {
 	const two = "--kind-config FILE --suite allocation --service-cidr 10.96.0.0/24 --service-cidr 10.96.0.0/20"
 	for arguments, want := range map[string]string{
-		"--kind-config FILE":                             "[10.33.0.0/20 iptables 1+3]",
-		"--kind-cluster FILE":                            "[10.33.0.0/20 iptables 1+3]",
+		"--kind-config FILE":                             "[10.33.0.0/20 iptables 1+2]",
+		"--kind-cluster FILE":                            "[10.33.0.0/20 iptables 1+2]",
 		"--kind-config FILE --focus proxy-tcp-forwarded": "[10.33.0.0/20 iptables 1+0]",
-		"--kind-config FILE --proxy-mode nftables":       "[10.33.0.0/20 nftables 1+3]",
+		"--kind-config FILE --proxy-mode nftables":       "[10.33.0.0/20 nftables 1+2]",
 		two + " --kind-parallel 1":                       "[10.96.0.0/24 iptables 1+0 10.96.0.0/20 iptables 1+0]",
 		two:                                              "share host port 16443/tcp",
 		two + " --kind-parallel 1 --keep":                "share host port 16443/tcp",

@@ -3,15 +3,12 @@ package cli
 import (
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
-	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
@@ -53,26 +50,22 @@ func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) (clusters []kindcluste
 // fitMachine orders the units, and decides how many clusters exist at once. On a large machine it spreads the checks
 // over copies of their clusters, unless the user configures or keeps these: a copy could clash with the original.
 func (t *kindTier) fitMachine(f *runFlags, out io.Writer) {
-	t.units, t.machine = schedule.Ordered(t.units), schedule.Machine{Cores: runtime.GOMAXPROCS(0), Clusters: t.most}
+	t.units, t.machine = schedule.Ordered(t.units), schedule.Machine{Cores: t.capacity.Cores(), Clusters: t.most}
 	large, chosen := t.machine, f.given.Changed("kind-parallel")
 	if !chosen {
 		large.Clusters = large.Cores
 	}
-	fits := func(units []schedule.Unit) bool {
-		var nodes []int
-		for _, u := range units {
-			nodes = append(nodes, u.Nodes())
-		}
-		_, short := clusterrun.Fitting(large.Clusters, units)
-		return short == "" && (chosen || preflight.InotifyAllows(nodes))
-	}
+	fits := func(units []schedule.Unit) bool { return t.capacity.Shortage(large, units) == "" }
 	custom := f.keep || t.setUp != "" || slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
-	if !custom && large.Cores > defaultMost && fits(t.units) {
+	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMost && fits(t.units) {
 		t.units, t.machine = large.Spread(t.units, fits), large
 		return
 	}
-	var why string
-	if t.machine.Clusters, why = clusterrun.Fitting(t.most, t.units); why != "" {
-		fmt.Fprintln(out, why)
+	asked, why := min(t.most, len(t.units)), t.capacity.Shortage(t.machine, t.units)
+	for t.machine.Clusters = asked; t.machine.Clusters > 1 && t.capacity.Shortage(t.machine, t.units) != ""; {
+		t.machine.Clusters--
+	}
+	if t.machine.Clusters < asked {
+		fmt.Fprintf(out, "using --kind-parallel %d, because %d clusters do not fit: %s\n", t.machine.Clusters, asked, why)
 	}
 }

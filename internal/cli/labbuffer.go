@@ -7,11 +7,9 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
-
-// nftSendBuffer is the recommended size in bytes. hack/prepare-runner.sh sets the same.
-const nftSendBuffer = 16 << 20
 
 // warnOfSendBuffer warns if this machine limits the size of kube-proxy's nftables transactions. nft sends a transaction as one netlink
 // message, and only the machine's root user can force a buffer that is large enough.
@@ -20,8 +18,8 @@ func warnOfSendBuffer(proxy dataplane.ProxyOptions) {
 		return
 	}
 	text, _ := os.ReadFile("/proc/sys/net/core/wmem_default") // hidden in some containers
-	if size, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && size < nftSendBuffer {
+	if size, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && size < preflight.SendBuffer {
 		fmt.Fprintf(os.Stderr, "warning: without root, nft may reject updates larger than %d bytes (\"Message too long\"), which fails checks with many Services or endpoints.\n"+
-			"Run as root, or run: sudo sysctl -w net.core.wmem_default=%[2]d net.core.wmem_max=%[2]d\n", size, nftSendBuffer)
+			"Run as root, or run: sudo sysctl -w net.core.wmem_default=%[2]d net.core.wmem_max=%[2]d\n", size, preflight.SendBuffer)
 	}
 }

@@ -174,7 +174,7 @@ func TestBehaviorsComeFirstOnACluster(t *testing.T) {
 		t.Errorf("%d checks ran before the failure, and %d did not", len(r.Checks), r.NotRun)
 	}
 	said, _, _ := conformance(t, dir, s.arguments("run --focus api-type-values,alloc-upper-band-first --parallel 1")...)
-	if !strings.Contains(said, "first result for upper band first: failed") || !strings.Contains(said, "first result for field rules: no failure so far") {
+	if !strings.Contains(said, "upper band first: failed") || !strings.Contains(said, "field rules: ok") {
 		t.Error(said)
 	}
 }

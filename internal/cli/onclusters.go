@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/cli/options"
@@ -52,6 +53,9 @@ func (f *runFlags) childArguments(how []string, c clusterrun.Judged) []string {
 		"run", "--tier", onCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
 		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind, "--parent-output", output,
 	}, how, f.table.Arguments(f.given, options.NoForward))
+	if c.Cores > 0 {
+		args = append(args, "--cores", strconv.Itoa(c.Cores))
+	}
 	if c.Others != "" {
 		args = append(args, "--others", c.Others, "--shard=") // the file accounts for the shard
 	}

@@ -125,6 +125,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "deleted-after", Value: &f.cluster.deletedAfter, Help: "skip cleanup, because the cluster is deleted after the run"},
 			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.ofKind, Help: "name of the kind cluster"},
+			{Name: "cores", Value: &f.cluster.cores, Help: "this cluster's share of the machine"},
 			{Name: "others", Value: &f.cluster.others, Help: "file with the checks that other clusters and shards run"},
 			{Name: "sharing", Value: &f.cluster.sharing, Help: "classes of checks that run on this cluster (check.Sharing)"},
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},

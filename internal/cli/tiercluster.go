@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"strings"
 	"time"
 
@@ -41,6 +40,7 @@ type clusterTier struct {
 	ofKind       string // name of the cluster
 	sharing      []string
 	others       string
+	cores        int
 
 	disposable bool
 
@@ -207,8 +207,9 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		target.Workers = c.TrafficWorkers()
 	}
 	if what := c.Describe(); t.ofKind != "" && t.disposable && !what.Has(spec.DataPlane) {
-		target.Workers = localAPIWorkers(target.Workers, runtime.NumCPU())
+		target.Workers = localAPIWorkers(target.Workers, t.cores)
 	}
+	target.SpareNodes = c.SpareNodeCount()
 	if stays {
 		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
@@ -22,6 +23,8 @@ type kindTier struct {
 	setUp     string
 
 	read [][]byte // the content of config or files
+
+	capacity preflight.Capacity
 
 	// The plan, for clusterrun.Kind.
 	units   []schedule.Unit
@@ -67,6 +70,7 @@ func (t *kindTier) validate(f *runFlags) error {
 }
 
 func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+	t.capacity = preflight.KindCapacity(ctx)
 	clusters, err := t.planned(f, p)
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 // inTurn creates, tests and removes the cluster of each unit, in order and as soon as the machine has room. Every
 // cluster that was created is removed, even if the context ends, and test is called for every unit.
 func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machine, create func(context.Context, int) (T, error),
-	test func(context.Context, int, T, error), remove func(context.Context, T)) {
+	test func(context.Context, int, T, error, *tail), remove func(context.Context, T)) {
 	always := context.WithoutCancel(ctx)
 	slots, cores := make(chan struct{}, m.Clusters), semaphore.NewWeighted(int64(m.Cores))
 	var all sync.WaitGroup
@@ -22,8 +22,10 @@ func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machin
 		_ = cores.Acquire(always, needs) // it fails only when its context ends
 		all.Go(func() {
 			cluster, err := create(ctx, i)
-			test(ctx, i, cluster, err)
-			cores.Release(needs)
+			shrink := sync.OnceFunc(func() { cores.Release(needs - 1) })
+			test(ctx, i, cluster, err, newTail(&units[i], shrink))
+			shrink()
+			cores.Release(1)
 			if err == nil {
 				remove(always, cluster)
 			}
@@ -31,4 +33,26 @@ func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machin
 		})
 	}
 	all.Wait()
+}
+
+// tail notices when a cluster is down to running one check at a time, for which one core is enough.
+type tail struct {
+	concurrent map[string]bool // the checks that have no result yet, other than serial ones
+	begin      func()
+}
+
+func newTail(u *schedule.Unit, begin func()) *tail {
+	t := &tail{map[string]bool{}, begin}
+	for _, item := range u.Items {
+		if !item.Serial {
+			t.concurrent[item.Key()] = true
+		}
+	}
+	return t
+}
+
+func (t *tail) finished(key string) {
+	if delete(t.concurrent, key); key != "" && len(t.concurrent) <= 1 {
+		t.begin()
+	}
 }

@@ -40,7 +40,7 @@ func (s *turns) create(ctx context.Context, i int) (int, error) {
 	return i, nil
 }
 
-func (s *turns) judge(_ context.Context, i, thing int, err error) {
+func (s *turns) judge(_ context.Context, i, thing int, err error, _ *tail) {
 	if s.onJudge != nil {
 		s.onJudge(i)
 	}
@@ -142,10 +142,32 @@ func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			inTurn(t.Context(), units, m, func(_ context.Context, i int) (int, error) { return i, nil },
-				func(_ context.Context, i, _ int, _ error) { time.Sleep(units[i].Time()) }, func(context.Context, int) {})
+				func(_ context.Context, i, _ int, _ error, _ *tail) { time.Sleep(units[i].Time()) }, func(context.Context, int) {})
 			if got := time.Since(start); got != want || m.Time(units) != want {
 				t.Errorf("%+v: took %s and planned %s, want %s", m, got, m.Time(units), want)
 			}
+		})
+	}
+}
+
+func TestTheNextClusterStartsOnceChecksRunOneAtATime(t *testing.T) {
+	units := []schedule.Unit{{CarriesTraffic: true}, {}}
+	for i, name := range []string{"a", "b", "c", "d", "e"} {
+		units[0].Items = append(units[0].Items, durations.Item{Declaration: &check.Declaration{Name: name, Traffic: true}, Serial: i > 2})
+	}
+	for clusters, want := range map[int]time.Duration{2: 2 * time.Minute, 1: 5 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			inTurn(t.Context(), units, schedule.Machine{Cores: 2, Clusters: clusters}, func(context.Context, int) (time.Duration, error) { return time.Since(start), nil },
+				func(_ context.Context, i int, created time.Duration, _ error, tail *tail) {
+					if i == 1 && created != want {
+						t.Errorf("with %d clusters at a time, the second is created after %s, want %s", clusters, created, want)
+					}
+					for _, item := range units[i].Items {
+						time.Sleep(time.Minute)
+						tail.finished(item.Key())
+					}
+				}, func(context.Context, time.Duration) {})
 		})
 	}
 }

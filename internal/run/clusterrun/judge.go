@@ -15,7 +15,7 @@ import (
 )
 
 // judge returns the report of the i-th cluster. If it could not be created or judged, all its results are unknown.
-func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Report {
+func (r *Run) judge(ctx context.Context, i int, c *made, err error, tail *tail) *report.Report {
 	if ctx.Err() != nil {
 		if err != nil && !errors.Is(err, context.Canceled) {
 			r.notRemoved(err)
@@ -32,11 +32,11 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
 		return r.undecided(i, "no cluster: "+err.Error())
 	}
-	heading := fmt.Sprintf("cluster %s with Service CIDR %s", c.Name, r.cidrs[i])
-	if c.took > 0 {
-		heading += fmt.Sprintf(", ready after %.0f s", c.took.Seconds())
+	if c.took == 0 {
+		fmt.Fprintf(r.Out, "using cluster %s with Service CIDR %s\n", c.Name, r.cidrs[i])
+	} else if i == 0 {
+		fmt.Fprintf(r.Out, "cluster %s is ready after %.0f s\n", c.Name, c.took.Seconds())
 	}
-	r.outputOf(i).introduce(heading)
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
 	if r.onKind { // even a cluster that carries no test traffic runs a DNS server
@@ -48,7 +48,7 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error) *report.Repo
 		outside, remove = r.startOutside(ctx, c)
 	}
 	preparing.Wait()
-	result, err := r.judgeByProcess(ctx, i, c.Cluster, outside)
+	result, err := r.judgeByProcess(ctx, i, c.Cluster, outside, tail)
 	r.atEnd(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)

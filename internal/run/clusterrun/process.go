@@ -26,6 +26,9 @@ const (
 // judged is what is known of the i-th cluster before it exists.
 func (r *Run) judged(i int) Judged {
 	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage, Others: r.others[i]}
+	if r.onKind && !r.kept {
+		j.Cores = r.machine.Share(r.units, i)
+	}
 	if !r.units[i].CarriesTraffic { // its node lacks the image
 		j.AgentImage = ""
 	}
@@ -33,7 +36,7 @@ func (r *Run) judged(i int) Judged {
 }
 
 // judgeByProcess judges a cluster in a process of its own and returns its report. A process that broke is also kept in r.broken.
-func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster, outside string) (*report.Report, error) {
+func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster, outside string, tail *tail) (*report.Report, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -46,7 +49,10 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 	arguments := r.Arguments(judged)
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var said bytes.Buffer
-	stdout := &recordFilter{out: r.outputOf(i), record: func(step record) { r.progress.record(i, step) }}
+	stdout := &recordFilter{out: r.outputOf(i), record: func(step record) {
+		r.progress.record(i, step)
+		tail.finished(step.Result.Key)
+	}}
 	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &said)
 	ownGroup(cmd) // or a Ctrl-C would reach it twice
 	cmd.Env = append(os.Environ(), FollowsVariable+"=1")
@@ -87,7 +93,11 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 
 // outputOf returns the writer for what is said about the i-th cluster while it is tested.
 func (r *Run) outputOf(i int) aboveProgress {
-	return aboveProgress{r.progress, r.progress.out, fmt.Sprintf("cluster %s, continued:", r.clusterName(i))}
+	out := aboveProgress{p: r.progress, w: r.progress.out}
+	if len(r.cidrs) > 1 {
+		out.section = fmt.Sprintf("on cluster %d (%s):", i+1, r.cidrs[i])
+	}
+	return out
 }
 
 // explained is why a process ended that could not judge. It is its exit code, the signal that killed it or why it could

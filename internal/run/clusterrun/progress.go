@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
 // work is what remains to be done on a cluster.
@@ -26,7 +27,7 @@ type work struct {
 
 const (
 	redrawEvery = 200 * time.Millisecond // on a terminal
-	printEvery  = 30 * time.Second       // in a pipe
+	printEvery  = time.Minute            // in a pipe
 	// clusterSeconds is what each cluster is expected to add to the time of its checks.
 	clusterSeconds = 40
 )
@@ -44,6 +45,7 @@ type progress struct {
 	since        time.Time                  // from when on some cluster has been under test; zero while none is
 	running      map[int]*durations.Running // by cluster
 	section      string                     // the heading of the cluster that has written last
+	milestones   milestones.Log
 	done         int
 	outcomes     map[string]int
 	// spent is the time that clusters were tested for before since, and expected the time that all finished checks were to take.
@@ -118,6 +120,10 @@ func (p *progress) record(i int, r record) {
 		p.running[i].Stop(r.Stopped, p.now())
 	case r.Check != "":
 		p.done++
+		if lines := p.milestones.Add(r.Result); lines != "" {
+			p.erase()
+			fmt.Fprint(p.out, lines)
+		}
 		w.checks, w.seconds = max(0, w.checks-1), max(0, w.seconds-w.each[r.Check])
 		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // these say nothing about the pace
 			p.expected += w.each[r.Check]
@@ -222,15 +228,6 @@ type aboveProgress struct {
 	w io.Writer
 	// section, if set, is written before output that follows that of another cluster.
 	section string
-}
-
-// introduce starts the section with a heading of its own.
-func (a aboveProgress) introduce(heading string) {
-	a.p.mu.Lock()
-	defer a.p.mu.Unlock()
-	a.p.erase()
-	a.p.section = a.section
-	fmt.Fprintf(a.w, "\n%s\n", heading)
 }
 
 func (a aboveProgress) Write(b []byte) (int, error) {

@@ -72,13 +72,12 @@ func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 
 func TestOutputOfConcurrentClustersSaysWhoseItIs(t *testing.T) {
 	var out strings.Builder
-	r := &Run{id: "x", progress: newProgress(&out, false, make([]work, 2), time.Now)}
-	r.outputOf(0).introduce("first")
+	r := &Run{id: "x", cidrs: []string{"A", "B"}, progress: newProgress(&out, false, make([]work, 2), time.Now)}
 	fmt.Fprintln(r.outputOf(0), "a")
-	r.outputOf(1).introduce("second")
+	fmt.Fprintln(r.outputOf(1), "second")
 	fmt.Fprintln(r.outputOf(0), "b")
 	fmt.Fprintln(r.outputOf(0), "c")
-	if want := "\nfirst\na\n\nsecond\n\ncluster conformance-x-1, continued:\nb\nc\n"; out.String() != want {
+	if want := "\non cluster 1 (A):\na\n\non cluster 2 (B):\nsecond\n\non cluster 1 (A):\nb\nc\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
 // record is a step in the progress of a child process. It travels on the child's standard output, as a line of JSON
@@ -18,9 +19,10 @@ type record struct {
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
 	// Check is the name of a check that has started or has its verdict.
-	Check   string        `json:"check,omitempty"`
-	Verdict check.Verdict `json:"verdict,omitempty"`
-	Known   bool          `json:"known,omitempty"`
+	Check   string            `json:"check,omitempty"`
+	Verdict check.Verdict     `json:"verdict,omitempty"`
+	Known   bool              `json:"known,omitempty"`
+	Result  milestones.Result `json:"result,omitzero"`
 }
 
 const recordMark = "\x1e" // the ASCII record separator
@@ -42,7 +44,7 @@ func (r Relay) Event(e check.Event) {
 
 // Verdict sends the verdict of a check.
 func (r Relay) Verdict(v *report.CheckVerdict) {
-	r.send(record{Check: v.Check, Verdict: v.Verdict, Known: v.KnownDeviation != nil})
+	r.send(record{Check: v.Check, Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
 }
 
 func (r Relay) send(step record) {

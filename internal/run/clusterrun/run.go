@@ -23,6 +23,7 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/milestones"
 	"github.com/service-conformance/conformance/internal/run/schedule"
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
@@ -64,6 +65,8 @@ type Judged struct {
 	Others string
 	// OfKind is the name of the cluster if it is one of kind.
 	OfKind string
+	// Cores is the share of the machine that the plan gives the cluster, or 0 without a plan.
+	Cores int
 	// AgentImage and Outside, a file (cluster.ReadOutside), are empty if no traffic is sent, or none from there.
 	AgentImage, Outside string
 }
@@ -135,6 +138,14 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	defer stop()
 	r.progress = newProgress(r.Out, r.Terminal, r.work(), time.Now)
 	r.Out, r.Err = r.progress.above(r.Out), r.progress.above(r.Err)
+	var items []durations.Item
+	for _, u := range r.units {
+		items = append(items, u.Items...)
+	}
+	if !r.ask { // otherwise the checks depend on a Service CIDR that is not known yet
+		r.progress.milestones = milestones.New(items)
+	}
+	fmt.Fprintf(r.Out, "suite %s, seed %d\n", run.SuiteVersion, run.Seed)
 	hide := r.progress.show()
 	create := func(ctx context.Context, i int) (*made, error) {
 		if err := ctx.Err(); err != nil {
@@ -142,9 +153,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		}
 		return r.create(ctx, i)
 	}
-	inTurn(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *made, err error) {
+	inTurn(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *made, err error, tail *tail) {
 		r.progress.begin(i)
-		result := r.judge(ctx, i, c, err)
+		result := r.judge(ctx, i, c, err, tail)
 		r.progress.end(i)
 		if parts[i].Report = result; r.matrix {
 			parts[i].ServiceCIDR = r.cidrs[i]

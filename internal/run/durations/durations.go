@@ -59,6 +59,10 @@ type Item struct {
 	Alone time.Duration
 	// First says that it is about a requirement that defines a behavior, and needs no other API server than one for smallestWithBands.
 	First bool
+	// Serial says that it runs while no other check does.
+	Serial bool
+	// Server identifies the extra API server that it needs by its ranges, or is empty.
+	Server string
 }
 
 // smallestWithBands is the Service CIDR that shows both bands soonest.
@@ -73,6 +77,10 @@ func Items(s runner.Selection) (items []Item) {
 	for d, cidr := range s.Each() {
 		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
 		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestWithBands)}
+		if item.Serial = d.SerialOn(cidr, own); d.SharingOn(cidr, own) == check.OtherServer {
+			_, nodePorts := d.Ranges()
+			item.Server = cidr + " " + nodePorts
+		}
 		if !d.Slow || s.Slow {
 			item.Alone, item.Time = expected(d, cidr, own, s.Slow)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
 // ErrFailFast is the cause of a run that stopped at its first failure.
@@ -31,13 +32,14 @@ type execution struct {
 	log      report.Log
 	stop     context.CancelCauseFunc
 
-	mu      sync.Mutex
-	outlook *outlook // nil unless the target is Scheduled
-	results []check.Result
-	failed  []spec.ID // the MUSTs that results break without an excuse
-	ended   []report.EndedProgram
-	leaked  candidate.Residue // in replicas
-	lost    error             // of saving results
+	mu         sync.Mutex
+	outlook    *outlook // nil unless the target is Scheduled
+	milestones milestones.Log
+	results    []check.Result
+	failed     []spec.ID // the MUSTs that results break without an excuse
+	ended      []report.EndedProgram
+	leaked     candidate.Residue // in replicas
+	lost       error             // of saving results
 }
 
 // execute runs the checks and builds their report.
@@ -82,6 +84,10 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		if p.Quick == nil { // a quick run is about the six behaviors anyway, and its longest wait has to start at once
 			o.First = e.outlook.first()
 		}
+		o.Priorities = e.outlook.priorities(&o, t.SpareNodes)
+		if !p.Part && p.Earlier == nil { // otherwise this process sees only some of the results
+			e.milestones = milestones.New(e.outlook.items)
+		}
 		e.progress.SetTimeLeft(e.outlook.timeLeft())
 	}
 	stopMonitors := e.monitor(running, t.Monitors)
@@ -121,7 +127,9 @@ func (p *Plan) announce(run *report.Run) {
 	if p.Shard.Of > 0 {
 		shard = ", shard " + p.Shard.String()
 	}
-	fmt.Fprintf(p.Out, "%s: %d checks, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, run.SuiteVersion, p.Seed, shard)
+	if !p.Part {
+		fmt.Fprintf(p.Out, "%s: %d checks, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, run.SuiteVersion, p.Seed, shard)
+	}
 	if len(p.otherRanges) > 0 {
 		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherRanges))
 	}
@@ -168,7 +176,7 @@ func (e *execution) record(event check.Event) {
 		if !r.Interrupted() {
 			e.publish(&text, e.live.Judge(*r))
 			if e.outlook != nil {
-				e.outlook.add(&text, slices.Concat(e.kept, e.results))
+				e.outlook.add(r)
 				e.progress.SetTimeLeft(e.outlook.timeLeft())
 			}
 		}
@@ -198,6 +206,7 @@ func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
 		e.progress.Known()
 	}
 	e.log.Write(w, verdict)
+	fmt.Fprint(w, e.milestones.Add(milestones.ResultOf(verdict)))
 	if e.OnVerdict != nil {
 		e.OnVerdict(verdict)
 	}

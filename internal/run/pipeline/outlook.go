@@ -1,50 +1,48 @@
 package pipeline
 
 import (
-	"fmt"
-	"io"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// outlook follows a run on a cluster against its schedule: what is known of each behavior, and how much time is left.
+// outlook follows a run on a cluster against its schedule: which checks come first, and how much time is left.
 type outlook struct {
-	run             *report.Run
-	began           time.Time // after the preparations, which say nothing about the pace
+	items           []durations.Item // that can run
+	began           time.Time        // after the preparations, which say nothing about the pace
 	pending         map[string]durations.Item
 	running         durations.Running
 	remaining, done time.Duration
 }
 
 func newOutlook(s runner.Selection, run *report.Run) *outlook {
-	o := &outlook{run: run, began: time.Now(), pending: map[string]durations.Item{}}
+	o := &outlook{began: time.Now(), pending: map[string]durations.Item{}}
 	runnable := map[string]bool{}
 	for _, d := range s.Runnable(&run.Candidate) {
 		runnable[d.Name] = true
 	}
 	for _, item := range durations.Items(s) {
 		if item.AloneWith(&run.Candidate) {
-			item.Time = item.Alone
+			item.Time, item.Serial = item.Alone, true
 		}
 		if runnable[item.Name] {
+			o.items = append(o.items, item)
 			o.pending[item.Key()], o.remaining = item, o.remaining+item.Time
 		}
 	}
 	return o
 }
 
-// first returns the checks to run before the others, or nil if they are most of the run anyway.
+// first returns the checks to finish before the others start, or nil if they are most of the run anyway. Traffic checks
+// only start early, because the workers would idle during the longest of them.
 func (o *outlook) first() (keys []string) {
 	var together time.Duration
 	for key, item := range o.pending {
-		if item.First {
+		if item.First && !item.Traffic {
 			keys, together = append(keys, key), together+item.Time
 		}
 	}
@@ -52,6 +50,12 @@ func (o *outlook) first() (keys []string) {
 		return nil
 	}
 	return keys
+}
+
+// priorities orders the checks that follow run.First.
+func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int {
+	rest := slices.DeleteFunc(slices.Clone(o.items), func(i durations.Item) bool { return slices.Contains(run.First, i.Key()) })
+	return durations.Order{Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
 }
 
 // track notes the start or the end of an attempt at a check.
@@ -63,25 +67,13 @@ func (o *outlook) track(e check.Event) {
 	}
 }
 
-// add notes the last of the results, and prints each behavior whose first checks it completes.
-func (o *outlook) add(w io.Writer, results []check.Result) {
-	last := &results[len(results)-1]
+// add notes a result.
+func (o *outlook) add(last *check.Result) {
 	key := check.DisplayName(last.Check, last.ServiceCIDR)
 	item := o.pending[key]
 	delete(o.pending, key)
 	if o.remaining -= item.Time; last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // those say nothing about the pace
 		o.done += item.Time
-	}
-	for _, b := range spec.Behaviors() {
-		defines := func(i durations.Item) bool {
-			return i.First && slices.ContainsFunc(i.Requirements, func(id spec.ID) bool { return slices.Contains(b.DefinedBy, id) })
-		}
-		if !defines(item) || slices.ContainsFunc(slices.Collect(maps.Values(o.pending)), defines) {
-			continue
-		}
-		if text := report.BehaviorSoFar(*o.run, results, b.Name); text != "" {
-			fmt.Fprintln(w, "first result for", text)
-		}
 	}
 }
 

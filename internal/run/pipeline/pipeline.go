@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -109,7 +110,9 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	}
 	var result *report.Report
 	if target.Delegate != nil {
-		result, err = target.Delegate(ctx, run)
+		if result, err = target.Delegate(ctx, run); result != nil && result.Candidate.Implementation != "" {
+			fmt.Fprintln(p.Out, "tested", Title(&result.Candidate, p.Submitter))
+		}
 	} else {
 		result, err = p.execute(ctx, target, run, folder)
 	}

@@ -38,10 +38,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 		what.Admission = p.probeAdmission(ctx, c)
 	}
 	if t.ProbeNetwork && p.Traffic {
-		switch what.Surroundings, err = check.FindSurroundings(ctx, c); {
-		case err == nil:
-			fmt.Fprintf(p.Out, "traffic to unused addresses: %s\n", candidate.SurroundingsText(what.Surroundings))
-		case !candidate.IsUnavailable(err):
+		if what.Surroundings, err = check.FindSurroundings(ctx, c); err != nil && !candidate.IsUnavailable(err) {
 			fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
 		}
 	}

@@ -33,6 +33,8 @@ type Target struct {
 
 	// Scheduled says that checks take about their recorded durations. The behaviors then come first, and the time left is shown.
 	Scheduled bool
+	// SpareNodes is the number of nodes that checks take turns on.
+	SpareNodes int
 	// Invocation identifies the binary and the cluster of a run that can be resumed.
 	Invocation *report.Invocation
 	// Supervisor restarts components that crash.

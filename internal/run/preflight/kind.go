@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"net/netip"
 	"os"
 	"slices"
@@ -46,11 +45,8 @@ func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks int
 	if info.OS == "windows" {
 		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
 	}
-	host := kindHost{Info: info, engine: engine, trafficChecks: trafficChecks, query: func(args ...string) (string, error) { return engine.Run(ctx, args...) }}
-	if info.SharesKernel() {
-		host.root = os.DirFS("/")
-		host.available, _ = memory.Available() // 0 if unknown
-	}
+	host := hostOf(info)
+	host.engine, host.trafficChecks, host.query = engine, trafficChecks, func(args ...string) (string, error) { return engine.Run(ctx, args...) }
 	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
 		host.check(clusters), kindConfigs(ctx, clusters, host.root != nil))
 }
@@ -64,6 +60,15 @@ type kindHost struct {
 	available int64 // memory in bytes; 0 if unknown
 
 	trafficChecks int
+}
+
+func hostOf(info containerengine.Info) kindHost {
+	host := kindHost{Info: info}
+	if info.SharesKernel() {
+		host.root = os.DirFS("/")
+		host.available, _ = memory.Available() // 0 if unknown
+	}
+	return host
 }
 
 func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
@@ -85,6 +90,7 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 		findings = append(findings, h.ipv6())
 	}
 	findings = append(findings, h.inotify(1+workers), h.memory(workers))
+	findings = slices.Concat(findings, h.rootless(clusters), h.firewall())
 	slices.Sort(images)
 	for _, image := range slices.Compact(images) {
 		findings = append(findings, h.image(image))
@@ -99,6 +105,12 @@ func (h *kindHost) read(path string) string {
 	}
 	data, _ := fs.ReadFile(h.root, path)
 	return string(data)
+}
+
+// sysctl returns a numeric setting of the host's kernel, or 0 if it cannot be read.
+func (h *kindHost) sysctl(name string) int {
+	n, _ := strconv.Atoi(strings.TrimSpace(h.read("proc/sys/" + strings.ReplaceAll(name, ".", "/"))))
+	return n
 }
 
 // kernelConfig returns the kernel's build configuration, or "" if it is not published.
@@ -149,18 +161,14 @@ func (h *kindHost) ipv6() Finding {
 func (h *kindHost) inotify(nodes int) Finding {
 	// Allowances for a node that runs the pods of checks. All nodes count against the limits of one user.
 	const name, instancesPerNode, watchesPerNode = "inotify", 64, 8192
-	limit := func(name string) int {
-		n, _ := strconv.Atoi(strings.TrimSpace(h.read("proc/sys/fs/inotify/" + name)))
-		return n
-	}
-	instances, watches := limit("max_user_instances"), limit("max_user_watches")
+	instances, watches := h.sysctl(inotifyLimit), h.sysctl("fs.inotify.max_user_watches")
 	if instances == 0 || watches == 0 {
 		return Finding{name, "not checked: the limits of the engine's kernel are not readable", "", OK}
 	}
 	detail := fmt.Sprintf("max_user_instances=%d, max_user_watches=%d", instances, watches)
 	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
 		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
-	switch need := h.inotifyInstances(nodes); {
+	switch need := inotifyInstances(nodes, h.trafficChecks, h.CgroupV1); {
 	case instances < need:
 		return Finding{name, fmt.Sprintf("%s: a %d-node cluster and its pods need about %d instances", detail, nodes, need), fix, Problem}
 	case instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode:
@@ -169,19 +177,25 @@ func (h *kindHost) inotify(nodes int) Finding {
 	return Finding{name, fmt.Sprintf(`%s: on a %d-node cluster, nodes or pods may fail with "too many open files"`, detail, nodes), fix, Warning}
 }
 
-// inotifyInstances estimates what a cluster cannot do without. On cgroup v2, containerd holds an instance for every
-// container and sandbox, to notice when it runs out of memory. kube-proxy exits if it gets none.
-func (h *kindHost) inotifyInstances(nodes int) int {
+const inotifyLimit = "fs.inotify.max_user_instances"
+
+// containers estimates how many containers and sandboxes a cluster runs at once.
+func containers(nodes, trafficChecks int) int {
 	const (
-		daemonsPerNode                 = 6 // of systemd, containerd and the kubelet
 		systemPods, systemPodsPerNode  = 7, 2
 		testPodsPerCheck, mostTestPods = 8, 80
 	)
-	need := nodes * daemonsPerNode
-	if !h.CgroupV1 {
-		need += 2 * (systemPods + nodes*systemPodsPerNode + min(h.trafficChecks*testPodsPerCheck, mostTestPods))
+	return 2 * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*testPodsPerCheck, mostTestPods))
+}
+
+// inotifyInstances estimates what a cluster cannot do without. On cgroup v2, containerd holds an instance for every
+// container and sandbox, to notice when it runs out of memory. kube-proxy exits if it gets none.
+func inotifyInstances(nodes, trafficChecks int, cgroupV1 bool) int {
+	const daemonsPerNode = 6 // of systemd, containerd and the kubelet
+	if cgroupV1 {
+		return nodes * daemonsPerNode
 	}
-	return need
+	return nodes*daemonsPerNode + containers(nodes, trafficChecks)
 }
 
 func (h *kindHost) memory(workers int) Finding {
@@ -218,18 +232,4 @@ func (h *kindHost) image(image string) Finding {
 		return Finding{name, fmt.Sprintf("%s is for %s, but the engine runs on %s", short, arch, h.Arch), "pull or build the image for " + h.Arch, Warning}
 	}
 	return Finding{name, short + " is present", "", OK}
-}
-
-// InotifyAllows reports whether this kernel's inotify limits are enough for kind clusters of these sizes at once, with test pods.
-func InotifyAllows(nodes []int) bool {
-	host, need := kindHost{root: os.DirFS("/"), trafficChecks: math.MaxInt16}, 0
-	for _, n := range nodes {
-		if n > 1 {
-			need += host.inotifyInstances(n)
-		} else {
-			need += new(kindHost).inotifyInstances(n)
-		}
-	}
-	limit, _ := strconv.Atoi(strings.TrimSpace(host.read("proc/sys/fs/inotify/max_user_instances")))
-	return limit >= need
 }

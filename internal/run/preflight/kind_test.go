@@ -20,6 +20,10 @@ func TestKindHostFindings(t *testing.T) {
 	}
 	const instances, watches, ipv6 = "proc/sys/fs/inotify/max_user_instances", "proc/sys/fs/inotify/max_user_watches", "proc/sys/net/ipv6/conf/all/disable_ipv6"
 	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text + "\n")} }
+	rootless := func(e *environment, keys, buffer string) {
+		e.host.Rootless, e.host.trafficChecks = true, 400
+		e.files["proc/sys/kernel/keys/maxkeys"], e.files["proc/sys/net/core/wmem_default"] = file(keys), file(buffer)
+	}
 	for name, c := range map[string]struct {
 		change   func(*environment)
 		severity Severity
@@ -38,6 +42,10 @@ func TestKindHostFindings(t *testing.T) {
 		"stock, cgroup v1": {func(e *environment) {
 			e.files[instances], e.host.trafficChecks, e.host.CgroupV1, e.cluster.NodeImage = file("128"), 400, true, "node:v1.34.0"
 		}, Warning, "may fail"},
+		"rootless, few keys": {func(e *environment) { rootless(e, "200", "16777216") }, Warning, "kernel.keys.maxkeys=20000"},
+		"rootless, buffer":   {func(e *environment) { rootless(e, "20000", "212992") }, Warning, "net.core.wmem_default=16777216"},
+		"rootless, prepared": {func(e *environment) { rootless(e, "20000", "16777216") }, OK, ""},
+		"Docker on nftables": {func(e *environment) { e.host.NFTables = true }, Warning, "firewall-backend"},
 		"prepared runner":    {func(e *environment) { e.host.trafficChecks = 400 }, OK, ""},
 		"few watches":        {func(e *environment) { e.files[watches] = file("8192") }, Warning, "max_user_watches=524288"},
 		"little memory":      {func(e *environment) { e.host.available = 2 << 30 }, Warning, "2.0 GiB available"},

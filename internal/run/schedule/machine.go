@@ -22,6 +22,27 @@ func (m Machine) Needs(u *Unit) int {
 	return 1
 }
 
+// Share returns the cores that the workers and extra API servers of the i-th unit are sized for: an equal part of those
+// that traffic leaves.
+func (m Machine) Share(units []Unit, i int) int {
+	if m.Clusters == 1 || len(units) == 1 {
+		return m.Cores
+	}
+	if units[i].SendsTraffic() {
+		return m.Needs(&units[i])
+	}
+	cores, others := m.Cores, len(units)
+	for k := range units {
+		if units[k].SendsTraffic() {
+			cores, others = cores-m.Needs(&units[k]), others-1
+		}
+	}
+	return max(1, cores/min(others, m.Clusters))
+}
+
+// Servers returns how many extra API servers a cluster keeps on its share of the cores: one for each worker, and two more.
+func Servers(cores int) int { return min(max(2*cores, 4), 16) + 2 }
+
 // Time simulates a run that starts the units in order, each as soon as there is room.
 func (m Machine) Time(units []Unit) (total time.Duration) {
 	cores, slots := make([]time.Duration, m.Cores), make([]time.Duration, min(m.Clusters, m.Cores)) // when each becomes free

@@ -33,18 +33,28 @@ func (u *Unit) SendsTraffic() bool {
 	return u.CarriesTraffic && slices.ContainsFunc(u.Items, func(i durations.Item) bool { return i.Traffic })
 }
 
-// Options describes the cluster with the spare nodes that its checks can use to reconfigure kube-proxy. A single-node
-// cluster gets none, because kind would then leave its control plane tainted.
+// Options describes the cluster with as many spare nodes as its checks keep busy.
 func (u *Unit) Options() kindcluster.Options {
-	const mostSpares = 3
-	c, wanted := u.Cluster, 0
-	if c.Workers > 0 && c.ProxyMode != kindcluster.NoProxy {
-		for _, i := range u.Items {
-			wanted += i.OwnNodes()
-		}
-	}
-	c.Spares = max(0, min(wanted, mostSpares, c.MaxNodes()-1-c.Workers))
+	c := u.Cluster
+	c.Spares, _ = u.spares()
+	c.APIOnly = !u.CarriesTraffic
 	return c
+}
+
+// spares returns the number of spare nodes on which the checks that reconfigure kube-proxy end well before the others, and
+// the number that they could use. A single-node cluster gets none, because kind would then leave its control plane tainted.
+func (u *Unit) spares() (enough, most int) {
+	const mostSpares = 3
+	if u.Cluster.Workers == 0 || u.Cluster.ProxyMode == kindcluster.NoProxy {
+		return 0, 0
+	}
+	var busy, total time.Duration
+	for _, i := range u.Items {
+		n := i.OwnNodes()
+		enough, most, busy, total = max(enough, n), most+n, busy+time.Duration(n)*i.Alone, total+i.Time
+	}
+	most = max(0, min(most, mostSpares, u.Cluster.MaxNodes()-1-u.Cluster.Workers))
+	return min(max(enough, 1+int(busy/max(1, total*2/3))), most), most
 }
 
 // Nodes counts the nodes of the cluster.
@@ -52,7 +62,8 @@ func (u *Unit) Nodes() int { return 1 + u.Cluster.Workers + u.Options().Spares }
 
 // Time is the expected time to create and test the cluster.
 func (u *Unit) Time() time.Duration {
-	total := durations.Creation(u.Nodes())
+	_, spares := u.spares() // so that the time never falls when an item is added
+	total := durations.Creation(1 + u.Cluster.Workers + spares)
 	for _, i := range u.Items {
 		total += i.Time
 	}

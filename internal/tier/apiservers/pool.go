@@ -64,6 +64,13 @@ func NewPool(max int, start func(context.Context, Ranges) (Server, error)) *Pool
 	return p
 }
 
+// Limit lowers the size of the pool.
+func (p *Pool) Limit(servers int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.max = min(p.max, servers)
+}
+
 // notify wakes the waiting requests. The caller holds the lock.
 func (p *Pool) notify() {
 	close(p.changed)

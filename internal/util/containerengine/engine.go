@@ -75,6 +75,9 @@ type Info struct {
 	OS, Arch string // as in GOOS and GOARCH
 	Kernel   string // release
 	Memory   int64  // total, in bytes
+	CPUs     int
+	Rootless bool
+	NFTables bool // Docker's firewall backend
 	CgroupV1 bool
 	Desktop  bool // Docker Desktop
 }
@@ -89,12 +92,16 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 		// Docker and nerdctl
 		ServerVersion, OSType, OperatingSystem, Architecture, KernelVersion, CgroupVersion string
 		MemTotal                                                                           int64
-		ServerErrors                                                                       []string
+		NCPU                                                                               int
+		FirewallBackend                                                                    struct{ Driver string }
+		SecurityOptions, ServerErrors                                                      []string
 		// Podman
 		Version struct{ Version string }
 		Host    struct {
 			OS, Arch, Kernel, CgroupVersion string
 			MemTotal                        int64
+			CPUs                            int
+			Security                        struct{ Rootless bool }
 		}
 	}
 	if err := json.Unmarshal([]byte(out), &raw); err != nil {
@@ -109,6 +116,9 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 		Arch:     strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(cmp.Or(raw.Architecture, raw.Host.Arch)),
 		Kernel:   cmp.Or(raw.KernelVersion, raw.Host.Kernel),
 		Memory:   cmp.Or(raw.MemTotal, raw.Host.MemTotal),
+		CPUs:     cmp.Or(raw.NCPU, raw.Host.CPUs),
+		Rootless: raw.Host.Security.Rootless || slices.Contains(raw.SecurityOptions, "name=rootless"),
+		NFTables: strings.HasPrefix(raw.FirewallBackend.Driver, "nftables"),
 		CgroupV1: raw.CgroupVersion == "1" || raw.Host.CgroupVersion == "v1",
 		Desktop:  strings.Contains(raw.OperatingSystem, "Docker Desktop"),
 	}, nil

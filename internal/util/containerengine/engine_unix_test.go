@@ -39,11 +39,11 @@ func TestDetect(t *testing.T) {
 
 func TestInfo(t *testing.T) {
 	install(t, map[string]string{
-		"docker":  `{"ServerVersion":"5","OSType":"linux","Architecture":"aarch64","KernelVersion":"6.1","MemTotal":7,"CgroupVersion":"1"}`,
-		"podman":  `{"version":{"Version":"5"},"host":{"os":"linux","arch":"arm64","kernel":"6.1","memTotal":7,"cgroupVersion":"v1"}}`,
+		"docker":  `{"ServerVersion":"5","OSType":"linux","Architecture":"aarch64","KernelVersion":"6.1","MemTotal":7,"NCPU":3,"SecurityOptions":["name=rootless"],"CgroupVersion":"1"}`,
+		"podman":  `{"version":{"Version":"5"},"host":{"os":"linux","arch":"arm64","kernel":"6.1","memTotal":7,"cpus":3,"security":{"rootless":true},"cgroupVersion":"v1"}}`,
 		"stopped": `{"ServerErrors":["cannot connect"]}`,
 	})
-	want := Info{Version: "5", OS: "linux", Arch: "arm64", Kernel: "6.1", Memory: 7, CgroupV1: true}
+	want := Info{Version: "5", OS: "linux", Arch: "arm64", Kernel: "6.1", Memory: 7, CPUs: 3, Rootless: true, CgroupV1: true}
 	for _, e := range []Engine{Docker, Podman} {
 		if got, err := e.Info(t.Context()); err != nil || got != want {
 			t.Errorf("%s: got %+v, %v", e, got, err)

@@ -2,6 +2,8 @@ package memory
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"os"
 	"strconv"
 	"strings"
@@ -11,11 +13,35 @@ import (
 // Stalled is for how long, since the machine started, some process could not run because it waited for memory (Linux, pressure stall information). A machine with
 // enough memory has next to none of it, however busy it is. ok is false if the system does not tell.
 func Stalled() (total time.Duration, ok bool) {
-	pressure, err := os.ReadFile("/proc/pressure/memory")
+	pressure, err := os.ReadFile(cmp.Or(os.Getenv(mirrorVariable), "/proc/pressure/memory"))
 	if err != nil {
 		return 0, false
 	}
 	return parsePressure(pressure)
+}
+
+const mirrorVariable = "CONFORMANCE_MEMORY_PRESSURE"
+
+// MirrorPressure makes Stalled describe another machine, in this process and those that it starts. Until the context ends, it
+// copies that machine's pressure to a file every second. It does nothing if that cannot be read at first.
+func MirrorPressure(ctx context.Context, file string, read func(context.Context) (string, error)) {
+	update := func() bool {
+		text, err := read(ctx)
+		return err == nil && os.WriteFile(file+".new", []byte(text), 0o600) == nil && os.Rename(file+".new", file) == nil
+	}
+	if !update() || os.Setenv(mirrorVariable, file) != nil {
+		return
+	}
+	go func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(time.Second):
+				update()
+			}
+		}
+	}()
 }
 
 // parsePressure finds the total, in microseconds, of the line "some avg10=0.00 avg60=0.00 avg300=0.00 total=0".

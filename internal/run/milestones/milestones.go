@@ -1,0 +1,89 @@
+// Package milestones announces each behavior in the log of a run: at its first failure, or once all its checks have ended.
+package milestones
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/run/durations"
+)
+
+// Result is what matters here of a check's verdict. A child process sends it to its parent.
+type Result struct {
+	Key          string    `json:"key"`
+	Failed       []spec.ID `json:"failed,omitempty"`
+	Tested       bool      `json:"tested,omitempty"`
+	Inconclusive bool      `json:"inconclusive,omitempty"`
+}
+
+// ResultOf reduces a verdict. Known deviations and SHOULD requirements fail no behavior.
+func ResultOf(v *report.CheckVerdict) Result {
+	return Result{
+		Key: check.DisplayName(v.Check, v.ServiceCIDR), Failed: v.BrokenMusts(),
+		Tested: v.Verdict != check.NotJudged && v.Verdict != check.NotApplicable, Inconclusive: v.Effect == check.Unknown,
+	}
+}
+
+// Log follows the behaviors of a run. It is not safe for concurrent use.
+type Log []*behavior
+
+type behavior struct {
+	spec.Behavior
+	pending              map[string]int // by Item.Key; several clusters may run the same check
+	tested               int
+	failed, inconclusive bool
+}
+
+// New takes the checks of all clusters.
+func New(items []durations.Item) (l Log) {
+	for _, b := range spec.Behaviors() {
+		pending := map[string]int{}
+		for _, item := range items {
+			if slices.ContainsFunc(item.Requirements, b.Includes) {
+				pending[item.Key()]++
+			}
+		}
+		l = append(l, &behavior{Behavior: b, pending: pending})
+	}
+	return l
+}
+
+// Add returns a line for each behavior that a result decides.
+func (l Log) Add(r Result) (lines string) {
+	for _, b := range l {
+		if text := b.add(r); text != "" {
+			lines += fmt.Sprintf("%s: %s\n", words.Say(b.Name), text)
+		}
+	}
+	return lines
+}
+
+func (b *behavior) add(r Result) string {
+	if !b.failed && slices.ContainsFunc(r.Failed, b.Includes) {
+		b.failed = true
+		return "failed"
+	}
+	if b.failed || b.pending[r.Key] == 0 {
+		return ""
+	}
+	if b.pending[r.Key]--; b.pending[r.Key] == 0 {
+		delete(b.pending, r.Key)
+	}
+	// A check that has failed something else may not have reached this behavior.
+	if b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0; r.Tested {
+		b.tested++
+	}
+	switch {
+	case len(b.pending) > 0 || b.tested == 0:
+		return ""
+	case b.inconclusive:
+		return "finished with problems; see the summary"
+	case b.tested == 1:
+		return "ok (1 check)"
+	}
+	return fmt.Sprintf("ok (%d checks)", b.tested)
+}

@@ -1,0 +1,32 @@
+package milestones
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/durations"
+)
+
+func TestABehaviorIsAnnouncedOnceForAllClusters(t *testing.T) {
+	ids := []spec.ID{spec.AllocUpperBandFirst}
+	item := durations.Item{Declaration: &check.Declaration{Name: "a", Requirements: ids}}
+	passed, skipped, failed := Result{Key: "a", Tested: true}, Result{Key: "a"}, Result{Key: "a", Tested: true, Failed: ids}
+	for _, c := range []struct {
+		first, second Result
+		want          []string
+	}{
+		{passed, passed, []string{"", "upper band first: ok (2 checks)\n"}},
+		{passed, skipped, []string{"", "upper band first: ok (1 check)\n"}},
+		{skipped, skipped, []string{"", ""}},
+		{failed, failed, []string{"upper band first: failed\n", ""}},
+		{passed, Result{Key: "other", Failed: ids}, []string{"", "upper band first: failed\n"}},
+		{Result{Key: "a", Inconclusive: true}, passed, []string{"", "upper band first: finished with problems; see the summary\n"}},
+	} {
+		l := New([]durations.Item{item, item})
+		if got := []string{l.Add(c.first), l.Add(c.second)}; !slices.Equal(got, c.want) {
+			t.Errorf("%+v, then %+v: got %q, want %q", c.first, c.second, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package preflight
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/run/schedule"
+	"github.com/service-conformance/conformance/internal/util/containerengine"
+)
+
+// What a node of a kind cluster takes, in bytes. These are bounds above what was seen of one that runs pods of checks
+// (1,540 MiB and 620 MiB).
+const (
+	controlPlaneMemory = 1600 << 20
+	workerMemory       = 650 << 20
+)
+
+// Capacity is what the machine that runs the nodes has for all kind clusters together. Zero means unknown.
+type Capacity struct {
+	cores            int
+	memory, inotify  int64
+	cgroupV1, remote bool
+}
+
+// KindCapacity asks the container engine, which may run in a virtual machine. Kind reports an engine that does not answer.
+func KindCapacity(ctx context.Context) Capacity {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	var info containerengine.Info
+	if engine, err := containerengine.Detect(); err == nil {
+		info, _ = engine.Info(ctx)
+	}
+	host := hostOf(info)
+	return host.capacity()
+}
+
+func (h *kindHost) capacity() Capacity {
+	const forTheSystem = 512 << 20
+	return Capacity{h.CPUs, cmp.Or(h.available, max(0, h.Memory-forTheSystem)), int64(h.sysctl(inotifyLimit)), h.CgroupV1, h.Kernel != "" && h.root == nil}
+}
+
+// Cores returns the number of cores to plan for. GOMAXPROCS overrides it.
+func (c Capacity) Cores() int {
+	if own := runtime.GOMAXPROCS(0); c.cores == 0 || own < c.cores || os.Getenv("GOMAXPROCS") != "" {
+		return own
+	}
+	return c.cores
+}
+
+// Remote reports whether the nodes run on another kernel than this process.
+func (c Capacity) Remote() bool { return c.remote }
+
+// KnowsInotify reports whether Shortage accounts for inotify instances.
+func (c Capacity) KnowsInotify() bool { return c.inotify > 0 }
+
+// Shortage says what is lacking for any m.Clusters of the units to exist at once, or returns "".
+func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
+	var memory, inotify []int64
+	for i, u := range units {
+		servers, traffic := map[string]bool{}, 0
+		for _, item := range u.Items {
+			if item.Traffic && u.CarriesTraffic {
+				traffic++
+			} else {
+				servers[item.Server] = true // "" stands for one with the other IP families
+			}
+		}
+		pool := min(len(servers), schedule.Servers(m.Share(units, i)))
+		memory = append(memory, controlPlaneMemory+int64(u.Nodes()-1)*workerMemory+int64(pool)*kindcluster.ServerMemory)
+		inotify = append(inotify, int64(inotifyInstances(u.Nodes(), traffic, c.cgroupV1)))
+	}
+	if need := peak(memory, m.Clusters); c.memory > 0 && need > c.memory {
+		return fmt.Sprintf("they need up to %.1f GiB of memory, and %.1f GiB is available", float64(need)/(1<<30), float64(c.memory)/(1<<30))
+	}
+	if need := peak(inotify, m.Clusters); c.inotify > 0 && need > c.inotify {
+		return fmt.Sprintf("they need about %d inotify instances, and %s is %d", need, inotifyLimit, c.inotify)
+	}
+	return ""
+}
+
+// peak is the sum of the n largest needs.
+func peak(needs []int64, n int) (sum int64) {
+	slices.Sort(needs)
+	for _, need := range needs[max(0, len(needs)-n):] {
+		sum += need
+	}
+	return sum
+}
