@@ -149,7 +149,7 @@ func TestTunnelCarriesDataAndPropagatesClose(t *testing.T) {
 
 func TestDisconnectFailsIfTheConnectionSurvives(t *testing.T) {
 	for grep, survives := range map[string]bool{"exit 0": true, "exit 1": false} {
-		s := &Spares{nodes: map[string]*shells{"node": fakeShells(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": ""})}}
+		s := &Spares{nodes: map[string]*shells{"node": fakeShells(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
 		if err := s.Interfere(t.Context(), "node", candidate.Disconnect); (err != nil) != survives {
 			t.Errorf("the connection survives: %t; got %v", survives, err)
 		}

@@ -1,6 +1,7 @@
 package kindcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 func fakeShells(t *testing.T, commands map[string]string) *shells {
 	t.Helper()
-	commands["sleep"] = `exec /bin/sleep "$@"`
+	commands["sleep"] = cmp.Or(commands["sleep"], `exec /bin/sleep "$@"`)
 	fakeNode(t, commands)
 	all, err := NewKind("x", "").nodes()
 	if err != nil {
