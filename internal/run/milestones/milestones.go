@@ -33,7 +33,9 @@ type Log []*behavior
 
 type behavior struct {
 	spec.Behavior
-	pending              map[string]int // by Item.Key; several clusters may run the same check
+	pending              map[string]int  // by Item.Key; several clusters may run the same check
+	defining             map[string]bool // without one of these checks, the summary calls the behavior not tested
+	defined              bool
 	tested               int
 	failed, inconclusive bool
 }
@@ -41,13 +43,14 @@ type behavior struct {
 // New takes the checks of all clusters.
 func New(items []durations.Item) (l Log) {
 	for _, b := range spec.Behaviors() {
-		pending := map[string]int{}
+		pending, defining := map[string]int{}, map[string]bool{}
 		for _, item := range items {
 			if slices.ContainsFunc(item.Requirements, b.Includes) {
 				pending[item.Key()]++
+				defining[item.Key()] = slices.ContainsFunc(item.Requirements, func(id spec.ID) bool { return slices.Contains(b.DefinedBy, id) })
 			}
 		}
-		l = append(l, &behavior{Behavior: b, pending: pending})
+		l = append(l, &behavior{Behavior: b, pending: pending, defining: defining})
 	}
 	return l
 }
@@ -75,10 +78,10 @@ func (b *behavior) add(r Result) string {
 	}
 	// A check that has failed something else may not have reached this behavior.
 	if b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0; r.Tested {
-		b.tested++
+		b.tested, b.defined = b.tested+1, b.defined || b.defining[r.Key]
 	}
 	switch {
-	case len(b.pending) > 0 || b.tested == 0:
+	case len(b.pending) > 0 || !b.defined:
 		return ""
 	case b.inconclusive:
 		return "finished with problems; see the summary"
