@@ -35,7 +35,7 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error, tail *tail) 
 	if c.took == 0 {
 		fmt.Fprintf(r.Out, "using cluster %s with Service CIDR %s\n", c.Name, r.cidrs[i])
 	} else if i == 0 {
-		fmt.Fprintf(r.Out, "cluster %s is ready after %.0f s\n", c.Name, c.took.Seconds())
+		fmt.Fprintf(r.Out, "cluster %s with Service CIDR %s is ready after %.0f s\n", c.Name, r.cidrs[i], c.took.Seconds())
 	}
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
