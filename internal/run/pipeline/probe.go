@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -56,10 +57,8 @@ func (p *Plan) probeAdmission(ctx context.Context, c candidate.Candidate) *candi
 	for _, line := range found.Lines() {
 		fmt.Fprintln(p.Out, line)
 	}
-	for _, feature := range accepted {
-		if !p.Claims(feature) {
-			fmt.Fprintf(p.Out, "note: the API server accepts Services that use %s, which is not claimed and so not tested\n", feature)
-		}
+	if unclaimed := slices.DeleteFunc(accepted, p.Claims); len(unclaimed) > 0 {
+		fmt.Fprintf(p.Out, "note: accepted by the API server, but not claimed and so not tested: %s\n", strings.Join(unclaimed, ", "))
 	}
 	return found
 }
