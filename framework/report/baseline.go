@@ -37,7 +37,11 @@ func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []
 	unknown := slices.DeleteFunc(r.outcomesIn(verdict.Inconclusive), func(f failure) bool { return f.check.Effect == "" && f.known() == nil })
 	switch {
 	case r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0:
-		return nil, nil, errors.New("the run did not finish, so it may lack failures; resume or repeat it first")
+		advice := "repeat it first"
+		if len(r.Parts) > 0 { // only a run on an existing cluster has them
+			advice = "repeat its command with --resume first"
+		}
+		return nil, nil, errors.New("the run did not finish, so it may lack failures; " + advice)
 	case len(unknown) > 0 && len(r.failures())+len(r.passed()) == 0:
 		return nil, nil, fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
 	case r.Revision < bugIdentity && len(data) > 0:
