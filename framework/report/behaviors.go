@@ -19,6 +19,8 @@ type BehaviorResult struct {
 	// Details say what is missing from a pass, and Failed are the MUST requirements that fail it.
 	Details []words.Phrase
 	Failed  []spec.ID
+	// Excused are its requirements that failed as known deviations.
+	Excused []spec.ID
 }
 
 // String is the result with its details, in English.
@@ -41,6 +43,9 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 			incomplete[id] = true
 		}
 		for _, q := range g.Members {
+			if stored[q.ID].KnownDeviation {
+				b.Excused = append(b.Excused, q.ID)
+			}
 			if q.Level != spec.Must || q.Verdict == verdict.NotApplicable {
 				continue
 			}

@@ -131,6 +131,9 @@ func (r *Report) Accused(id spec.ID) string {
 		}
 		return name
 	}
+	if unidentifiedProxy(&r.Candidate) && requirement.Part() == spec.DataPlanePart {
+		return "The cluster's service proxy"
+	}
 	return strings.TrimSpace(r.Candidate.Implementation + " " + r.Candidate.Version)
 }
 

@@ -128,6 +128,9 @@ func CertificateExpectations(c *candidate.Description) (Expectations, error) {
 		for _, x := range list.Deviations {
 			if (catalogues.Deviation{Implementation: name, ProxyMode: x.ProxyMode}).Default() {
 				x.Universal = true
+				if name == catalogues.KubeProxy && c.DataPlane.Name != name {
+					x.Reason = "kube-proxy fails this too, but the cause may differ here. In kube-proxy: " + x.Reason
+				}
 				all.Deviations = append(all.Deviations, x)
 			}
 		}

@@ -5,6 +5,8 @@ const (
 	YAMLFile     = "report.yaml"
 	MarkdownFile = "report.md"
 	HTMLFile     = "report.html"
+	// RequirementsFile does not match junit_*.xml, so that a dashboard counts no failure twice.
+	RequirementsFile = "requirements.xml"
 )
 
 // Face is a form that a report can be rendered in.
@@ -21,6 +23,7 @@ var Faces = []Face{
 	{"md", MarkdownFile, (*Report).Markdown},
 	{"yaml", YAMLFile, (*Report).YAML},
 	{"junit", JUnitFile, (*Report).JUnit},
+	{"requirements", RequirementsFile, (*Report).RequirementsJUnit},
 }
 
 // MetricsAs is a face that is written where somebody asks for it: OpenMetrics text, in a file of that name.

@@ -18,7 +18,7 @@ import (
 const (
 	// screenLines is the room for entries and summary. The rest of 60 lines is for what the run printed before them.
 	screenLines = 53
-	// fewFailures may well be one bug, so their entries take no more than that.
+	// fewFailures may well be one bug, so the first entry is shortened to fit.
 	fewFailures    = 3
 	listedFailures = 20
 	failureWidth   = 160
@@ -30,8 +30,8 @@ func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) 
 	r.WriteFailuresOf(w, p, "", again)
 }
 
-// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer, and those
-// that do not fit on the screen are left to the report.
+// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer. A failure
+// that is no MUST and does not fit on the screen is left to the report.
 func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
 	views := r.failureViews()
 	if len(views) == 0 {
@@ -44,7 +44,6 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 		room -= 2
 	}
 	oneScreen := path != "" && len(views) <= fewFailures
-	var shown []string // the behaviors that have a full entry
 	rest := 0
 	for i, v := range views {
 		if v.Rerun = ""; again != nil {
@@ -54,19 +53,19 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 		if v.scripted && path != "" {
 			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
 		}
-		text, behavior := "\n"+v.text(p, briefly, script...), behaviorOf(v.Requirement.ID)
+		text := "\n" + v.text(p, briefly, script...)
 		for _, b := range tighter {
 			if i == 0 && oneScreen && strings.Count(text, "\n") > room {
 				text = "\n" + v.text(p, b, script...)
 			}
 		}
-		fits := strings.Count(text, "\n") <= room || !oneScreen && v.Check.Suite == "proxy" && behavior != "" && !slices.Contains(shown, behavior)
+		fits := strings.Count(text, "\n") <= room || v.Requirement.Level == spec.Must
 		if i > 0 && !fits && path != "" || i >= listedFailures { // without a stored report, this is all that there is
 			rest++
 			continue
 		}
 		fmt.Fprint(w, text)
-		room, shown = room-strings.Count(text, "\n"), append(shown, behavior)
+		room -= strings.Count(text, "\n")
 	}
 	if rest > 0 && path != "" {
 		fmt.Fprintf(w, "\n%s; to see one in full: conformance report defect %s REQUIREMENT\n", counted(rest, "more failure"), visible(shellescape.Quote(path)))

@@ -255,6 +255,15 @@ func (c *CheckVerdict) Line() string {
 	return c.failureViews()[0].sentence() + visible(inParens(c.Failure.Location))
 }
 
+// lineOn is Line for one of the requirements that the check failed.
+func (c *CheckVerdict) lineOn(id spec.ID) string {
+	if c.Failure == nil || !c.found().Violates(id) {
+		return c.Line()
+	}
+	v := c.failureView(id)
+	return v.sentence() + visible(inParens(c.Failure.Location))
+}
+
 // oneLine is a text in one line, cut where it is long.
 func oneLine(text string) string {
 	return visible(cut(strings.Join(strings.Fields(text), " "), failureWidth))

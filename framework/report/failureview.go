@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/nodenames"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -33,7 +34,7 @@ type failureView struct {
 	Also, Blocked []spec.ID
 	// OtherChecks are the titles of the other checks that failed the requirement.
 	OtherChecks []string
-	// Rerun is the command that tests it again. It lacks the flags that the report does not record.
+	// Rerun is the command that tests it again.
 	Rerun string
 
 	// bug is its index among the bugs of the report, or -1.
@@ -149,6 +150,9 @@ func (r *Report) rerun(id spec.ID) string {
 	if variants := r.Candidate.Components["variants"]; variants != "" {
 		arguments = append(arguments, "--variant", variants)
 	}
+	if s := r.Selection; s != nil && len(s.RerunFlags) > 0 { // older reports have none
+		arguments = append(arguments[:2], s.RerunFlags...)
+	}
 	return shellescape.QuoteCommand(append(arguments, "--focus", r.Focus(id)))
 }
 
@@ -185,6 +189,8 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 			v.Source = sources[min(max(0, slices.Index(q.Sources, q.PromisedBy)), len(sources)-1)]
 		}
 	}
+	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), ownNode.MatchString))
+	o = nodenames.Apply(names, o)
 	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
 	v.Facts, v.needs = contextFacts(context), strings.Join(context.Needs, ", or without ")
@@ -221,6 +227,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if o.SetUp {
 		v.Findings = addFact(v.Findings, "Note", "the check failed in its set-up, before the change that it is about")
 	}
+	v.Findings = addFact(v.Findings, "Names", names.Key()...)
 	return v
 }
 
@@ -353,6 +360,9 @@ func described(o *verdict.Observation) string {
 	var parts []string
 	for _, t := range o.Results {
 		text := t.Result
+		if strings.HasPrefix(t.Backend, "backend-"+t.Node+"-") { // on a cluster, its name has the node
+			t.Node = ""
+		}
 		if t.Backend != "" {
 			if text = onNode(t.Backend, t.Node); t.Result != "answered" {
 				text = t.Result + " by " + text

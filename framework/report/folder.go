@@ -35,7 +35,7 @@ type Folder struct {
 }
 
 // resultFiles are the files that Finish writes.
-var resultFiles = []string{JUnitFile, YAMLFile, MarkdownFile, HTMLFile, JSONFile}
+var resultFiles = []string{JUnitFile, RequirementsFile, YAMLFile, MarkdownFile, HTMLFile, JSONFile}
 
 // OpenFolder creates and locks the directory, and moves the results of an earlier run to PreviousFolder. It fails if a file that this
 // program did not write has the name of a report. All other files are left alone.

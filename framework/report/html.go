@@ -65,19 +65,19 @@ const openCIDRs = 2
 // pageView is what the page shows.
 type pageView struct {
 	*Report
-	Name             string
-	Grounds          words.Phrase
-	Limits           []words.Phrase
-	Class            string
-	Rows             []summaryRow
-	CIDRs, MoreCIDRs []cidrPicture
-	Failures         []pageFailure
-	Facts            []fact
-	Suites           []string
-	Features         []string
-	Verdicts         []string
-	Requirements     []requirementView
-	Histogram        *histogram
+	Name              string
+	Headline, Grounds words.Phrase
+	Limits            []words.Phrase
+	Class             string
+	Rows              []summaryRow
+	CIDRs, MoreCIDRs  []cidrPicture
+	Failures          []pageFailure
+	Facts             []fact
+	Suites            []string
+	Features          []string
+	Verdicts          []string
+	Requirements      []requirementView
+	Histogram         *histogram
 }
 
 // pageFailure is a failure with the parts that a template cannot compute.
@@ -158,7 +158,10 @@ func (r *Report) HTML() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := pageView{Report: r, Name: r.Title(), Grounds: r.grounds(), Limits: r.limits(), Class: classes[r.Conclusion()], Facts: r.facts(), Histogram: r.histogram()}
+	v := pageView{Report: r, Name: r.Title(), Headline: r.headline(), Grounds: r.grounds(), Limits: r.limits(), Class: classes[r.Conclusion()], Facts: r.facts(), Histogram: r.histogram()}
+	if r.passedQuick() {
+		v.Class = classes[check.Conformant]
+	}
 	v.Rows, v.Failures, v.CIDRs = r.summary(), pageFailures(r.failureViews()), r.cidrPictures()
 	if len(v.CIDRs) > openCIDRs {
 		v.CIDRs, v.MoreCIDRs = v.CIDRs[:openCIDRs], v.CIDRs[openCIDRs:]

@@ -57,51 +57,33 @@ type junitMessage struct {
 	Text    string `xml:",chardata"`
 }
 
-// JUnit renders the report as JUnit XML, with a failure or an error exactly if the exit code of the run is not 0. A check is a failure or an
-// error by its Effect. Any other that did not pass is skipped with the reason.
-func (r *Report) JUnit() ([]byte, error) {
+func (r *Report) junitSuite(name string, properties []junitProperty) junitSuite {
+	return junitSuite{Name: name, Timestamp: r.Started.Format("2006-01-02T15:04:05"), Time: seconds(0), Properties: properties}
+}
+
+// add adds a case that took some seconds, and counts it.
+func (s *junitSuite) add(j junitCase, took float64) {
+	switch {
+	case j.Failure != nil:
+		s.Failures++
+	case j.Error != nil:
+		s.Errors++
+	case j.Skipped != nil:
+		s.Skipped++
+	}
+	s.Tests++
+	s.seconds += took
+	j.Time, s.Time = seconds(took), seconds(s.seconds)
+	s.Cases = append(s.Cases, j)
+}
+
+// junitFile encodes the suites that have cases.
+func (r *Report) junitFile(suites []junitSuite) ([]byte, error) {
 	all := junitSuites{Name: "service conformance", Time: seconds(r.Seconds)}
-	must := map[spec.ID]bool{}
-	for _, v := range r.Requirements {
-		must[v.ID] = v.Level == spec.Must
-	}
-	properties := r.properties()
-	isMust := func(id spec.ID) bool { return must[id] }
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		if len(all.Suites) == 0 || all.Suites[len(all.Suites)-1].Name != c.Suite {
-			all.Suites = append(all.Suites, junitSuite{Name: c.Suite, Timestamp: r.Started.Format("2006-01-02T15:04:05"), Properties: properties})
+	for _, s := range suites {
+		if s.Tests > 0 {
+			all.Suites = append(all.Suites, s)
 		}
-		s := &all.Suites[len(all.Suites)-1]
-		effect := c.Effect
-		if r.Revision < typedRecord {
-			effect = c.onMusts(isMust)
-		}
-		j := c.junit(effect)
-		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
-		switch {
-		case j.Failure != nil:
-			if c.Failure != nil {
-				j.Failure.Text += printable("\nrerun: " + r.rerun(c.failureViews()[0].Requirement.ID) + "\n")
-			}
-			s.Failures++
-		case j.Error != nil:
-			s.Errors++
-		case j.Skipped != nil:
-			s.Skipped++
-		}
-		s.Cases = append(s.Cases, j)
-		s.Tests++
-		s.seconds += c.Seconds
-		s.Time = seconds(s.seconds)
-	}
-	if len(r.UnexpectedPasses) > 0 {
-		all.Suites = append(all.Suites, r.unexpected())
-	}
-	if whole := r.asAWhole(); whole.Tests > 0 {
-		all.Suites = append(all.Suites, whole)
-	}
-	for _, s := range all.Suites {
 		all.Tests += s.Tests
 		all.Failures += s.Failures
 		all.Errors += s.Errors
@@ -110,12 +92,41 @@ func (r *Report) JUnit() ([]byte, error) {
 	return append([]byte(xml.Header), append(data, '\n')...), err
 }
 
+// JUnit renders the report as JUnit XML, with a failure or an error exactly if the exit code of the run is not 0. A check is a failure or an
+// error by its Effect. Any other that did not pass is skipped with the reason.
+func (r *Report) JUnit() ([]byte, error) {
+	var suites []junitSuite
+	must := map[spec.ID]bool{}
+	for _, v := range r.Requirements {
+		must[v.ID] = v.Level == spec.Must
+	}
+	properties := r.properties()
+	isMust := func(id spec.ID) bool { return must[id] }
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		if len(suites) == 0 || suites[len(suites)-1].Name != c.Suite {
+			suites = append(suites, r.junitSuite(c.Suite, properties))
+		}
+		effect := c.Effect
+		if r.Revision < typedRecord {
+			effect = c.onMusts(isMust)
+		}
+		j := c.junit(effect)
+		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
+		if j.Failure != nil && c.Failure != nil {
+			j.Failure.Text += printable("\nrerun: " + r.rerun(c.failureViews()[0].Requirement.ID) + "\n")
+		}
+		suites[len(suites)-1].add(j, c.Seconds)
+	}
+	return r.junitFile(append(suites, r.unexpected(), r.asAWhole()))
+}
+
 // releasedClasses keeps the class of the requirements that have moved to another feature, because dashboards key on it.
 var releasedClasses = map[spec.ID]string{spec.ProxyRestartKeepsTraffic: "KubeProxy"}
 
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
-	j := junitCase{Classname: "conformance." + c.Suite, Time: seconds(c.Seconds)}
+	j := junitCase{Classname: "conformance." + c.Suite}
 	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
 	}
@@ -204,14 +215,12 @@ func (r *Report) properties() []junitProperty {
 
 // unexpected is a suite of failures, one for each expected failure that passed.
 func (r *Report) unexpected() junitSuite {
-	s := junitSuite{Name: "expectations", Timestamp: r.Started.Format("2006-01-02T15:04:05"), Time: seconds(0)}
+	s := r.junitSuite("expectations", nil)
 	for _, x := range r.UnexpectedPasses {
-		s.Cases = append(s.Cases, junitCase{
-			Name: string(x.Requirement) + ": known deviation", Classname: "conformance.expectations", Time: seconds(0),
+		s.add(junitCase{
+			Name: string(x.Requirement) + ": known deviation", Classname: "conformance.expectations",
 			Failure: &junitMessage{Message: "a known deviation did not occur: update the list", Type: "unexpected pass", Text: printable(x.Reason)},
-		})
-		s.Tests++
-		s.Failures++
+		}, 0)
 	}
 	return s
 }
@@ -219,13 +228,11 @@ func (r *Report) unexpected() junitSuite {
 // asAWhole is a suite of errors of the run itself, without cases if it has none. A run that was cut off, or judged what
 // had ended, is no pass, though all that it saw may be.
 func (r *Report) asAWhole() junitSuite {
-	s := junitSuite{Name: "run", Timestamp: r.Started.Format("2006-01-02T15:04:05"), Time: seconds(0), Properties: r.properties()}
+	s := r.junitSuite("run", r.properties())
 	fail := func(name, message string) {
-		s.Cases = append(s.Cases, junitCase{
-			Name: name, Classname: "conformance.run", Time: seconds(0), Error: &junitMessage{Message: printable(message), Type: "unknown", Text: printable(message)},
-		})
-		s.Tests++
-		s.Errors++
+		s.add(junitCase{
+			Name: name, Classname: "conformance.run", Error: &junitMessage{Message: printable(message), Type: "unknown", Text: printable(message)},
+		}, 0)
 	}
 	if r.Interrupted {
 		fail("judges every check", fmt.Sprintf("interrupted: %s did not finish", counted(r.CutOff(), "check")))

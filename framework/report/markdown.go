@@ -17,7 +17,7 @@ const largestMarkdown = 63 << 10
 func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
 	o := r.Overview()
-	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(label(r.Conclusion())), MarkdownText(r.Sentence()))
+	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(r.headline().String()), MarkdownText(r.Sentence()))
 	r.summaryMarkdown(&b)
 	// By this line, later runs recognize the file as one that they may replace.
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
@@ -156,13 +156,13 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + inBrackets(c.Gap(id).TestedBy)
 		case c.KnownDeviation != nil && r.Revision >= decidedOnce && c.Failure != nil:
-			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.Line()
+			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineOn(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
 		case verdict == check.Blocked:
-			return blockedText(c) + ": " + c.Line()
+			return blockedText(c) + ": " + c.lineOn(id)
 		}
-		return c.Line()
+		return c.lineOn(id)
 	}
 	if verdict == check.NotJudged {
 		return "none of its checks ran"

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -130,14 +131,28 @@ func Described(parts []Part) candidate.Description {
 
 // Undecided is the report of a cluster on which no check could run: every check that was selected is unknown, for the reason.
 func Undecided(declarations []check.Declaration, reason string) *Report {
+	return UndecidedOn(func(yield func(*check.Declaration, string) bool) {
+		for _, d := range check.Plan(declarations).Selected() {
+			if !yield(&d, "") {
+				return
+			}
+		}
+	}, true, reason)
+}
+
+// UndecidedOn is Undecided for checks with the Service CIDRs that they would have run on, which are part of their JUnit names.
+// If the CIDR of the cluster is not known, a check that would have taken it gets one result without a CIDR.
+func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, reason string) *Report {
 	var results []check.Result
-	for _, d := range declarations {
-		if d.Runs == 0 {
-			continue
+	for d, cidr := range checks {
+		if fixed, _ := d.Ranges(); !fixed && !knownCIDR {
+			if cidr = ""; len(results) > 0 && results[len(results)-1].Check == d.Name {
+				continue
+			}
 		}
 		results = append(results, check.Result{
 			Suite: d.Suite, Check: d.Name, Title: d.Title, Requirements: d.Requirements, Verdict: check.Unknown, Reason: reason,
-			TimeoutSeconds: d.Timeout.Seconds(), Location: d.Location,
+			ServiceCIDR: cidr, TimeoutSeconds: d.Timeout.Seconds(), Location: d.Location,
 		})
 	}
 	return Build(Run{Planned: len(results), Interrupted: reason == check.Interrupted}, results)

@@ -83,6 +83,13 @@ func isReference(c *candidate.Description) bool {
 	return c.Tier == referenceName || c.Implementation == referenceName
 }
 
+// otherProxy stands for a proxy that neither the run nor the implementation file has named.
+const otherProxy = "a service proxy not identified as kube-proxy"
+
+func unidentifiedProxy(c *candidate.Description) bool {
+	return c.Has(spec.DataPlane) && c.DataPlane.Name == "" && !isReference(c)
+}
+
 // subject returns the submitted project, or else the components, and the rest of the title. The reference never takes
 // the name of a submitted project.
 func subject(c *candidate.Description, s *Submitter) (name, environment string) {
@@ -98,6 +105,9 @@ func subject(c *candidate.Description, s *Submitter) (name, environment string) 
 		mode = " in " + c.ProxyMode + " mode"
 	}
 	if s == nil {
+		if unidentifiedProxy(c) {
+			proxy = " with " + otherProxy
+		}
 		return cmp.Or(controlPlane, "unidentified implementation") + proxy + mode, ""
 	}
 	submitted := func(name, version string) bool {
@@ -204,21 +214,40 @@ const scopeCIDRs = 4
 // networks names the Service CIDRs and IP families that were tested; empty if the report does not tell.
 func (r *Report) networks() string {
 	cidrs := r.TestedServiceCIDRs()
-	var families []string
-	for _, cidr := range cidrs {
-		families = append(families, map[bool]string{false: "IPv4", true: "IPv6"}[strings.Contains(cidr, ":")])
-	}
+	families := familiesOf(cidrs)
 	if r.Candidate.Has(spec.DualStack) && slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool {
 		return p.Profile == spec.FeatureDualStack && p.Requirements.Decided() > 0
 	}) {
-		families = append(families, "IPv4", "IPv6")
+		families = []string{"IPv4", "IPv6"}
 	}
-	slices.Sort(families)
-	text := strings.Join(slices.Compact(families), " and ")
+	text := strings.Join(families, " and ")
 	if len(cidrs) > 0 {
 		text += " on " + plural(len(cidrs), "Service CIDR") + " " + shortList(cidrs, scopeCIDRs)
 	}
+	// Extra API servers can have a family that the cluster lacks.
+	if own := r.trafficFamilies(); len(families) > 1 && len(own) == 1 {
+		text += "; traffic over " + own[0] + " only"
+	}
 	return text
+}
+
+// trafficFamilies returns the IP families of the clusters on which checks of the proxy suite ran, if the report tells.
+func (r *Report) trafficFamilies() []string {
+	var cidrs []string
+	for i := range r.Checks {
+		if c := &r.Checks[i]; c.Suite == string(spec.Proxy) && c.tested() && r.Candidate.Shared != nil {
+			cidrs = append(cidrs, strings.Split(cmp.Or(c.ServiceCIDR, r.Candidate.Shared.ServiceCIDRs), ",")...)
+		}
+	}
+	return familiesOf(cidrs)
+}
+
+func familiesOf(cidrs []string) (families []string) {
+	for _, cidr := range cidrs {
+		families = append(families, map[bool]string{false: "IPv4", true: "IPv6"}[strings.Contains(cidr, ":")])
+	}
+	slices.Sort(families)
+	return slices.Compact(families)
 }
 
 // label is the verdict of a run as people read it. Formats for programs keep the stored value.
@@ -237,7 +266,7 @@ func (o *Overview) caveats() (all []words.Phrase) {
 
 // Sentence states the verdict and its scope in plain language.
 func (r *Report) Sentence() string {
-	texts := []string{words.Say("verdict-of", r.Overview().Subject, words.Named(string(r.Conclusion())), r.grounds()).String()}
+	texts := []string{words.Say("verdict-of", r.Overview().Subject, r.headline(), r.grounds()).String()}
 	for _, p := range r.limits() {
 		texts = append(texts, p.String())
 	}

@@ -168,7 +168,7 @@ func TestFolderKeepsResultsOfACrashAndReplacesThemWhenDone(t *testing.T) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	if strings.Join(names, " ") != strings.Join([]string{owned.RecordFile, JUnitFile, HTMLFile, JSONFile, MarkdownFile, YAMLFile}, " ") {
+	if strings.Join(names, " ") != strings.Join([]string{owned.RecordFile, JUnitFile, HTMLFile, JSONFile, MarkdownFile, YAMLFile, RequirementsFile}, " ") {
 		t.Errorf("files: %v", names)
 	}
 }

@@ -97,11 +97,26 @@ func (r *Report) Conclusion() check.Verdict {
 	return r.Standing()
 }
 
+// passedQuick reports whether a --quick run showed all that it is meant to.
+func (r *Report) passedQuick() bool {
+	return r.Selection != nil && r.Selection.Quick && r.Conclusion() == InPart && r.PassesEveryBehavior()
+}
+
+// headline is the conclusion as people read it.
+func (r *Report) headline() words.Phrase {
+	if r.passedQuick() {
+		return words.Say("all-six-behaviors-passed")
+	}
+	return words.Named(string(r.Conclusion()))
+}
+
 // grounds says in a few words what the conclusion rests on.
 func (r *Report) grounds() words.Phrase {
 	n := r.mustCounts()
 	tested := n.Decided() + n.Unknown
 	switch v := r.Conclusion(); {
+	case r.passedQuick():
+		return words.Say("grounds-quick")
 	case v == InPart:
 		return words.Say("grounds-in-part")
 	case v == AsExpected:

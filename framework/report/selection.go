@@ -30,6 +30,8 @@ type Selection struct {
 	Expectations string `json:"expectations"`
 	// Arguments are the words of the command line.
 	Arguments []string `json:"arguments,omitempty"`
+	// RerunFlags are the flags with which `run` tests the same implementation in the same way.
+	RerunFlags []string `json:"rerunFlags,omitempty"`
 	// JUnitProperties are the user's own properties for the JUnit file, as KEY=VALUE.
 	JUnitProperties []string `json:"junitProperties,omitempty"`
 	// LeftOut are requirements of which checks were left out, because they are about other ranges than the run named.

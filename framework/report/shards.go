@@ -150,7 +150,7 @@ func (s ShardReport) common() map[string]json.RawMessage {
 		c.Admission = &said
 	}
 	selection := *s.Selection
-	selection.Shard, selection.Arguments, selection.JUnitProperties = nil, nil, nil
+	selection.Shard, selection.Arguments, selection.RerunFlags, selection.JUnitProperties = nil, nil, nil, nil
 	all := map[string]json.RawMessage{}
 	add := func(prefix string, of any) {
 		fields := map[string]json.RawMessage{}

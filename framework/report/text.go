@@ -62,7 +62,7 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 		}
 	}
 	class := map[int]string{ExitConformant: "good", ExitNonConformant: "bad"}[r.ExitCode()]
-	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), label(r.Conclusion())), r.grounds(), r.ExitCode())
+	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), r.grounds(), r.ExitCode())
 	for _, b := range r.Behaviors() {
 		write(summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
 	}

@@ -58,8 +58,27 @@ type profileResult struct {
 
 type extended struct {
 	profileResult
-	Supported   []string `json:"supportedFeatures,omitempty"`
-	Unsupported []string `json:"unsupportedFeatures,omitempty"`
+	Supported         []string `json:"supportedFeatures,omitempty"`
+	Unsupported       []string `json:"unsupportedFeatures,omitempty"`
+	FailedFeatures    []string `json:"failedFeatures,omitempty"`
+	UndecidedFeatures []string `json:"undecidedFeatures,omitempty"`
+	Untested          []string `json:"untestedFeatures,omitempty"`
+}
+
+// addFeature lists an optional feature by its verdict, which is empty if it is not claimed or does not apply.
+func (e *extended) addFeature(name spec.Profile, v check.Verdict) {
+	list := &e.Unsupported
+	switch v {
+	case check.Conformant, InPart:
+		list = &e.Supported
+	case check.NonConformant, AsExpected:
+		list = &e.FailedFeatures
+	case check.Unknown, check.Blocked:
+		list = &e.UndecidedFeatures
+	case check.NotJudged:
+		list = &e.Untested
+	}
+	*list = append(*list, string(name))
 }
 
 type statistics struct {
@@ -106,7 +125,7 @@ func (s *profileResult) conclude() {
 }
 
 // YAML renders the report in the shape of gateway-api's conformance reports. Profiles that are no optional features have a core result of their MUST requirements.
-// Optional features are the extended result of profile core: supported is what was judged and is claimed.
+// Optional features are the extended result of profile core.
 func (r *Report) YAML() ([]byte, error) {
 	c, o, catalogue := &r.Candidate, r.Overview(), r.catalogue()
 	out := summaryReport{
@@ -127,7 +146,7 @@ func (r *Report) YAML() ([]byte, error) {
 			out.Declarations[string(name)] = value
 		}
 	}
-	features := &extended{}
+	features, verdicts := &extended{}, map[spec.Profile]check.Verdict{}
 	for i := range r.Requirements {
 		v := &r.Requirements[i]
 		if spec.IsOptional(string(v.Profile)) {
@@ -148,12 +167,14 @@ func (r *Report) YAML() ([]byte, error) {
 		switch {
 		case spec.IsOptional(string(q.Profile)):
 			features.add(&v)
+			verdicts[q.Profile] = check.NotJudged
 		case at >= 0:
 			out.Profiles[at].Core.add(&v)
 		}
 	}
 	standings := r.ProfileStandings()
 	for _, p := range standings {
+		verdicts[p.Profile] = p.Verdict
 		if parts := p.Profile.Parts(); parts != nil {
 			whole := profileEntry{Name: string(p.Profile)}
 			for i := range r.Requirements {
@@ -176,14 +197,8 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 	}
 	for _, p := range catalogue.Profiles() {
-		if !spec.IsOptional(string(p)) {
-			continue
-		}
-		judged := slices.ContainsFunc(standings, func(v ProfileVerdict) bool { return v.Profile == p && v.Verdict != check.NotJudged })
-		if judged {
-			features.Supported = append(features.Supported, string(p))
-		} else {
-			features.Unsupported = append(features.Unsupported, string(p))
+		if spec.IsOptional(string(p)) {
+			features.addFeature(p, verdicts[p])
 		}
 	}
 	features.conclude()

@@ -34,7 +34,8 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	stdout, stderr, _ := conformance(t, dir, "run", "--quick", "--slow=false")
-	if r, err := report.Open(filepath.Join(dir, "conformance-report")); err != nil || !r.PassesEveryBehavior() {
+	if r, err := report.Open(filepath.Join(dir, "conformance-report")); err != nil || !r.PassesEveryBehavior() ||
+		r.Verdict != report.InPart || !strings.Contains(stdout, "verdict: all six behaviors passed, ") || strings.Contains(stdout, "conformant in part") {
 		t.Errorf("error %v\n%s%s", err, stdout, stderr)
 	}
 }
@@ -81,7 +82,7 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 	dir := t.TempDir()
 	stdout, stderr, code := conformance(t, dir, "run", "--quick", "--focus", "api-type-*", "--skip", "api-type-change")
 	r, err := report.Open(filepath.Join(dir, "conformance-report"))
-	if err != nil || code != report.ExitConformant || !strings.Contains(stdout, "partial run (--quick)") {
+	if err != nil || code != report.ExitConformant || !strings.Contains(stdout, "partial run (--quick)") || !strings.Contains(stdout, "verdict: conformant in part") {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
 	}
 	if s := r.Selection; !s.Quick || !slices.Equal(s.Skip, []string{"api-type-change"}) || !(&report.Selection{Quick: true}).Partial() {

@@ -34,7 +34,8 @@ func newReportRender() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "render REPORT",
 		Short: "render a report as HTML, Markdown, YAML or JUnit",
-		Long: `Render a report as a web page (html), Markdown for a pull request (md), a summary for reviewers (yaml), JUnit or OpenMetrics.
+		Long: `Render a report as a web page (html), Markdown for a pull request (md), a summary for reviewers (yaml),
+JUnit by check (junit) or by requirement (requirements), or OpenMetrics.
 The partial results of a killed run can be rendered too.
 ` + reportHelp,
 		Example: `  conformance report render conformance-report
@@ -79,7 +80,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, metrics (default all but metrics)")
+	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, requirements, metrics (default all but metrics)")
 	cmd.Flags().StringVar(&to, "to", "", "output directory (default the report's directory, or NAME-report for NAME.tar.gz)")
 	return cmd
 }

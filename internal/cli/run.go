@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/util/owned"
@@ -117,7 +118,7 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 	return exitOf(ctx, result, err)
 }
 
-// reportFailedSetUp writes only a JUnit file, in which each check is an error, so that a dashboard shows why nothing was tested.
+// reportFailedSetUp writes only the JUnit files, in which each check is an error, so that a dashboard shows why nothing was tested.
 // It leaves alone the results that the run builds on, the directory of a bundle, and what another process reports.
 func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	if cause == nil || p.KeepsEarlier || p.Certificate || p.Part || f.sonobuoy.on {
@@ -128,10 +129,11 @@ func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 		return
 	}
 	defer folder.Close()
-	r := report.Undecided(p.Declarations, cause.Error())
+	r := p.Undecided(cause)
 	r.Started, r.Candidate.Tier, r.Selection = time.Now(), f.Tier, &report.Selection{JUnitProperties: p.JUnitProperties}
 	r.Ended = []report.EndedProgram{{Program: "the set-up", How: cause.Error()}}
-	_, _ = r.WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit}) // the cause is the error to report
+	_, _ = r.WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
+		report.Face{File: report.RequirementsFile, Render: (*report.Report).RequirementsJUnit}) // the cause is the error to report
 }
 
 // exitOf turns the outcome of the pipeline into an exit code.
@@ -182,6 +184,7 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 		return nil, usage("%w", err)
 	}
 	f.pin("seed", p.Seed)
+	p.RerunFlags = f.table.Arguments(f.given, options.NoRerun)
 	return p, nil
 }
 

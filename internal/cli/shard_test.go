@@ -159,6 +159,7 @@ func decided(t *testing.T, folder string) []byte {
 	}
 	r.Started, r.Seconds, r.TimeToConsistency = time.Time{}, 0, nil
 	r.Selection.Arguments = slices.DeleteFunc(r.Selection.Arguments, func(word string) bool { return word == "--parallel" || word == "1" || word == "2" })
+	r.Selection.RerunFlags = nil
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil

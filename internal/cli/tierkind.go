@@ -75,6 +75,9 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	if err != nil {
 		return nil, err
 	}
+	if t.reuse == "" {
+		p.Placed = schedule.Placed(t.units, t.matrix)
+	}
 	if err := heed(p.Out, kindFindings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
 	}

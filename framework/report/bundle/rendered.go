@@ -17,11 +17,14 @@ import (
 
 // statedVerdicts find the overall verdict in the rendered files of every release.
 var statedVerdicts = map[string]*regexp.Regexp{
-	report.HTMLFile:     regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
-	report.MarkdownFile: regexp.MustCompile(`\A# .*: (.*)`),
-	report.YAMLFile:     regexp.MustCompile(`\nverdict: (.*)`),
-	report.JUnitFile:    regexp.MustCompile(`<property name="verdict" value="([^"]*)"`),
+	report.HTMLFile:         regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
+	report.MarkdownFile:     regexp.MustCompile(`\A# .*: (.*)`),
+	report.YAMLFile:         regexp.MustCompile(`\nverdict: (.*)`),
+	report.JUnitFile:        junitVerdict,
+	report.RequirementsFile: junitVerdict,
 }
+
+var junitVerdict = regexp.MustCompile(`<property name="verdict" value="([^"]*)"`)
 
 // ofForeignFaces compares report.json with files that another build rendered, in ways that do not depend on wording.
 func ofForeignFaces(files Files, r *report.Report) (findings []string) {

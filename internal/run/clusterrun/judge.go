@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
 // judge returns the report of the i-th cluster. If it could not be created or judged, all its results are unknown.
@@ -94,9 +95,5 @@ func serviceCIDROf(ctx context.Context, kubeconfig string) (string, error) {
 
 // undecided is the report of the i-th cluster if none of its checks could run.
 func (r *Run) undecided(i int, reason string) *report.Report {
-	var checks []check.Declaration
-	for _, item := range r.units[i].Items {
-		checks = append(checks, *item.Declaration)
-	}
-	return report.Undecided(checks, reason)
+	return report.UndecidedOn(schedule.Placed(r.units[i:i+1], false), !r.ask, reason)
 }

@@ -44,6 +44,8 @@ type Config struct {
 	Reopen func() error
 	// Arguments is the command line, for the report.
 	Arguments []string
+	// RerunFlags is report.Selection.RerunFlags.
+	RerunFlags []string
 	// JUnitProperties are added to the JUnit file, as KEY=VALUE.
 	JUnitProperties []string
 
@@ -139,7 +141,7 @@ func (p *Plan) abandon(ctx context.Context, cause error) (*report.Report, error)
 		run.Interrupted = true
 		result = report.Build(run, nil)
 	case errors.As(cause, &environment):
-		result = report.Merge(run, []report.Part{{Report: report.Undecided(p.Declarations, cause.Error())}})
+		result = report.Merge(run, []report.Part{{Report: p.Undecided(cause)}})
 	default:
 		return nil, cause
 	}

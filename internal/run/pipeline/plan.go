@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,8 @@ type Plan struct {
 	Traffic bool
 	// ShardPlan is report.Shard.Plan, if the tier divides the checks itself.
 	ShardPlan string
+	// Placed yields each check with the Service CIDR of its result, if the tier has spread them over clusters.
+	Placed iter.Seq2[*check.Declaration, string]
 
 	kept         []check.Result // of Earlier
 	expectations report.Expectations
@@ -93,7 +96,7 @@ func (p *Plan) newRun() report.Run {
 	s := &report.Selection{
 		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
-		Arguments: p.Arguments, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
+		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
 	if p.Shard.Of > 0 {
 		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all), Plan: p.ShardPlan}

@@ -48,7 +48,7 @@ No suite compares message text or values that a server chooses freely.
 Inputs are generated from a seed. A difference that reproduces is minimized and printed as commands, with both responses.
 It is also saved to a file that the same command can replay. The last line of output shows how to continue the run.
 
-`+"`make differential`"+` runs every suite. In its turn among the rotating steps, CI replays the recorded cases and tries new inputs for about a minute.
+`+"`make differential`"+` runs every suite. The CI step of that name replays the recorded cases and tries new inputs for about a minute.
 Differences found with new inputs are always reported, but fail only the nightly run.
 
 ## Recorded cases

@@ -211,7 +211,8 @@ func compare(t *testing.T, path string, trials []*trial) {
 		if got = strings.TrimSpace(got); got == "" {
 			t.Errorf("%s: no check failed; if only a costly check catches it, add it to onlyCaughtBy", x.Name)
 		}
-		if n := strings.Count(all, "\n"); n > maxLines {
+		_, further, _ := strings.Cut(got, "\n\nFAILED ") // each further MUST is shown in full
+		if n := strings.Count(strings.Replace(all, further, "", 1), "\n"); n > maxLines {
 			t.Errorf("%s: %d lines:\n%s", x.Name, n, all)
 		}
 		for line := range strings.Lines(got) {

@@ -1,0 +1,85 @@
+package report
+
+import (
+	"bytes"
+	"encoding/xml"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+func requirementCases(t *testing.T, r *Report) (all []junitCase) {
+	t.Helper()
+	var file junitSuites
+	data, err := r.RequirementsJUnit()
+	if err != nil || xml.Unmarshal(data, &file) != nil {
+		t.Fatalf("%v\n%s", err, data)
+	}
+	for _, s := range file.Suites {
+		all = append(all, s.Cases...)
+	}
+	return all
+}
+
+func TestTheRequirementsViewAlwaysHasTheSameCasesAndNamesWhatIsBroken(t *testing.T) {
+	id := spec.ProxyInternalLocalNodeEndpoints
+	cases := requirementCases(t, Build(Run{}, []check.Result{localPolicyIgnored("a", "b"), result(requirement(t, spec.Should), "a", check.NonConformant)}))
+	if !slices.EqualFunc(cases, requirementCases(t, Build(Run{Interrupted: true}, nil)), func(a, b junitCase) bool { return a.Name == b.Name && a.Classname == b.Classname }) {
+		t.Error("an interrupted run has other cases")
+	}
+	red := slices.DeleteFunc(cases, func(j junitCase) bool { return j.Failure == nil && j.Error == nil })
+	if len(red) != 1 || red[0].Name != string(id)+": "+spec.Default().Get(id).Statement || red[0].Classname != "requirements.traffic-policies" ||
+		!strings.HasPrefix(red[0].Failure.Message, "pod on a to cluster IP: expected") || !strings.Contains(red[0].Failure.Text, "Rerun") {
+		t.Errorf("red cases: %+v", red)
+	}
+	if twice, _ := path.Match("junit*.xml", RequirementsFile); twice {
+		t.Error("dashboards would count each failure twice")
+	}
+}
+
+func TestTheRequirementsViewAgreesWithTheExitCode(t *testing.T) {
+	forRandomRuns(t, func(t *testing.T, run *lawRun) {
+		r := Build(run.Run, run.results)
+		data, _ := r.RequirementsJUnit()
+		failed, undecided, code := bytes.Contains(data, []byte("<failure ")), bytes.Contains(data, []byte("<error ")), r.ExitCode()
+		if (failed || undecided) != (code != ExitConformant) || failed != (code == ExitNonConformant) {
+			t.Errorf("exit code %d, with a failure: %t, with an error: %t", code, failed, undecided)
+		}
+	})
+}
+
+func TestYAMLTellsUntestedUnclaimedAndFailedFeaturesApart(t *testing.T) {
+	r := Build(Run{Selection: &Selection{Unasked: []spec.ID{spec.ProxySCTPForwarded}}}, []check.Result{
+		result(spec.ProxyNodePortReachable, "a", check.Conformant), result(spec.ProxyExternalIPReachable, "a", check.NonConformant),
+		result(spec.ProxyAffinityClientIP, "a", check.Unknown), result(spec.ProxyDualStackPolicies, "a", check.NotApplicable),
+	})
+	var got summaryReport
+	data, err := r.YAML()
+	if err != nil || yaml.Unmarshal(data, &got) != nil {
+		t.Fatalf("%v\n%s", err, data)
+	}
+	e := got.Profiles[0].Extended
+	for id, list := range map[spec.ID][]string{
+		spec.ProxyNodePortReachable: e.Supported, spec.ProxyExternalIPReachable: e.FailedFeatures, spec.ProxyAffinityClientIP: e.UndecidedFeatures,
+		spec.ProxySCTPForwarded: e.Untested, spec.ProxyDualStackPolicies: e.Unsupported,
+	} {
+		if feature := spec.Default().Get(id).Feature; !slices.Contains(list, feature) || bytes.Count(data, []byte("- "+feature+"\n")) != 1 {
+			t.Errorf("%s is in the wrong list:\n%s", feature, data)
+		}
+	}
+}
+
+func TestThePageNamesTheKnownDeviationsOfABehavior(t *testing.T) {
+	id := spec.AllocUpdateFreesOwn
+	known := Expectations{Deviations: []Expectation{{Requirement: id, Reason: "it does"}}}
+	page, err := Build(Run{Expectations: known}, []check.Result{result(id, "a", check.NonConformant)}).HTML()
+	if err != nil || !bytes.Contains(page, []byte(`Known deviations in this run:</span> <a href="#`+id)) {
+		t.Errorf("%s is not named; error %v", id, err)
+	}
+}

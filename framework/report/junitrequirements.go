@@ -1,0 +1,100 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// RequirementsJUnit renders the report as JUnit XML with a test case for each testable requirement of its catalogue, grouped by
+// behavior, and one for the run. The cases are the same whatever the run selected or found. One is a failure or an error exactly if
+// the exit code is not 0.
+func (r *Report) RequirementsJUnit() ([]byte, error) {
+	var groups []string
+	for _, b := range spec.Behaviors() {
+		groups = append(groups, b.Name)
+	}
+	results, cases, explained := r.ResultsByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
+	for _, q := range r.catalogue().Requirements {
+		if known := spec.Default().Get(q.ID); known != nil { // the index of a catalogue has no statements
+			q.Statement, q.Unchecked = known.Statement, known.Unchecked
+		}
+		if q.Unchecked != "" && results[q.ID].ID == "" {
+			continue
+		}
+		group := cmp.Or(behaviorOf(q.ID), "other-"+string(q.Area))
+		if !slices.Contains(groups, group) {
+			groups = append(groups, group)
+		}
+		j := r.requirementCase(results[q.ID])
+		j.Name = strings.TrimSuffix(string(q.ID)+": "+q.Statement, ": ")
+		explained = explained || j.Failure != nil || j.Error != nil && r.ExitCode() != ExitNonConformant
+		cases[group] = append(cases[group], j)
+	}
+	cases["run"] = []junitCase{r.runCase(explained)}
+	var suites []junitSuite
+	properties := r.properties()
+	for _, group := range append(groups, "run") {
+		s := r.junitSuite(group, properties)
+		for _, j := range cases[group] {
+			j.Classname = "requirements." + group
+			s.add(j, 0) // requirements share checks, so none has a duration of its own
+		}
+		suites = append(suites, s)
+	}
+	return r.junitFile(suites)
+}
+
+// requirementCase returns the outcome of a requirement. The zero verdict stands for one without a result.
+func (r *Report) requirementCase(v RequirementVerdict) junitCase {
+	switch v.Verdict {
+	case check.Conformant:
+		return junitCase{}
+	case "":
+		return junitCase{Skipped: &junitMessage{Message: "not tested: none of its checks ran"}}
+	}
+	m := &junitMessage{Message: printable(r.Why(v.ID, v.Verdict))}
+	checks, _ := r.FailedChecks(v.ID) // an error leaves none
+	if checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil }); len(checks) > 0 {
+		view := r.failureView(v.ID, checks)
+		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, inFull))
+	}
+	result := qualified(v.Verdict).String()
+	switch {
+	case v.KnownDeviation:
+		result = "known deviation"
+	case v.unjudged():
+	case v.Level != spec.Must:
+		result += ", but only a " + string(v.Level)
+	case v.Verdict == check.NonConformant:
+		m.Type = string(v.Verdict)
+		return junitCase{Failure: m}
+	default:
+		m.Type = string(v.Verdict)
+		return junitCase{Error: m}
+	}
+	m.Message = result + ": " + m.Message
+	return junitCase{Skipped: m}
+}
+
+// runCase is red for what no requirement shows, such as an interruption. explained says that the requirements account for the exit code.
+func (r *Report) runCase(explained bool) junitCase {
+	j := junitCase{Name: "the run completes, and its known deviations are up to date"}
+	var problems []string
+	for _, c := range slices.Concat(r.unexpected().Cases, r.asAWhole().Cases) {
+		problems = append(problems, fmt.Sprintf("%s: %s", c.Name, cmp.Or(c.Failure, c.Error).Message))
+	}
+	m := &junitMessage{Message: printable(r.grounds().String()), Type: string(r.Conclusion()), Text: strings.Join(problems, "\n")}
+	switch {
+	case explained && len(problems) == 0:
+	case r.ExitCode() == ExitNonConformant:
+		j.Failure = m
+	default:
+		j.Error = m
+	}
+	return j
+}

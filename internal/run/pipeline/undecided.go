@@ -1,0 +1,14 @@
+package pipeline
+
+import (
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+// Undecided returns the report of a run that could not start. Its results have the names that they would have had otherwise.
+func (p *Plan) Undecided(cause error) *report.Report {
+	if p.Placed != nil {
+		return report.UndecidedOn(p.Placed, true, cause.Error())
+	}
+	discovers := len(p.ServiceCIDRs) == 0 && (p.Tier == "cluster" || p.Tier == "kind")
+	return report.UndecidedOn(p.Each(), !discovers, cause.Error())
+}
