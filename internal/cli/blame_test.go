@@ -77,6 +77,7 @@ func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 }
 
 func TestFocusSelectsTheChecksThatDiagnoseARequirement(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	_, got := verdictsOf(t, "--fault", "affinity-not-with-named-target", "--focus", string(spec.ProxyAffinityClientIP), "--fail-fast")
 	if got[spec.ProxyAffinityClientIP] != check.NonConformant {

@@ -32,6 +32,7 @@ func verdictsOf(t *testing.T, args ...string) (*report.Report, map[spec.ID]check
 }
 
 func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	type verdicts = map[spec.ID]check.Verdict
 	for name, c := range map[string]struct {

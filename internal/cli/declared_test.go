@@ -8,9 +8,11 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestWeakDeclarationsStillCatchFaults(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for _, c := range []struct {
 		declared, fault string

@@ -171,6 +171,7 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 }
 
 func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
 	run := func(want int, args ...string) {

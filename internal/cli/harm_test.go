@@ -131,6 +131,7 @@ func killAfter(t *testing.T, n int, text string) (after func(*http.Request, int)
 }
 
 func TestCleanupUndoesAKilledRun(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, c := range []struct {

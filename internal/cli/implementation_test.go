@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestTheExampleOfAnImplementationNamesEveryDeclaration(t *testing.T) {
@@ -103,6 +104,7 @@ func TestAFileCanClaimEverySuiteThatHasChecks(t *testing.T) {
 
 // TestLoadBalancersOfAnotherWayAreJudged has the reference declare that its load balancers are not those of the service controller.
 func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "implementation.yaml")

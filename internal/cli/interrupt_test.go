@@ -34,7 +34,7 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 		}
 		for _, parallel := range []string{"1", "4"} {
 			t.Run(told.String()+" to "+parallel, func(t *testing.T) {
-				run := startInterruptible(t, false, "--parallel", parallel, "--skip", strings.Join(largeFills, ","))
+				run := startInterruptible(t, false, "--parallel", parallel, "--skip", "alloc-*band*,alloc-example-*,alloc-concurrent-*")
 				for range 20 { // every worker is at work
 					<-run.created.ResultChan()
 				}

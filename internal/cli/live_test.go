@@ -18,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func reportOf(t *testing.T, dir string) *report.Report {
@@ -163,6 +164,7 @@ func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
 }
 
 func TestBehaviorsComeFirstOnACluster(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	bug, err := fault.Parse("lower-band-first")
 	if err != nil {

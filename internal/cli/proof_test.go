@@ -103,6 +103,7 @@ func TestAKnownDeviationDoesNotCoverAServerError(t *testing.T) {
 }
 
 func TestACheckThatLeavesOutACaseAfterAFailureGivesAResult(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	expectExit(t, t.TempDir(), 1, "run --fault swapped-ports-stale --lacking three-nodes,routed-client --focus proxy-loadbalancer-address-shared,proxy-equal-ports-separate --parallel 1 --seed 1")
 }

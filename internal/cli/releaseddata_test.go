@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // releasedFiles are copies from each release in testdata/released. They are never edited.
@@ -51,6 +52,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 }
 
 func TestReleasedBundlesAndReportsOpen(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for _, path := range releasedFiles(t, "bundle.tar.gz") {
 		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {

@@ -9,9 +9,11 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for _, c := range []struct {
 		faults, focus string

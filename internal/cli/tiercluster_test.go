@@ -54,7 +54,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 		{"run --disposable", "never uses the default context", report.ExitUsage},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded", "reports:", report.ExitConformant},
 		{"run --context c --base-image none --focus proxy-tcp-forwarded --require-complete", "were not tested: proxy-tcp-forwarded", report.ExitUnknown},
-		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first" + withoutLargeFills, candidate.SetupFailed, report.ExitUnknown},
+		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first-3", candidate.SetupFailed, report.ExitUnknown},
 		{"doctor", "problem  API server", report.ExitUnknown},
 		{"doctor --context c --focus proxy-tcp-forwarded --agent-image agent", "ok       host network", report.ExitConformant},
 	} {

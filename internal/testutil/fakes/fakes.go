@@ -22,6 +22,8 @@ import (
 	"testing"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
@@ -163,13 +165,9 @@ func goTool(args []string) {
 		fmt.Fprintln(os.Stderr, "go: downloading example.com/library v1.2.3\nfmt\nexample.com/library")
 		out := args[slices.Index(args, "-o")+1]
 		Check(os.MkdirAll(out, 0o755))
-		self, err := os.Executable()
-		Check(err)
-		program, err := os.ReadFile(self)
-		Check(err)
 		for _, pkg := range args[slices.Index(args, "-o")+2:] {
 			name := pkg[strings.LastIndexByte(pkg, '/')+1:]
-			Check(os.WriteFile(filepath.Join(out, BinaryName(name)), program, 0o755))
+			Check(os.WriteFile(filepath.Join(out, BinaryName(name)), built(name), 0o755))
 		}
 	}
 }
@@ -304,4 +302,19 @@ func Exists(t *testing.T, path string) bool {
 		t.Fatal(err)
 	}
 	return err == nil
+}
+
+// built returns a program that runs this binary under another name. A script is much faster to write and to hash than a copy.
+func built(name string) []byte {
+	self, err := os.Executable()
+	Check(err)
+	if runtime.GOOS == "windows" {
+		program, err := os.ReadFile(self)
+		Check(err)
+		return program
+	}
+	dir, err := os.MkdirTemp(filepath.Dir(self), "built") // beside the fake go command, in a directory of the test
+	Check(err)
+	Check(os.Symlink(self, filepath.Join(dir, name)))
+	return fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\"\n", shellescape.Quote(filepath.Join(dir, name)))
 }
