@@ -96,6 +96,27 @@ func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 	}
 }
 
+func TestOnlyAnEntryInWordsLeavesAFailureProvisional(t *testing.T) {
+	for file, want := range map[string]bool{knownFallback: false, fallbackInWords: true} {
+		live := NewLive(Run{Expectations: ownList(t, file)})
+		if got := live.Provisional(live.Judge(seeing(localDrops, "b", overTCP))); got != want {
+			t.Errorf("provisional is %t under\n%s", got, file)
+		}
+	}
+}
+
+func TestACopyOfAReleasedEntryGetsThePublishedFields(t *testing.T) {
+	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
+	published, _ := PublishedExpectations(&what)
+	x := published.Deviations[slices.IndexFunc(published.Deviations, func(x Expectation) bool { return x.Requirement == spec.APIStatusNotCreated })]
+	copied := x
+	copied.Pattern, copied.Symptom = bug.Pattern{}, `observed PUT \S+ 201`
+	list := Expectations{Deviations: []Expectation{copied}}
+	if err := list.MarkOwn(&what); err != nil || list.Deviations[0] != x {
+		t.Errorf("%+v: %v", list.Deviations[0], err)
+	}
+}
+
 func TestEntriesTogetherCoverACheck(t *testing.T) {
 	file := knownFallback + "- {requirement: proxy-external-local-drops, observed: no-answer, reason: r}"
 	if got := exitCodeWith(t, file, seeing(localDrops, "a", fallsBack, noAnswer)); got != 0 {
@@ -160,6 +181,11 @@ func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 	one, two := of(a, b, seeing(localDrops, "c")), of(a, b, seeing(localDrops, "c", noAnswer))
 	if len(one.failureViews()) != 1 || len(two.failureViews()) != 2 {
 		t.Errorf("one bug has %d entries, and two have %d", len(one.failureViews()), len(two.failureViews()))
+	}
+	duplicate := seeing(spec.AllocDuplicateRefused, "a", bug.Facts{Request: "create", Observed: bug.Accepted})
+	mutable := seeing(spec.APIClusterIPImmutable, "b", bug.Facts{Request: "patch", Field: "spec.clusterIP", Observed: bug.Accepted})
+	if n := len(of(duplicate, mutable).failureViews()); n != 2 {
+		t.Errorf("two missing validations have %d entries", n)
 	}
 	for pair, want := range map[[2]*Report]string{
 		{none, one}: "1 new bug, 0 fixed bugs, 0 ", {one, two}: "1 new bug, 0 fixed bugs, 0 ", {one, none}: "0 new bugs, 1 fixed bug, 0 ",

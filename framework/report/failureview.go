@@ -37,8 +37,8 @@ type failureView struct {
 	// Rerun is the command that tests it again.
 	Rerun string
 
-	// bug is its index among the bugs of the report, or -1.
-	bug int
+	// bug is empty in a report that identifies none.
+	bug bug.Bug
 	// cases are those of the table.
 	cases, failed []verdict.Case
 	message       string
@@ -75,8 +75,9 @@ func (r *Report) failureViews() (views []failureView) {
 		return cmp.Or(cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
 	bugs := r.openBugs()
-	for _, q := range r.Requirements { // a failure that builds on another is a bug of its own if it is about a field of its own
-		if q.Verdict == check.Blocked && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID && b.Field != "" }) {
+	for _, q := range r.Requirements { // it builds on a failed requirement, but may have a bug of its own
+		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
+		if q.Verdict == check.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
 			failed = append(failed, q)
 		}
 	}
@@ -90,7 +91,9 @@ func (r *Report) failureViews() (views []failureView) {
 		}
 		for _, k := range slices.Sorted(maps.Keys(byBug)) {
 			own := r.failureView(q.ID, byBug[k])
-			own.bug = k
+			if k >= 0 {
+				own.bug = bugs[k]
+			}
 			if i := slices.IndexFunc(views, func(v failureView) bool { return v.sameAs(&own) }); i < 0 {
 				views = append(views, own)
 			} else if v := &views[i]; v.Requirement.ID != q.ID && !slices.Contains(v.Also, q.ID) {
@@ -113,10 +116,22 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// sameAs reports whether two failures show the same bug, or come from one assertion.
+// sameAs reports whether two failures show the same bug, or come from one assertion. One bug of an API server shows in many ways,
+// so failures about one field, or counts of one kind of allocation, are also the same unless their facts set them apart.
 func (v *failureView) sameAs(other *failureView) bool {
-	return v.bug >= 0 && v.bug == other.bug ||
-		v.Check.Violates(other.Requirement.ID) && v.Requirement.ID != other.Requirement.ID && v.Check.For(other.Requirement.ID).Failure.Message == v.message
+	a, b := v.Requirement, other.Requirement
+	switch {
+	case v.bug.Typed() && v.bug == other.bug, a.ID != b.ID && v.Check.Violates(b.ID) && v.Check.For(b.ID).Failure.Message == v.message:
+		return true
+	case !v.bug.Typed() || v.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
+		return false
+	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && behaviorOf(a.ID) != "":
+		return behaviorOf(a.ID) == behaviorOf(b.ID)
+	}
+	return a.ID == b.ID || (v.bug.Observed == other.bug.Observed || v.bug.Request+other.bug.Request == "") &&
+		slices.ContainsFunc(a.Sources, func(source string) bool {
+			return strings.Contains(source, "#spec.") && slices.Contains(b.Sources, source)
+		})
 }
 
 // failureView describes the failure of a requirement by the simplest of its failed checks.

@@ -189,6 +189,12 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 	return implied
 }
 
+// Provisional reports whether an entry in an earlier format may yet cover a failure, once the run has all its results.
+func (l *Live) Provisional(c *CheckVerdict) bool {
+	return slices.ContainsFunc(l.run.Expectations.Deviations, func(x Expectation) bool { return x.Own && x.legacy() }) &&
+		(c.Failure != nil && c.Failure.Diagnosed || len(catalogueAt(lastWithSymptoms).Checks[c.Check]) == 0)
+}
+
 // asCopyOf returns the entry with the description of a published one, if it is a copy from a release that had a symptom or none.
 func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {

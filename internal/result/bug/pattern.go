@@ -41,6 +41,11 @@ func (p Pattern) Matches(f Facts) bool {
 		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.holdIn(f.When)
 }
 
+// Apart reports whether two patterns need different causes: each lacks a validation, of another field, and only one on create.
+func (p Pattern) Apart(q Pattern) bool {
+	return p.Observed == Accepted && q.Observed == Accepted && p.Field != q.Field && p.Request.Has("create") != q.Request.Has("create")
+}
+
 // Names reports whether the bug lists a requirement as broken.
 func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || b.Also.Has(string(id)) }
 

@@ -211,7 +211,7 @@ func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
 		e.OnVerdict(verdict)
 	}
 	e.failed = append(e.failed, verdict.BrokenMusts()...)
-	if e.FailFast && verdict.Effect == check.NonConformant {
+	if e.FailFast && verdict.Effect == check.NonConformant && !e.live.Provisional(verdict) {
 		e.stop(ErrFailFast)
 	}
 }
