@@ -81,7 +81,10 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	}
 	explained := func(f *finding, by func(cause) bool) bool {
 		i := slices.IndexFunc(causes, func(c cause) bool {
-			return c.weight() >= f.weight() && by(c) && (!c.known || check.KnownBug(c.requirement, f.seen.Facts))
+			if c.known {
+				return c.weight() >= f.weight() && !f.known() && check.KnownBug(c.requirement, f.seen.Facts)
+			}
+			return c.weight() >= f.weight() && by(c)
 		})
 		if i >= 0 && !standIn(diagnosed, causes[i].requirement, f) {
 			standIn(expected, causes[i].requirement, f)
@@ -158,7 +161,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		if reduced && !known {
 			st.shareTrigger(&f)
 		}
-		report(f, known)
+		if report(f, known); !known && found.seen.Facts != f.seen.Facts { // shrinking may have changed how it fails
+			standIn(diagnosed, f.requirement, &found)
+		}
 	}
 	check.Record("failed probes", "%d", len(all))
 	return append(diagnosed, expected...)
