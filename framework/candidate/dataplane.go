@@ -266,6 +266,8 @@ type Outcome struct {
 	Repeated int `json:"repeated,omitempty"`
 	// Error is what a Broken prober says, and which ICMP error made an Unreachable.
 	Error string `json:"error,omitempty"`
+	// AtConnect says that an Unreachable came from the connect call itself, before any packet was sent.
+	AtConnect bool `json:"atConnect,omitempty"`
 }
 
 // HTTPAnswer is an answer to a GET.

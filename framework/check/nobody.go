@@ -62,12 +62,21 @@ func (n *Network) refusedOnly(ctx context.Context, cases []Case, outcomes [][]ca
 		said := n.saidOfNobody(ctx, &c)
 		outcomes[i] = slices.Clone(outcomes[i])
 		for k, o := range outcomes[i] {
-			if unreachable(o) && o.Error == said {
+			if unreachable(o) && errorOf(&o) == said {
 				outcomes[i][k].Result = unheeded
 			}
 		}
 	}
 	return outcomes
+}
+
+// errorOf tells the ways of being unreachable apart. A proxy that rejects a connect call can use the same errno as the
+// ICMP error of a router.
+func errorOf(o *candidate.Outcome) string {
+	if o.AtConnect {
+		return "connect: " + o.Error
+	}
+	return o.Error
 }
 
 // route is a way into the network: what it says of an address that nobody has need be asked once.
@@ -93,7 +102,7 @@ func (n *Network) saidOfNobody(ctx context.Context, c *Case) string {
 		p.Timeout, p.Repeats = saidWithin, lossRepeats
 		said = silence
 		if o := n.send(ctx, p)[0][0]; o.Result == candidate.Unreachable {
-			said = o.Error
+			said = errorOf(&o)
 		}
 		n.mu.Lock()
 		n.saidOf[key] = said

@@ -104,7 +104,7 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 		case o.Result == candidate.Broken:
 			o.Error = err.Error()
 		case o.Result == candidate.Unreachable && errors.As(err, &met):
-			o.Error = met.errno.Error()
+			o.Error, o.AtConnect = met.errno.Error(), errors.As(err, &connectError{})
 		}
 	}
 	return outcomes

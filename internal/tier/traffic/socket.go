@@ -215,6 +215,11 @@ func sockaddr(a netip.AddrPort) unix.Sockaddr {
 	return &unix.SockaddrInet4{Addr: a.Addr().As4(), Port: int(a.Port())}
 }
 
+// connectError is an error of the connect call itself.
+type connectError struct{ error }
+
+func (e connectError) Unwrap() error { return e.error }
+
 // dial opens a socket and connects it, unless the probe asks for an unconnected one.
 func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to netip.AddrPort, timeout time.Duration) (*socket, error) {
 	fd, err := open(in, probe, source, to)
@@ -226,7 +231,7 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 		destination = to
 	} else if err := unix.Connect(fd, sockaddr(to)); err != nil && !errors.Is(err, unix.EINPROGRESS) && !errors.Is(err, unix.EINTR) {
 		unix.Close(fd)
-		return nil, fmt.Errorf("connect to %s: %w", to, asNetworkError(err))
+		return nil, fmt.Errorf("connect to %s: %w", to, connectError{asNetworkError(err)})
 	}
 	// Only now does the runtime wait for the socket: before connect it would be told of an end of no connection.
 	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, to: destination}

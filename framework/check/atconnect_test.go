@@ -1,0 +1,22 @@
+package check
+
+import (
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+func TestARejectedConnectCallIsNotTheNetworksError(t *testing.T) {
+	icmp := candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}
+	atConnect := icmp
+	atConnect.AtConnect = true
+	for _, unused := range []candidate.Outcome{icmp, atConnect} {
+		for _, service := range []candidate.Outcome{icmp, atConnect} {
+			c := Case{From: Host("node"), Want: ConnectionRefused()}
+			n := &Network{saidOf: map[route]string{{from: c.From}: errorOf(&unused)}}
+			if got := c.Want.Met(n.refusedOnly(t.Context(), []Case{c}, [][]candidate.Outcome{{service}})[0]); got != (unused != service) {
+				t.Errorf("unused address %+v, Service %+v: refused is %t", unused, service, got)
+			}
+		}
+	}
+}
