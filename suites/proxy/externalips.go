@@ -22,9 +22,8 @@ var _ = ginkgo.Describe("an external IP", func() {
 				eachWay(exposedAt(one), want, slices.Concat(outsiders(net), clients)...),
 				eachWay(exposedAt(two), want, outsiders(net)...),
 				toClusterIP(svc, want, clients[0]))...)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				check.About(spec.ProxyExternalIPFromPod, eachWay(exposedAt(one), check.AnsweredBy(pods...), clients...)...),
-				check.About(spec.ProxyExternalIPFromNode, eachWay(exposedAt(two), check.AnsweredBy(pods...), hosts(net)...)...))...)
+			net.Expect(ctx, "the Service is created", check.About(spec.ProxyExternalIPFromPod, eachWay(exposedAt(one), check.AnsweredBy(pods...), clients...)...)...)
+			net.Expect(ctx, "the Service is created", check.About(spec.ProxyExternalIPFromNode, eachWay(exposedAt(two), check.AnsweredBy(pods...), hosts(net)...)...)...)
 		})
 
 	check.It(spec.ProxyExternalIPReachable, "serves only the IPs currently in externalIPs, and only on the Service's ports", check.Long(),
