@@ -181,6 +181,8 @@ func (p *progress) line() string {
 		maps.Copy(running, checks.Since)
 	}
 	switch {
+	case p.begun == 0 && p.now().Sub(p.start) > clusterSeconds*time.Second: // a setup command can take any time
+		text += " once the cluster is ready"
 	case p.since.IsZero():
 		text += "; waiting for the cluster"
 	case len(running) > 0:
