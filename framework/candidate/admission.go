@@ -16,9 +16,11 @@ type Admission struct {
 	Finalizers  []string `json:"finalizers,omitempty"`
 	// Refused are the features whose Services it refuses, with what it says.
 	Refused map[string]string `json:"refused,omitempty"`
+	// Warnings are those that an ordinary Service gets. No result depends on them, so reports leave them out.
+	Warnings []string `json:"-"`
 }
 
-// Nothing reports whether it does nothing of the kind.
+// Nothing reports whether it neither changes nor refuses Services.
 func (a *Admission) Nothing() bool {
 	return a == nil || len(a.Labels)+len(a.Annotations)+len(a.Finalizers)+len(a.Refused) == 0
 }
@@ -39,6 +41,9 @@ func (a *Admission) Lines() (lines []string) {
 	}
 	if len(added) > 0 {
 		lines = append(lines, fmt.Sprintf("admission adds to Services: %s; the checks tolerate these additions", strings.Join(added, ", ")))
+	}
+	for _, text := range a.Warnings {
+		lines = append(lines, fmt.Sprintf("admission warns about an ordinary Service, which the checks tolerate: %q", text))
 	}
 	for _, feature := range slices.Sorted(maps.Keys(a.Refused)) {
 		lines = append(lines, fmt.Sprintf("admission rejects %s, so it is not tested: %s", feature, a.Refused[feature]))

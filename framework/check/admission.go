@@ -83,6 +83,8 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 		case a.Accepted() && a.Service != nil:
 			if t.feature != "" {
 				accepted = append(accepted, t.feature)
+			} else {
+				found.Warnings = a.Warnings
 			}
 			found.Labels = keysBeside(found.Labels, a.Service.Labels, t.service.Labels)
 			found.Annotations = keysBeside(found.Annotations, a.Service.Annotations, t.service.Annotations)
@@ -98,7 +100,7 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 			found.Refused[t.feature] = a.message()
 		}
 	}
-	if found.Nothing() {
+	if len(found.Lines()) == 0 {
 		return nil, accepted, nil
 	}
 	return found, accepted, nil

@@ -56,6 +56,7 @@ type ControlPlane struct {
 	lent      string // that of them which others have had before; empty if none
 
 	safeNodePorts *spec.PortRange // see candidate.Description
+	chosePorts    atomic.Bool     // FreeNodePorts has been called
 	others        *foreignMetadata
 	exposure      exposure
 }

@@ -24,12 +24,19 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	if safe := cp.safeNodePorts; safe != nil && len(cp.shareOf(*safe)) >= n { // no check has ports allocated dynamically there
 		own = cp.shareOf(*safe)
 	}
+	var held map[int32]bool
+	if cp.chosePorts.Swap(true) { // a dry run on another API server may not know what the check has taken since
+		held = cp.NodePortsInUse(ctx)
+	}
 	var free, tried []int32
 	var refusal Response
 	// Only a request tells whether a port is free: one that the server has leaked belongs to no Service.
 	for _, port := range own {
 		if len(free) == n {
 			break
+		}
+		if held[port] {
+			continue
 		}
 		if a := cp.probeNodePort(ctx, port); a.Accepted() {
 			free = append(free, port)

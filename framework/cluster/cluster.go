@@ -14,6 +14,7 @@ import (
 	mathrand "math/rand/v2"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -183,6 +184,9 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	if c.description.Version != server.GitVersion {
 		c.description.Components["gitVersion"] = server.GitVersion
+	}
+	if minor, err := strconv.Atoi(strings.TrimSuffix(server.EmulationMinor, "+")); err == nil {
+		c.description.Emulate(minor)
 	}
 	c.config = rest.CopyConfig(config)
 	c.config.Timeout, c.config.QPS, c.config.UserAgent = 0, -1, "conformance"

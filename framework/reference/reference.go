@@ -55,6 +55,7 @@ type Reference struct {
 	options      Options
 	capabilities []spec.Capability
 	token        string
+	minor        int // of the version whose rules its API follows
 
 	mu     sync.Mutex
 	shared map[string]*apiserver.Server // by request
@@ -70,7 +71,7 @@ func New(options Options) (*Reference, error) {
 	if options.Version == "" {
 		options.Version = apiserver.DefaultVersion
 	}
-	minor, err := apiserver.MinorVersion(options.Version)
+	minor, err := apiserver.EffectiveMinor(options.Version, options.Variants)
 	if err != nil {
 		return nil, err
 	}
@@ -79,6 +80,7 @@ func New(options Options) (*Reference, error) {
 	}
 	r := &Reference{
 		options: options,
+		minor:   minor,
 		capabilities: []spec.Capability{
 			spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers,
 			spec.DataPlane, spec.EndpointControllers, spec.RestartControllers, spec.ClusterDNS, spec.LoadBalancer, spec.NarrowLinks, spec.PodObjects, spec.OutsideBackends, spec.SCTP, spec.VirtualClock,
@@ -141,6 +143,7 @@ func (r *Reference) Describe() candidate.Description {
 		Components: map[string]string{"go": runtime.Version()},
 		Faults:     r.options.Faults.Names(),
 	}
+	what.Emulate(r.minor)
 	if len(r.options.Variants) > 0 {
 		what.Components["variants"] = r.options.Variants.String()
 	}

@@ -54,7 +54,7 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0,
 	}
 	if s := r.Selection; s != nil {
-		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial()
+		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.refusedClaims()) > 0
 	}
 	for profile, capability := range essential {
 		if !r.Candidate.Has(capability) {

@@ -311,7 +311,9 @@ func (x *Expectation) excludes(c *candidate.Description) string {
 	if r := spec.Default().Get(x.Requirement); r != nil && r.Part() == spec.DataPlanePart && c.DataPlane.Version != "" && !x.Universal {
 		version = c.DataPlane.Version
 	}
-	if admits, err := spec.ParseVersions(x.Versions); err != nil || !admits(version) {
+	// An emulated version has the feature gates of its number, and the bugs of its binary.
+	emulated := version == c.Version && c.EmulatedBy() != ""
+	if admits, err := spec.ParseVersions(x.Versions); err != nil || !admits(version) && (!emulated || !admits(c.EmulatedBy())) {
 		return fmt.Sprintf("versions %q does not include %q", x.Versions, version)
 	}
 	if x.ProxyMode != "" && x.ProxyMode != c.ProxyMode && !x.Universal {

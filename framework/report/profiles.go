@@ -40,6 +40,20 @@ func (r *Report) ProfileStandings() []ProfileVerdict {
 	return all
 }
 
+// refusedClaims returns the features that are claimed by name, and that admission control rejects.
+func (r *Report) refusedClaims() (all []spec.Profile) {
+	if r.Revision < bugIdentity || r.Candidate.Admission == nil {
+		return nil
+	}
+	for feature := range r.Candidate.Admission.Refused {
+		if r.Selection.names(feature) {
+			all = append(all, spec.Profile(feature))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
 // UntestedClaims returns the profiles and optional features that are claimed by name, and of which nothing essential was
 // tested. Before Revision 2 there are none.
 func (r *Report) UntestedClaims() (all []spec.Profile) {
@@ -49,6 +63,11 @@ func (r *Report) UntestedClaims() (all []spec.Profile) {
 	for _, p := range r.Profiles {
 		if p.Verdict == check.NotJudged && r.Selection.names(string(p.Profile)) {
 			all = append(all, p.Profile)
+		}
+	}
+	for _, p := range r.refusedClaims() {
+		if !slices.Contains(all, p) {
+			all = append(all, p)
 		}
 	}
 	for _, whole := range r.Selection.Profiles {

@@ -75,7 +75,7 @@ The self-test fails if:
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
-	cmd.AddCommand(newEscapes(), newBaselines(), newDisturbances(), &cobra.Command{
+	cmd.AddCommand(newEscapes(), newBaselines(), newVariants(), newDisturbances(), &cobra.Command{
 		Use:    "worker",
 		Short:  "run self-test jobs from standard input (internal)",
 		Hidden: true,

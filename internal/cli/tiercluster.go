@@ -163,11 +163,17 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	}
 	defer pipeline.Close(c)
 	findings := preflight.Cluster(ctx, c, p.Traffic) // it may find that no traffic can be tested
+	if preflight.Err(findings) == nil {
+		findings = append(findings, admissionFindings(ctx, c, p)...)
+	}
 	if p.Traffic {
 		findings = preflight.ForCertificate(findings, p.Gaps(c), false)
 	}
 	what := c.Describe()
 	server := finding("API server", "Kubernetes "+what.Version, nil)
+	if binary := what.EmulatedBy(); binary != "" {
+		server.Detail += ", emulated by " + binary + "; the checks test the emulated version"
+	}
 	if warning := spec.VersionWarning(what.Version); warning != "" {
 		server.Severity, server.Detail = preflight.Warning, warning
 	}
@@ -192,7 +198,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if t.ofKind == "" {
 		findings := preflight.Cluster(ctx, c, p.Traffic)
 		if (p.Certificate || f.forecast) && preflight.Err(findings) == nil {
-			findings = preflight.ForCertificate(findings, p.Gaps(c), p.Certificate)
+			findings = preflight.ForCertificate(append(findings, admissionFindings(ctx, c, p)...), p.Gaps(c), p.Certificate)
 		}
 		if err := heed(p.Out, findings); err != nil {
 			if pipeline.Close(c); p.Certificate { // without a bundle, which would be in the way of the next try

@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
 // racers is how many clients want the same address at a time.
@@ -98,7 +99,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocAddressBeforeService, "reserves the cluster IP of a Service before a watch reports the Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			watched := cp.NewNamespace(ctx)
-			events, err := cp.Client().CoreV1().Services(watched).Watch(ctx, metav1.ListOptions{})
+			events, err := rewatch.Start(ctx, cp.Client().CoreV1().Services(watched).Watch, metav1.ListOptions{})
 			check.Must(err)
 			defer events.Stop()
 			const services = 8
@@ -206,7 +207,7 @@ func speakOfAllocation(a check.Response) {
 }
 
 // nextAdded returns the next Service that a watch sees for the first time, while it is being created or later.
-func nextAdded(ctx context.Context, events watch.Interface, created <-chan check.Response) *corev1.Service {
+func nextAdded(ctx context.Context, events *rewatch.Watch, created <-chan check.Response) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	for {
 		select {
@@ -218,7 +219,7 @@ func nextAdded(ctx context.Context, events watch.Interface, created <-chan check
 			Expect(a).To(check.BeAccepted())
 		case e, ok := <-events.ResultChan():
 			if !ok {
-				check.Abort("the watch on Services ended")
+				check.TooSlow("%v", events.Err())
 			}
 			if svc, ok := e.Object.(*corev1.Service); ok && e.Type == watch.Added {
 				return svc

@@ -192,7 +192,11 @@ func (u updated) leavesFree(ctx context.Context, cp *check.ControlPlane) {
 		if !withNodePorts {
 			fields = strings.NewReplacer(`"NodePort"`, `"ClusterIP"`, `,"nodePort":0`, "").Replace(fields)
 		}
-		a := way.send(ctx, cp, before.Name, way.metadata, way.fields+fields)
+		send := func() check.Response { return way.send(ctx, cp, before.Name, way.metadata, way.fields+fields) }
+		a := send()
+		if way.feature == spec.FeatureDryRun && a.Accepted() != way.stays {
+			a = onAnyServer(way.stays, send)
+		}
 		switch {
 		case way.stays:
 			Expect(a).To(check.BeAccepted(), way.what)

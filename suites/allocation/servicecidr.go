@@ -106,7 +106,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			check.Deciding(func() {
 				for addr := b.First; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 					if !used[addr] && !givenBack[addr] {
-						a := cp.Create(ctx, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
+						a := createInAdded(ctx, cp, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
 						Expect(a).To(check.BeAccepted(), "%s must be free: no Service uses it after the rejected creates", addr)
 					}
 				}
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, second.String())
 			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic"))
 			Expect(clusterIPOf(dynamic)).To(check.BeInRange(second))
-			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
+			Expect(createInAdded(ctx, cp, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
 	check.It(spec.AllocServiceCIDROwnBands, "allocates the upper band of an added ServiceCIDR before its lower band", check.Exclusive(), check.OnServiceCIDR(small), check.Aside(spec.AllocLowerBandAfterUpper),
@@ -135,7 +135,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			hand := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
-					a := cp.Create(ctx, check.Service(cp.Name("dynamic")))
+					a := createInAdded(ctx, cp, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
 					Expect(clusterIPOf(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
 				}
@@ -169,7 +169,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			exhaust(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
 			first := createOnceAdded(ctx, cp, check.Service("first"))
-			second := cp.Create(ctx, check.Service("second"))
+			second := createInAdded(ctx, cp, check.Service("second"))
 			Expect([]netip.Addr{clusterIP(first), clusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.0", "10.97.0.3"} {
@@ -184,7 +184,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.7/32")
 			cp.AddServiceCIDR(ctx, "10.97.0.8/30")
 			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
-			Expect(clusterIP(cp.Create(ctx, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
+			Expect(clusterIP(createInAdded(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
 				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
@@ -230,13 +230,21 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			createOnceAdded(ctx, cp, check.Service("added", check.WithClusterIP("10.97.0.7")))
 			first := freeAddress(ctx, cp)
-			for range 30 { // whichever range a server asks, one of the addresses is of the other
-				for _, ip := range []string{first, "10.97.0.8", ""} {
-					Expect(cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun())).To(check.BeAccepted(), "a dry run with cluster IP %q", ip)
+			// One of several API servers may not know of the range yet. A server that asks only one range never gets through a series.
+			ip := ""
+			a := onAnyServer(true, func() (a check.Response) {
+				for range 30 { // whichever range a server asks, one of the addresses is of the other
+					for _, ip = range []string{first, "10.97.0.8", ""} {
+						if a = cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun()); !a.Accepted() {
+							return a
+						}
+					}
 				}
-			}
+				return a
+			})
+			Expect(a).To(check.BeAccepted(), "a dry run with cluster IP %q", ip)
 			for _, ip := range []string{first, "10.97.0.8"} {
-				Expect(cp.Create(ctx, check.Service(cp.Name("made"), check.WithClusterIP(ip)))).To(check.BeAccepted())
+				Expect(createInAdded(ctx, cp, check.Service(cp.Name("made"), check.WithClusterIP(ip)))).To(check.BeAccepted())
 			}
 		})
 
@@ -266,7 +274,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			second := netip.MustParsePrefix("10.97.0.0/29")
 			name := cp.AddServiceCIDR(ctx, second.String())
 			static := createOnceAdded(ctx, cp, check.Service("static", check.WithClusterIP("10.97.0.3"))).Service
-			dynamic := cp.Arrange(ctx, check.Service("dynamic"))
+			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic")).Service
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
 			check.Converge(ctx, "deletion of the ServiceCIDR after its finalizers are removed", reuse, func(g Gomega) {
@@ -353,6 +361,12 @@ func createOnceAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Se
 		g.Expect(a).To(check.BeAccepted())
 	})
 	return a
+}
+
+// createInAdded creates a Service once createOnceAdded has seen one API server use the range. Others may not know of it yet.
+func createInAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
+	ginkgo.GinkgoHelper()
+	return onAnyServer(true, func() check.Response { return cp.Create(ctx, svc) })
 }
 
 // otherThan returns the first of the addresses that a Service does not have.

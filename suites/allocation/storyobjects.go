@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/history"
+	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
 // object is an event of an IPAddress object.
@@ -32,7 +33,13 @@ func (s *story) watchObjects(ctx context.Context) {
 	if !last.Has(spec.ServiceCIDRAPI) {
 		return
 	}
-	events, err := last.Client().NetworkingV1().IPAddresses().Watch(ctx, metav1.ListOptions{})
+	addresses := last.Client().NetworkingV1().IPAddresses()
+	existing, err := addresses.List(ctx, metav1.ListOptions{})
+	check.Must(err)
+	for i := range existing.Items {
+		s.objects = append(s.objects, object{s.now(), watch.Added, &existing.Items[i]})
+	}
+	events, err := rewatch.Start(ctx, addresses.Watch, metav1.ListOptions{ResourceVersion: existing.ResourceVersion})
 	check.Must(err)
 	ginkgo.DeferCleanup(events.Stop)
 	s.watched, s.another = true, make(chan struct{}, 1)

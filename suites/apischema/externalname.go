@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("externalName", func() {
 // externalNameDemandObjection demands that externalName on a Service of another type is not taken in silence.
 func externalNameDemandObjection(a check.Response, typ corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
-	if a.Accepted() && len(a.Warnings) == 0 && !check.ClaimsByName(spec.ProfileDistribution) {
+	if warnings, _ := warningsAbout("externalName", a); a.Accepted() && len(warnings) == 0 && !check.ClaimsByName(spec.ProfileDistribution) {
 		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // a server without warnings cannot give one
 	}
 	Expect(a).To(Or(check.BeInvalid("spec.externalName"), And(check.BeAccepted(), check.Warn("externalName"))), "type %s", typ)

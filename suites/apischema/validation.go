@@ -3,6 +3,7 @@ package apischema
 import (
 	"context"
 	"net/http"
+	"regexp"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -70,7 +71,7 @@ var _ = ginkgo.Describe("field validation", func() {
 			for field, body := range validationBodies {
 				a := objectPost(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
 				Expect(a).To(check.BeAccepted(), "%s", field)
-				Expect(check.Warnings(a)).To(BeEmpty(), "%s", field)
+				Expect(warningsAbout(unknownField+"|"+regexp.QuoteMeta(field), a)).To(BeEmpty(), "%s", field)
 				Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())
 			}
 		})

@@ -3,6 +3,8 @@ package apischema
 import (
 	"context"
 	"math/big"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
@@ -21,6 +23,23 @@ func warningsOf(ctx context.Context, cp *check.ControlPlane, options ...check.Se
 	Expect(a).To(check.BeAccepted(), "a request that only causes warnings must be accepted")
 	return a
 }
+
+// warningsAbout is check.Warnings for those that match a pattern. Admission control may add a warning to any response, so a check
+// can assert only the absence of those on its own subject.
+func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) {
+	all, subject := check.Warnings(a)
+	about := regexp.MustCompile("(?i)" + pattern)
+	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return !about.MatchString(text) }), subject
+}
+
+// Patterns of the warnings that the requirements ask of an API server.
+const (
+	warnedField   = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
+	uselessField  = warnedField + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedField
+	nonCanonical  = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
+	unknownField  = `(unknown|duplicate) field`
+	anyAPIWarning = uselessField + "|" + nonCanonical + "|" + unknownField
+)
 
 // warningsSpec is an option that changes the spec.
 func warningsSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
@@ -47,10 +66,10 @@ var _ = ginkgo.Describe("a warning", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("plain"))
 			Expect(a).To(check.BeAccepted())
-			Expect(check.Warnings(a)).To(BeEmpty())
+			Expect(warningsAbout(anyAPIWarning, a)).To(BeEmpty())
 			a = cp.MergePatch(ctx, "plain", `{"spec":{"selector":{"app":"other"}}}`)
 			Expect(a).To(check.BeAccepted())
-			Expect(check.Warnings(a)).To(BeEmpty())
+			Expect(warningsAbout(anyAPIWarning, a)).To(BeEmpty())
 		})
 
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
@@ -67,7 +86,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			canonical := warningsSpec(func(s *corev1.ServiceSpec) {
 				s.Type, s.LoadBalancerIP, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, "2001:db8::1", []string{"2001:db8::/64"}
 			})
-			Expect(check.Warnings(warningsOf(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
+			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningClusterIPNotCanonical, "warns about an IPv6 cluster IP that is not in canonical form", check.DualStack(),
@@ -82,7 +101,7 @@ var _ = ginkgo.Describe("a warning", func() {
 				return warningsSpec(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
 			}
 			Expect(warningsOf(ctx, cp, in(strings.ToUpper(address.String())))).To(check.Warn("spec.clusterIPs[0]"))
-			Expect(check.Warnings(warningsOf(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
+			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningExternalIPs, "warns that externalIPs is deprecated",
@@ -94,7 +113,7 @@ var _ = ginkgo.Describe("a warning", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := warningsOf(ctx, cp, warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
-			Expect(check.Warnings(warningsOf(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
+			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
 
 	check.It(spec.APIWarningExternalIPsIgnored, "warns that externalIPs is ignored on an ExternalName Service",
@@ -113,7 +132,7 @@ var _ = ginkgo.Describe("a warning", func() {
 				// The spelling of the field is not that of the schema everywhere.
 				Expect(strings.ToLower(strings.Join(a.Warnings, "\n")), check.As("Warning headers, in lower case").Got(a)).To(And(ContainSubstring(field), ContainSubstring("ignored")), "%s", field)
 			}
-			Expect(check.Warnings(warningsOf(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
+			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
 		})
 
 	check.It(spec.APIWarningPreferClose, "warns that trafficDistribution PreferClose is deprecated",

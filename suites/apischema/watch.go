@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
 // watchDelay bounds how long an event may take to be delivered.
@@ -21,24 +22,26 @@ const watchDelay = 10 * time.Second
 // watcher reads the events of the Services of the check's namespace, one by one.
 type watcher struct {
 	ctx    context.Context
-	events <-chan watch.Event
+	events *rewatch.Watch
 }
 
 // watchFrom begins a watch, which ends with the check.
 func watchFrom(ctx context.Context, cp *check.ControlPlane, options metav1.ListOptions) *watcher {
 	ginkgo.GinkgoHelper()
-	w, err := cp.Client().CoreV1().Services(cp.Namespace()).Watch(ctx, options)
+	w, err := rewatch.Start(ctx, cp.Client().CoreV1().Services(cp.Namespace()).Watch, options)
 	check.Must(err)
 	ginkgo.DeferCleanup(w.Stop)
-	return &watcher{ctx: ctx, events: w.ResultChan()}
+	return &watcher{ctx: ctx, events: w}
 }
 
 // next waits for the next event and demands that it is of this kind and Service.
 func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	select {
-	case e, open := <-w.events:
-		Expect(open).To(BeTrue(), "the watch stays open until %s %s", kind, name)
+	case e, open := <-w.events.ResultChan():
+		if !open {
+			check.TooSlow("%v", w.events.Err())
+		}
 		svc, ok := e.Object.(*corev1.Service)
 		Expect(ok).To(BeTrue(), "the next event is %s %s, not %s with %v", kind, name, e.Type, e.Object)
 		Expect(string(e.Type)+" "+svc.Name, check.As("the next event of a watch on Services")).To(Equal(string(kind)+" "+name), "the next event")

@@ -208,8 +208,12 @@ func (s *Server) index(w http.ResponseWriter) error {
 }
 
 func (s *Server) serveVersion(w http.ResponseWriter) error {
+	own, err := MinorVersion(s.options.Version)
+	if err != nil {
+		return err
+	}
 	return writeJSON(w, mediaJSON, apiversion.Info{
-		Major: "1", Minor: strconv.Itoa(s.minor), GitVersion: s.options.Version, GitTreeState: "clean",
+		Major: "1", Minor: strconv.Itoa(own), EmulationMajor: "1", EmulationMinor: strconv.Itoa(s.minor), GitVersion: s.options.Version, GitTreeState: "clean",
 		BuildDate: time.Unix(0, 0).UTC().Format(time.RFC3339), GoVersion: runtime.Version(), Compiler: runtime.Compiler,
 		Platform: runtime.GOOS + "/" + runtime.GOARCH,
 	})

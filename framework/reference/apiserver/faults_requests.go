@@ -83,10 +83,10 @@ var answerFaults = []requestWrong{
 			}
 		})
 	}},
-	{rulebook.Fault("warning-always", "Every create and update returns a warning.", spec.APIWarningForm), func(b *requestBook) {
+	{rulebook.Fault("warning-always", "Every create and update warns that externalName is ignored, even if it is unset.", spec.APIWarningForm), func(b *requestBook) {
 		warned.In(b).Wrap(func(right warning) warning {
 			return func(s *Server, svc *corev1.Service, subresource string) []string {
-				return append(right(s, svc, subresource), "this Service was written")
+				return append(right(s, svc, subresource), "spec.externalName is ignored")
 			}
 		})
 	}},

@@ -127,7 +127,7 @@ func New(options Options) (*Server, error) {
 	if options.Seed == 0 {
 		options.Seed = rand.Uint64()
 	}
-	minor, err := MinorVersion(options.Version)
+	minor, err := EffectiveMinor(options.Version, options.Variants)
 	if err != nil {
 		return nil, err
 	}
@@ -188,15 +188,16 @@ func (s *Server) loadRules() error {
 
 func (s *Server) rulesConfig() service.Config {
 	return service.Config{
-		ServiceCIDRs: s.options.ServiceCIDRs,
-		NodePorts:    s.options.NodePorts,
-		Faults:       s.faultsOfRules(),
-		NewAllocator: s.options.NewAllocator,
-		Seed:         s.options.Seed,
-		Version:      fmt.Sprintf("1.%d", s.minor),
-		OnAllocate:   s.addressAllocated,
-		OnRelease:    s.addressReleased,
-		LooseIPs:     s.loose,
+		ServiceCIDRs:  s.options.ServiceCIDRs,
+		NodePorts:     s.options.NodePorts,
+		Faults:        s.faultsOfRules(),
+		NewAllocator:  s.options.NewAllocator,
+		Seed:          s.options.Seed,
+		Version:       fmt.Sprintf("1.%d", s.minor),
+		OnAllocate:    s.addressAllocated,
+		OnRelease:     s.addressReleased,
+		LaggingCaches: s.options.Variants.Has(severalServers),
+		LooseIPs:      s.loose,
 	}
 }
 

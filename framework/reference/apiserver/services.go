@@ -60,7 +60,7 @@ func (serviceStrategy) deleted(s *Server, obj object) {
 }
 
 func (serviceStrategy) warnings(s *Server, obj, _ object, subresource string) []string {
-	return warned.In(s.serviceBook).Do(s, obj.(*corev1.Service), subresource)
+	return append(s.admissionWarnings(obj), warned.In(s.serviceBook).Do(s, obj.(*corev1.Service), subresource)...)
 }
 
 // Rules for what clients see of a Service.

@@ -87,14 +87,14 @@ func (rq *request) watch() error {
 
 	ticker := time.NewTicker(bookmarkInterval)
 	defer ticker.Stop()
-	for stream.err == nil {
+	for stream.err == nil && stream.left > 0 {
 		events, next, seen, wake, err := rq.server.store.read(rq.resource, sequence, watchBatch)
 		if err != nil {
 			stream.fail(storeError(err, rq.resource, rq.namespace, rq.name))
 			return nil
 		}
 		for i := range events {
-			if inScope(rq, events[i].object) {
+			if inScope(rq, events[i].object) && stream.left > 0 {
 				stream.sendChange(&events[i], match)
 			}
 		}
@@ -139,11 +139,12 @@ type watchStream struct {
 	rc       *http.ResponseController
 	embedded runtime.Encoder // of the objects in the events
 	buffer   bytes.Buffer
+	left     int   // events until the server ends the watch
 	err      error // of the connection; nothing is written after it
 }
 
 func (rq *request) newWatchStream() (*watchStream, error) {
-	s := &watchStream{rq: rq, w: rq.w, rc: http.NewResponseController(rq.w), embedded: codecs().json}
+	s := &watchStream{rq: rq, w: rq.w, rc: http.NewResponseController(rq.w), embedded: codecs().json, left: rq.server.eventsPerWatch()}
 	contentType := mediaJSON
 	switch rq.encoding.media {
 	case mediaProtobuf:
@@ -202,6 +203,7 @@ func (s *watchStream) send(kind watch.EventType, obj runtime.Object) {
 	if s.err != nil {
 		return
 	}
+	s.left--
 	shaped := obj
 	if kind != watch.Error {
 		var err error

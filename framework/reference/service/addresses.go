@@ -22,7 +22,8 @@ type addresses struct {
 	newAllocator func(netip.Prefix) (allocator.Allocator, error)
 	ranges       []serviceRange // in the order in which dynamic allocation uses them
 	// inUse holds every address in use, so that a range that is added later knows its own.
-	inUse map[netip.Addr]use
+	inUse  map[netip.Addr]use
+	caches *caches
 }
 
 // serviceRange is one prefix of a ServiceCIDR object.
@@ -58,6 +59,7 @@ func (a *addresses) addRange(name string, prefixes []netip.Prefix) error {
 	}
 	a.ranges = slices.DeleteFunc(a.ranges, func(r serviceRange) bool { return r.name == name && !slices.Contains(prefixes, r.Prefix()) })
 	a.ranges = append(a.ranges, added...)
+	a.caches.rangeAdded(name)
 	return nil
 }
 
@@ -105,7 +107,7 @@ var (
 			if familyOf(r.Prefix().Addr()) != family {
 				continue
 			}
-			ip, err := r.AllocateNext()
+			ip, err := a.caches.allocateNext(r)
 			if errors.Is(err, allocator.ErrFull) {
 				continue
 			}
@@ -130,6 +132,9 @@ var (
 
 // allocate takes a chosen address in every range that has it.
 func (a *addresses) allocate(ip netip.Addr) error {
+	if a.caches != nil && !slices.ContainsFunc(a.ranges, func(r serviceRange) bool { return r.Prefix().Contains(ip) && a.caches.knows(r) }) {
+		return a.inNoRange()
+	}
 	return chosenAddressTakenInEveryRange.In(a.book).Do(a, ip)
 }
 
@@ -166,6 +171,7 @@ func (a *addresses) reserve(ip netip.Addr) error {
 func (a *addresses) unreserve(ip netip.Addr) {
 	if u, taken := a.inUse[ip]; taken && u == byHand {
 		a.release(ip)
+		a.caches.addressReleased(ip)
 	}
 }
 

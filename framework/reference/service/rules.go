@@ -47,6 +47,8 @@ type Config struct {
 	Beside *Rules
 	// LooseIPs lets sloppy forms of addresses pass, as before strictIPs.
 	LooseIPs bool
+	// LaggingCaches sends each write to one of several API servers, which learn of changes at different times.
+	LaggingCaches bool
 }
 
 // DefaultRange is the name of the range made of Config.ServiceCIDRs, as that of the ServiceCIDR object.
@@ -96,14 +98,19 @@ func New(config Config) (*Rules, error) {
 		version:    v,
 		looseIPs:   config.LooseIPs,
 		onAllocate: config.OnAllocate,
-		onRelease:  config.OnRelease,
 		record:     &record{ips: addresses{book: b, newAllocator: config.NewAllocator, inUse: map[netip.Addr]use{}}},
 	}
 	if r.onAllocate == nil {
 		r.onAllocate = func(netip.Addr, *corev1.Service) {}
 	}
-	if r.onRelease == nil {
-		r.onRelease = func(netip.Addr) {}
+	r.onRelease = func(ip netip.Addr) {
+		r.ips.caches.addressReleased(ip)
+		if config.OnRelease != nil {
+			config.OnRelease(ip)
+		}
+	}
+	if config.LaggingCaches {
+		r.ips.caches = newCaches(config.Seed)
 	}
 	for _, prefix := range config.ServiceCIDRs {
 		r.families = append(r.families, familyOf(prefix.Addr()))
@@ -237,6 +244,7 @@ func (r *Rules) Adopt(svc *corev1.Service) error {
 func (r *Rules) Delete(svc *corev1.Service) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.ips.caches.serviceDeleted(svc)
 	for i := range releasedOnDelete.In(r.book) {
 		releasedOnDelete.In(r.book)[i].Do(r, svc)
 	}

@@ -2,6 +2,7 @@ package service
 
 import (
 	"net/netip"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -27,6 +28,7 @@ type Transaction struct {
 func (r *Rules) transact(dryRun bool, owner *corev1.Service, allocate func(*Transaction) error, validate func() field.ErrorList) (*Transaction, error) {
 	tx := &Transaction{rules: r, dryRun: dryRun, owner: owner}
 	r.mu.Lock()
+	r.ips.caches.nextWrite()
 	err := allocate(tx)
 	switch {
 	case dryRun:
@@ -84,6 +86,7 @@ var (
 func (t *Transaction) Commit() {
 	t.rules.mu.Lock()
 	defer t.rules.mu.Unlock()
+	t.rules.ips.caches.portsChanged(slices.Concat(t.takenPorts, t.freedPorts)...)
 	for _, ip := range t.freedIPs {
 		freedAddressReleased.In(t.rules.book).Do(t, ip)
 	}
@@ -172,7 +175,11 @@ func (t *Transaction) freeIP(ip netip.Addr) { droppedAddressFreed.In(t.rules.boo
 
 // takePort takes the node port that the client chose.
 func (t *Transaction) takePort(port int) error {
-	return chosenNodePortTaken.In(t.rules.book).Do(t, port)
+	err := chosenNodePortTaken.In(t.rules.book).Do(t, port)
+	if t.dryRun {
+		return t.rules.ips.caches.dryRunPort(port, err)
+	}
+	return err
 }
 
 // takeNextPort takes any node port.

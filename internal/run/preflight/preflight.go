@@ -36,7 +36,7 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 		severity = Problem
 	}
 	for i, f := range findings {
-		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, admitted}, f.Name) {
+		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, admitted, Claim}, f.Name) {
 			findings[i].Severity, possible = severity, false
 		}
 	}
@@ -48,6 +48,9 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 	}
 	return findings
 }
+
+// Claim names a finding about a part of the claim that cannot be tested.
+const Claim = "claim"
 
 // Finding is the result of one preflight check: what was checked, what was found and, unless Detail already says so, how to fix it.
 type Finding struct {

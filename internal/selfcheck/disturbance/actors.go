@@ -1,5 +1,5 @@
-// Package disturbance plays the other actors of a live cluster: controllers, webhooks, outages and people. A run must give the same
-// verdicts with them as without.
+// Package disturbance tests that verdicts do not depend on what may legally differ: the variants of the reference, and the other
+// actors of a live cluster, which are controllers, webhooks, outages and people.
 package disturbance
 
 import (

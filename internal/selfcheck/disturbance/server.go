@@ -1,6 +1,7 @@
 package disturbance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,10 +23,12 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/apiserver"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Plan is a combination of disturbances. Events happen at the request of a check with the given number; 0 is never.
+// Plan is a combination of variants and disturbances. Events happen at the request of a check with the given number; 0 is never.
 type Plan struct {
+	Variants        variant.Set
 	Annotate, Admit bool
 	Lag             time.Duration
 	// OutageAt breaks all connections, and accepts no request for the length of Outage.
@@ -33,6 +36,20 @@ type Plan struct {
 	Outage   time.Duration
 	// DeletionAt deletes the namespace of the request.
 	DeletionAt int64
+}
+
+func (p Plan) String() string {
+	parts := p.Variants.Names()
+	add := func(on bool, format string, arguments ...any) {
+		if on {
+			parts = append(parts, fmt.Sprintf(format, arguments...))
+		}
+	}
+	add(p.Annotate, "a controller that annotates after %s", p.Lag)
+	add(p.Admit, "a webhook that adds a finalizer")
+	add(p.OutageAt > 0, "an outage of %s", p.Outage)
+	add(p.DeletionAt > 0, "a deleted namespace")
+	return cmp.Or(strings.Join(parts, ", "), "the plain reference")
 }
 
 // Random returns a plan with at least one disturbance, for a run of about so many requests.
@@ -62,7 +79,7 @@ type Server struct {
 // Start starts a server, and writes its kubeconfig to a new file.
 func Start(plan Plan, faults fault.Set, kubeconfig string) (s *Server, err error) {
 	s = &Server{plan: plan}
-	options := apiserver.Options{ServiceCIDRs: spec.DefaultServiceCIDRs[:1], Faults: faults}
+	options := apiserver.Options{ServiceCIDRs: spec.DefaultServiceCIDRs[:1], Faults: faults, Variants: plan.Variants}
 	if plan.Admit {
 		options.Admit = Admit
 	}

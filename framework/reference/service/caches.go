@@ -1,0 +1,119 @@
+package service
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/reference/allocator"
+)
+
+// cacheLags is the number of writes by which the informers of each API server lag.
+var cacheLags = [...]int{0, 3, 8}
+
+// caches is what several API servers believe of their shared record. They lag where kube-apiserver does, in
+// pkg/registry/core/service:
+//   - A server allocates only from the ServiceCIDRs in its informer (ipallocator/cidrallocator.go).
+//   - Dynamic allocation passes over the IPAddresses in its informer, even deleted ones (ipallocator/ipallocator.go).
+//   - A dry run consults the node ports as the server last wrote them (allocator/storage/storage.go).
+//
+// Storage decides everything else, so nothing is allocated twice. The lock of the record guards caches, and nil never lags.
+type caches struct {
+	random *rand.Rand
+	writes int
+	server int // which handles the current write
+
+	added    map[string]int // for each ServiceCIDR, the number of writes before it
+	released []releasedAddress
+	// changedPorts are, for each server, the node ports whose state differs from its copy.
+	changedPorts [len(cacheLags)]map[int]bool
+}
+
+type releasedAddress struct {
+	ip netip.Addr
+	at int
+}
+
+func newCaches(seed uint64) *caches {
+	c := &caches{random: rand.New(rand.NewPCG(seed, 0)), added: map[string]int{}}
+	for i := range c.changedPorts {
+		c.changedPorts[i] = map[int]bool{}
+	}
+	return c
+}
+
+// nextWrite picks the server of a write.
+func (c *caches) nextWrite() {
+	if c != nil {
+		c.writes, c.server = c.writes+1, c.random.IntN(len(cacheLags))
+		c.released = slices.DeleteFunc(c.released, func(r releasedAddress) bool { return c.writes-r.at > slices.Max(cacheLags[:]) })
+	}
+}
+
+// seen reports whether the server knows what happened after so many writes. It has listed what was there at its start.
+func (c *caches) seen(at int) bool { return at == 0 || c.writes-at > cacheLags[c.server] }
+
+func (c *caches) rangeAdded(name string) {
+	if c != nil {
+		c.added[name] = c.writes
+	}
+}
+
+func (c *caches) knows(r serviceRange) bool { return c == nil || c.seen(c.added[r.name]) }
+
+func (c *caches) addressReleased(ip netip.Addr) {
+	if c != nil {
+		c.released = append(c.released, releasedAddress{ip, c.writes})
+	}
+}
+
+// allocateNext takes an address of a range that the server believes to be free.
+func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
+	if !c.knows(r) {
+		return netip.Addr{}, allocator.ErrFull
+	}
+	if c != nil {
+		for _, gone := range c.released {
+			if !c.seen(gone.at) && r.Allocate(gone.ip) == nil {
+				defer r.Release(gone.ip)
+			}
+		}
+	}
+	return r.AllocateNext()
+}
+
+// portsChanged notes that the server has allocated or released node ports, which also refreshes its own copy.
+func (c *caches) portsChanged(ports ...int) {
+	if c == nil || len(ports) == 0 {
+		return
+	}
+	for _, changed := range c.changedPorts {
+		for _, port := range ports {
+			changed[port] = !changed[port]
+		}
+	}
+	clear(c.changedPorts[c.server])
+}
+
+func (c *caches) serviceDeleted(svc *corev1.Service) {
+	if c != nil {
+		c.nextWrite()
+		c.portsChanged(nodePortsHeld(svc)...)
+		if port := svc.Spec.HealthCheckNodePort; port != 0 {
+			c.portsChanged(int(port))
+		}
+	}
+}
+
+// dryRunPort turns the true result of allocating a node port into that of the server's copy.
+func (c *caches) dryRunPort(port int, err error) error {
+	switch {
+	case c == nil || !c.changedPorts[c.server][port]:
+		return err
+	case err == nil:
+		return allocator.ErrAllocated
+	}
+	return nil
+}

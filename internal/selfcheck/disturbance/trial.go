@@ -1,0 +1,174 @@
+package disturbance
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/variant"
+)
+
+// Test compares runs under seeded plans with runs on the plain reference. It starts this program with the commands that users type.
+type Test struct {
+	// Variants draws legal variants.
+	Variants bool
+	// Disturb draws disturbances, and tests the API server as an existing cluster.
+	Disturb bool
+	// Suites narrows the runs.
+	Suites []string
+	// Dir is a scratch directory.
+	Dir string
+	Out io.Writer
+
+	// plain is the run without a plan or a fault.
+	plain *finished
+}
+
+type finished struct {
+	*report.Report
+	command  string
+	requests int64
+}
+
+// Try reports whether the verdicts are right under the plan of a seed, first without a fault and then with one.
+func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
+	if t.plain == nil {
+		if t.plain, err = t.run(ctx, 1, Plan{}, nil); err != nil {
+			return false, err
+		}
+	}
+	correct, right, err := t.compare(ctx, seed, t.plain, nil)
+	if !right {
+		return false, err
+	}
+	faults, verdicts := fault.All(), correct.ByID()
+	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // until one shows in such a run
+		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must {
+			continue
+		}
+		plain, err := t.run(ctx, seed, Plan{}, faults[i])
+		if err != nil {
+			return false, err
+		}
+		if plain.ExitCode() == report.ExitNonConformant {
+			_, right, err = t.compare(ctx, seed, plain, faults[i])
+			return right, err
+		}
+	}
+	return false, fmt.Errorf("no fault fails `%s`", t.plain.command)
+}
+
+// compare repeats a plain run under the plan of a seed, and prints what is wrong with the result.
+func (t *Test) compare(ctx context.Context, seed uint64, plain *finished, bug *fault.Fault) (varied *finished, right bool, err error) {
+	var plan Plan
+	if t.Disturb {
+		plan = Random(rand.New(rand.NewPCG(seed, 0)), max(1, plain.requests))
+	}
+	if t.Variants {
+		plan.Variants = variant.Draw(seed)
+	}
+	if bug == nil {
+		fmt.Fprintf(t.Out, "seed %d: %s\n", seed, plan)
+	} else {
+		fmt.Fprintf(t.Out, "  with the fault %s\n", bug.Name)
+	}
+	if varied, err = t.run(ctx, seed, plan, bug); err != nil {
+		return nil, false, err
+	}
+	wrong := wrongVerdicts(plain.Report, varied.Report, len(plan.Variants) > 0, bug != nil)
+	if len(wrong) > 0 {
+		fmt.Fprintf(t.Out, "  WRONG  %s\n  in     %s\n", strings.Join(wrong, "\n  WRONG  "), varied.command)
+		varied.WriteReasons(t.Out, report.Palette{})
+		varied.WriteFailures(t.Out, report.Palette{}, nil)
+	}
+	return varied, len(wrong) == 0, nil
+}
+
+// wrongVerdicts lists the differences that a plan must not make. Disturbances may make none. Variants may deviate from a SHOULD,
+// change which requirements apply, and change which of its requirements a fault fails.
+func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong []string) {
+	want := report.ExitConformant
+	if faulty {
+		want = report.ExitNonConformant
+	}
+	if varied.ExitCode() != want {
+		wrong = append(wrong, fmt.Sprintf("the exit code is %d, not %d", varied.ExitCode(), want))
+	}
+	now := varied.ByID()
+	for _, q := range plain.Requirements {
+		is := now[q.ID].Verdict
+		mayDiffer := variants && (faulty || q.Level != spec.Must || slices.Contains([]check.Verdict{is, q.Verdict}, check.NotApplicable))
+		if is != q.Verdict && !mayDiffer {
+			wrong = append(wrong, fmt.Sprintf("%s was %s, and is %s", q.ID, q.Verdict, is))
+		}
+	}
+	if more := varied.Summary.Checks.Unknown - plain.Summary.Checks.Unknown; more > 0 && !variants {
+		wrong = append(wrong, fmt.Sprintf("%d more checks are inconclusive", more))
+	}
+	return wrong
+}
+
+// run tests a new reference. With a fault, it selects the requirements which that breaks.
+func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault) (*finished, error) {
+	arguments := []string{"run", "--strict", "--slow=false", fmt.Sprint("--seed=", seed)}
+	add := func(flag string, values ...string) {
+		if len(values) > 0 {
+			arguments = append(arguments, flag+"="+strings.Join(values, ","))
+		}
+	}
+	var faults fault.Set
+	if bug != nil {
+		faults = faults.With(bug)
+		for _, id := range bug.Breaks {
+			add("--focus", string(id))
+		}
+	}
+	add("--suite", t.Suites...)
+	if !t.Disturb {
+		add("--variant", plan.Variants.Names()...)
+		add("--fault", faults.Names()...)
+		return t.execute(ctx, arguments)
+	}
+	if len(t.Suites) == 0 {
+		add("--suite", "allocation", "apischema")
+	}
+	kubeconfig := filepath.Join(t.Dir, "kubeconfig")
+	server, err := Start(plan, faults, kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	defer server.Close()
+	result, err := t.execute(ctx, append(arguments, "--tier=cluster", "--kubeconfig", kubeconfig))
+	if err == nil {
+		result.requests = server.Requests()
+	}
+	return result, err
+}
+
+func (t *Test) execute(ctx context.Context, arguments []string) (*finished, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	reports := filepath.Join(t.Dir, "report")
+	defer os.RemoveAll(reports)                                                                                    // or it would stand in for that of a later run which writes none
+	output, _ := exec.CommandContext(ctx, program, append(arguments, "--report-dir", reports)...).CombinedOutput() // the report has the verdict
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	r, err := report.Open(reports)
+	if err != nil {
+		return nil, fmt.Errorf("%w\n%s", err, output)
+	}
+	return &finished{Report: r, command: "conformance " + strings.Join(arguments, " ")}, nil
+}

@@ -1,0 +1,97 @@
+// Package rewatch resumes a watch that the server ends, as every client has to.
+//
+// client-go's RetryWatcher cannot start without a resourceVersion, and resumes at most once a second.
+package rewatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/watch"
+)
+
+// Open starts one watch request.
+type Open = func(context.Context, metav1.ListOptions) (watch.Interface, error)
+
+// Watch delivers the events of consecutive watch requests.
+type Watch struct {
+	events chan watch.Event
+	stop   func()
+	err    error
+}
+
+// idlePause separates a request that delivered nothing from the next.
+const idlePause = 100 * time.Millisecond
+
+// Start returns once the first request is accepted. Without a resourceVersion, at most one object may exist: initial events
+// come in any order, so none of several is a point to resume from.
+func Start(ctx context.Context, open Open, options metav1.ListOptions) (*Watch, error) {
+	ctx, stop := context.WithCancel(ctx)
+	first, err := open(ctx, options)
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	w := &Watch{events: make(chan watch.Event), stop: stop}
+	go func() {
+		defer close(w.events)
+		w.err = fmt.Errorf("a watch ended, and cannot be resumed: %w", w.follow(ctx, first, open, options))
+	}()
+	return w, nil
+}
+
+// ResultChan is closed when the watch is stopped or cannot be resumed.
+func (w *Watch) ResultChan() <-chan watch.Event { return w.events }
+
+// Err says why ResultChan was closed. Call it only after that.
+func (w *Watch) Err() error { return w.err }
+
+// Stop ends the watch.
+func (w *Watch) Stop() { w.stop() }
+
+func (w *Watch) follow(ctx context.Context, request watch.Interface, open Open, options metav1.ListOptions) error {
+	for resumed := false; ; resumed = true {
+		last, err := w.forward(ctx, request, resumed)
+		switch {
+		case err != nil:
+			return err
+		case last != "":
+			options.ResourceVersion = last
+		case options.ResourceVersion == "":
+			return errors.New("it had delivered no resourceVersion")
+		default:
+			select {
+			case <-time.After(idlePause):
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+		if request, err = open(ctx, options); err != nil {
+			return err
+		}
+	}
+}
+
+// forward passes on the events of one request, and returns the last resourceVersion among them.
+func (w *Watch) forward(ctx context.Context, request watch.Interface, resumed bool) (last string, _ error) {
+	defer request.Stop()
+	for e := range request.ResultChan() {
+		if object, ok := e.Object.(metav1.Object); ok {
+			last = object.GetResourceVersion()
+		} else if err := apierrors.FromObject(e.Object); resumed && (apierrors.IsResourceExpired(err) || apierrors.IsGone(err)) {
+			return "", err
+		} else if apierrors.HasStatusCause(err, "ClientWatchDecoding") || apierrors.IsTimeout(err) || apierrors.IsTooManyRequests(err) {
+			break // the stream was reset, or the server is busy
+		}
+		select {
+		case w.events <- e:
+		case <-ctx.Done():
+			return "", context.Cause(ctx)
+		}
+	}
+	return last, context.Cause(ctx)
+}

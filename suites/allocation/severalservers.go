@@ -1,0 +1,18 @@
+package allocation
+
+import "github.com/service-conformance/conformance/framework/check"
+
+// mostServers is how many API servers a load balancer is assumed to choose from at most.
+const mostServers = 5
+
+// onAnyServer repeats a request until it is accepted or rejected, as wanted, or has reached every API server. It is for answers that
+// only one server is sure to know. Each kube-apiserver learns of a new ServiceCIDR in its own time, and answers a dry run from
+// the node ports as it last wrote them, which alloc-dry-run-node-port-in-use-refused alone reports.
+func onAnyServer(accepted bool, send func() check.Response) (a check.Response) {
+	for range check.TrialsUntil(1.0 / mostServers) {
+		if a = send(); a.Accepted() == accepted {
+			break
+		}
+	}
+	return a
+}
