@@ -16,6 +16,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -322,11 +323,18 @@ func (d *Declaration) SharingOn(serviceCIDR, own string) Sharing {
 
 // hasShared reports whether the check has for itself what all others share. Then it runs while no other one does.
 func (d *Declaration) hasShared(cidr string) bool {
-	if !d.exclusive || setup.Candidate == nil || slices.Contains(d.needs, spec.RestartControlPlane) || slices.Contains(d.needs, spec.SeveralAPIServers) {
+	if !d.exclusive || setup.Candidate == nil {
 		return false
 	}
 	what := setup.Candidate.Describe()
-	return what.Shared.Meant(cidr, d.nodePorts)
+	return !d.ownServer(&what) && what.Shared.Meant(cidr, d.nodePorts)
+}
+
+// ownServer reports whether the check needs another API server than a cluster's, whatever its ranges. A long fill of the node
+// ports takes one if it can, so that it need not wait until all other checks have ended.
+func (d *Declaration) ownServer(what *candidate.Description) bool {
+	return slices.Contains(d.needs, spec.RestartControlPlane) || slices.Contains(d.needs, spec.SeveralAPIServers) ||
+		d.long && d.nodePorts != "" && what.Has(spec.ChosenServiceCIDR)
 }
 
 // nodesOfItsOwn is how many nodes the check may add.

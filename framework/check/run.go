@@ -146,7 +146,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	}
 	request := candidate.Request{
 		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
-		OwnServer: slices.Contains(d.needs, spec.RestartControlPlane) || slices.Contains(d.needs, spec.SeveralAPIServers), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
+		OwnServer: d.ownServer(&what), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
 		LendNamespace: d.sharesNamespace(), KeepDNS: d.exclusive && !d.fixedRange && !d.withoutDNS,
 	}
 	if cidr != "" {

@@ -15,15 +15,33 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
+// smallestCapped is the smallest Service CIDR that shows the maximum of the band offset.
+const smallestCapped = "10.96.0.0/19"
+
+// deepensFormula marks a further point of the formula, whose minimum, slope and maximum the /27, the /23 and the /19 decide.
+var deepensFormula = check.Deepens(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize,
+	spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused)
+
+// These have a container of their own, because check.Long moves all of it to the start of the run.
+var _ = ginkgo.Describe("the longest fills", func() {
+	declareStatedFill(smallestCapped, check.Long(), check.Timeout(fillTimeout))
+	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
+		check.Aside(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused, spec.AllocNodePortExhaustedOthersUnaffected, spec.AllocNodePortRefusedCreateLeaksNothing),
+		check.Long(), check.Timeout(slowFillTimeout), fillDefaultPorts)
+})
+
 var _ = ginkgo.Describe("bands", func() {
 	declareBandEdges()  // next to the fills, which reuse its API servers
 	var others []string // ranges of which no numbers are stated
 	for _, cidr := range check.ServiceCIDRMatrix(check.Fill) {
-		if statedOf(cidr) == nil {
+		switch size := check.BandsOf(netip.MustParsePrefix(cidr)).Usable.Int64(); {
+		case statedOf(cidr) == nil:
 			others = append(others, cidr)
-			continue
+		case size <= plainFill:
+			declareStatedFill(cidr, check.Timeout(fillTimeout))
+		case cidr != smallestCapped:
+			declareStatedFill(cidr, check.Timeout(fillTimeout), deepensFormula)
 		}
-		declareStatedFill(cidr, check.Timeout(fillTimeout))
 	}
 	check.It(spec.AllocUpperBandFirst, "allocates the whole upper band, then the whole lower band, then rejects further Services", check.Exclusive(), decidedByFill, decidedByAny,
 		check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR), check.OnEachServiceCIDR(others...), check.Timeout(fillTimeout),

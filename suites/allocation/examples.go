@@ -106,7 +106,11 @@ var _ = ginkgo.Describe("worked examples", func() {
 		if e.end == "" {
 			title = "treats " + e.staticStart + " as the first and " + e.rangeEnd + " as the last usable address of " + e.cidr
 		}
-		check.It(e.start, title, check.PreferExclusive(), check.Also(e.boundaries()...), check.OnServiceCIDR(e.cidr), e.haveBoundaries)
+		args := []any{check.PreferExclusive(), check.Also(e.boundaries()...), check.OnServiceCIDR(e.cidr)}
+		if e.start == spec.AllocExample20StaticStart { // it lies between the other two
+			args = append(args, deepensFormula)
+		}
+		check.It(e.start, title, append(args, e.haveBoundaries)...)
 	}
 	check.It(spec.AllocBandOffsetMaximum, "allocates a sample of 10.96.0.0/16 above 10.96.1.0, partly from what an uncapped static band would cover", check.PreferExclusive(),
 		check.OnServiceCIDR("10.96.0.0/16"),

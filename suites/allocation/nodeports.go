@@ -87,16 +87,12 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(slices.IsSorted(ports), inOrder("node ports", "descending (listed last to first)", ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
 		})
 
-	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPorts),
+	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPorts), check.Deepens(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			n := check.TrialsUntil(86.0 / 2768)
 			ports := nodePorts(cp.Arrange(ctx, check.Service("sample", manyPorts(n))))
 			Expect(slices.Min(ports), check.As("the lowest node port").After(allocatedPorts, n).Expected("at least 30086, where the upper band of 30000-32767 starts")).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
 		})
-
-	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
-		check.Aside(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused, spec.AllocNodePortExhaustedOthersUnaffected, spec.AllocNodePortRefusedCreateLeaksNothing),
-		check.Timeout(slowFillTimeout), fillDefaultPorts)
 
 	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"),
 		func(ctx context.Context, cp *check.ControlPlane) {

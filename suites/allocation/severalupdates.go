@@ -18,8 +18,11 @@ import (
 
 // returned is something that an update gives back.
 type returned struct {
-	what  string
-	free  func(ctx context.Context, cp *check.ControlPlane) string
+	what string
+	free func(ctx context.Context, cp *check.ControlPlane) string
+	// guess returns a value that is probably free, given that of the last round. Unlike free, it sends no request.
+	guess func(cp *check.ControlPlane, last string) string
+	last  string
 	owner func(cp *check.ControlPlane, which string) []check.ServiceOption
 	next  func(cp *check.ControlPlane, which string) []check.ServiceOption
 	patch string // of the spec, as JSON without braces
@@ -43,11 +46,15 @@ var allRounds = check.Timeout(5 * time.Minute)
 var (
 	addressOfAlias = returned{
 		what: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, free: freeAddress, owner: onAddress, next: onAddress,
+		guess: func(cp *check.ControlPlane, _ string) string { return randomAddress(cp, cp.CIDR()).String() },
 	}
 	addressOfSecondFamily = returned{
 		what: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
 			return freeAddressOf(ctx, cp, cp.CIDROf(cp.OtherFamily()))
+		},
+		guess: func(cp *check.ControlPlane, _ string) string {
+			return randomAddress(cp, cp.CIDROf(cp.OtherFamily())).String()
 		},
 		owner: func(cp *check.ControlPlane, which string) []check.ServiceOption {
 			return []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.With(func(s *corev1.Service) {
@@ -63,6 +70,7 @@ var (
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
 		},
+		guess: func(_ *check.ControlPlane, last string) string { return last },
 		owner: onPort, next: onPort,
 	}
 )
@@ -97,8 +105,7 @@ const loneRounds = 16
 
 // round has clients update a Service at the same time, while another one waits for the value that the Service gives back. If it
 // gets the value, a third Service requests it too. round returns the response to that, and what led to it.
-func (r returned) round(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, story string) {
-	which := r.free(ctx, cp)
+func (r *returned) round(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, story string) {
 	var names []string
 	create := func(prefix string, options []check.ServiceOption) check.Response {
 		a := cp.Create(ctx, check.Service(cp.Name(prefix), options...))
@@ -107,14 +114,18 @@ func (r returned) round(ctx context.Context, cp *check.ControlPlane, clients int
 		}
 		return a
 	}
-	options := r.owner(cp, which)
-	if r.held {
-		options = append(options, check.With(func(s *corev1.Service) { s.Finalizers = []string{holdFinalizer} }))
+	take := func(which string) bool {
+		r.last = which
+		options := r.owner(cp, which)
+		if r.held {
+			options = append(options, check.With(func(s *corev1.Service) { s.Finalizers = []string{holdFinalizer} }))
+		}
+		return create("owner", options).Accepted()
 	}
-	if !create("owner", options).Accepted() {
+	if guessed := r.last != "" && take(r.guess(cp, r.last)); !guessed && !take(r.free(ctx, cp)) {
 		return nil, "" // another client has it by now
 	}
-	owner := names[0]
+	owner, which := names[0], r.last
 	if r.held {
 		Expect(cp.Delete(ctx, owner)).To(check.BeAccepted())
 	}
@@ -150,13 +161,17 @@ func (r returned) round(ctx context.Context, cp *check.ControlPlane, clients int
 // isFreedOnce asserts that whoever gets the released value keeps it. kube-apiserver releases a value again when it retries an
 // update, which takes another writer. So the rounds with one updater tell a server that always does so from that known race.
 func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
-	duplicates := 0
-	for range loneRounds {
+	lone, duplicates := 0, 0
+	loneRound := func() {
+		lone++
 		if third, story := r.round(ctx, cp, 1); third != nil && third.Accepted() {
 			if duplicates++; duplicates > loneRounds/2 {
 				Expect(*third).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", story)
 			}
 		}
+	}
+	for lone-duplicates < loneRounds/2 { // the rest cannot make a majority, so they matter only if the race does not show
+		loneRound()
 	}
 	decided, tried, updates := 0, 0, "updates"
 	if r.held { // kube-apiserver has another race there
@@ -167,6 +182,9 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 			decided++
 			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, story)
 		}
+	}
+	for lone < loneRounds && duplicates == 0 {
+		loneRound()
 	}
 	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)
 	check.Record("rounds", "in %d of %d, another Service was allocated %s", decided, tried, r.what)
