@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/quick"
@@ -20,7 +21,7 @@ import (
 // splitFocus takes lists apart: IDs may be joined by commas, names of checks have commas of their own.
 func splitFocus(given []string) (patterns []string) {
 	for _, g := range given {
-		if g = spec.DefaultCheckNames().Resolve(g); strings.Contains(g, ": ") {
+		if g = spec.DefaultCheckNames().Resolve(g); strings.Contains(g, ": ") || isOneTitle(g) {
 			patterns = append(patterns, g)
 			continue
 		}
@@ -31,6 +32,15 @@ func splitFocus(given []string) (patterns []string) {
 		}
 	}
 	return patterns
+}
+
+// isOneTitle reports whether the commas of a pattern belong to a title: it matches a check, and is no valid list.
+func isOneTitle(pattern string) bool {
+	matchesNothing := func(p string) bool {
+		p = spec.DefaultCheckNames().Resolve(strings.TrimSpace(p))
+		return p != "" && (&runner.Selection{Focus: []string{p}}).Validate(check.All()) != nil
+	}
+	return strings.Contains(pattern, ", ") && !matchesNothing(pattern) && slices.ContainsFunc(strings.Split(pattern, ","), matchesNothing)
 }
 
 // selectChecks completes the selection from the options and the implementation file.
