@@ -183,6 +183,12 @@ func (cp *ControlPlane) Arrange(ctx context.Context, svc *corev1.Service) *corev
 func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) Response {
 	doHelper.mark()
 	a, err := cp.Ask(ctx, method, path, contentType, body, options...)
+	if err != nil && method != http.MethodGet && servicePath.MatchString(path) {
+		cp.failIfAlwaysDropped(ctx, err, method+" "+path, func() error {
+			_, err := cp.roundTrip(ctx, method, path, contentType, body, options)
+			return err
+		})
+	}
 	Must(err)
 	return a
 }

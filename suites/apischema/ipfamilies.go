@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily())
 		})
 
-		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.where, c.on, check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy)))
 				clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		cp.NotStored(ctx, "a")
 	})
 
-	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies with three entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies with three entries", check.DualStack(), check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		for _, families := range [][]corev1.IPFamily{{p, o, p}, {p, o, o}} {
 			svc := check.Service("a", check.WithFamilies(families...), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))

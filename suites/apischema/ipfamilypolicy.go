@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 	})
 
-	check.It(spec.APIIPFamilyPolicyValues, "accepts ipFamilyPolicy SingleStack, PreferDualStack and RequireDualStack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APIIPFamilyPolicyValues, "accepts ipFamilyPolicy SingleStack, PreferDualStack and RequireDualStack", check.DualStack(), check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.IPFamilyPolicy{
 			corev1.IPFamilyPolicySingleStack, corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack,
 		} {

@@ -38,9 +38,9 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	a := &directAnswer{header: http.Header{}, begun: make(chan struct{}), cancel: cancel}
 	a.changed.L = &a.mu
 	answer := func() {
-		s.serve(a, request)
+		aborted := s.serveOrAbort(a, request)
 		body.Close()
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && !aborted {
 			a.end()
 		}
 		a.broken() // without effect once it has ended
@@ -63,6 +63,9 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err := r.Context().Err(); err != nil {
 			return nil, err
 		}
+		if (*running).Err() == nil {
+			return nil, io.EOF
+		}
 		return nil, errStopped
 	}
 	length := int64(-1)
@@ -73,6 +76,13 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		Status: http.StatusText(a.code), StatusCode: a.code, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: a.sent, Body: a, ContentLength: length, Request: r,
 	}, nil
+}
+
+// serveOrAbort reports whether the handler has dropped the request with http.ErrAbortHandler, the only panic that ServeHTTP passes on.
+func (s *Server) serveOrAbort(w http.ResponseWriter, r *http.Request) (aborted bool) {
+	defer func() { aborted = recover() != nil }()
+	s.serve(w, r)
+	return false
 }
 
 // mayWatch reports whether the answer may be that of a watch, the only one that is read while it is written.

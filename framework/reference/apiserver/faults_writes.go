@@ -3,6 +3,7 @@ package apiserver
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -72,6 +73,30 @@ var createFaults = []requestWrong{
 					_, _ = s.store.create(res, obj, s.viewer(res), nil) // a name that exists is left alone
 				}
 				return tx, err
+			}
+		})
+	}},
+	{rulebook.Fault("dynamic-create-resets", "On a Service CIDR of 16 addresses, a create without a clusterIP resets its stream, and the server stays up.",
+		spec.AllocRangeIPv428, spec.AllocRangeIPv6124), func(b *requestBook) {
+		createAccepted.In(b).Wrap(func(right accepting) accepting {
+			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
+				svc, cidr := obj.(*corev1.Service), s.options.ServiceCIDRs[0]
+				if cidr.Addr().BitLen()-cidr.Bits() == 4 && svc.Spec.ClusterIP == "" && svc.Spec.Type != corev1.ServiceTypeExternalName {
+					panic(http.ErrAbortHandler)
+				}
+				return right(s, res, obj, dryRun)
+			}
+		})
+	}},
+	{rulebook.Fault("other-family-accepted", "An IPv4 cluster stores ipFamilies [IPv6], with an IPv4 cluster IP.", spec.APIIPFamiliesNotConfigured), func(b *requestBook) {
+		createAccepted.In(b).Wrap(func(right accepting) accepting {
+			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
+				svc, ipv6 := obj.(*corev1.Service), []corev1.IPFamily{corev1.IPv6Protocol}
+				if cidrs := s.options.ServiceCIDRs; len(cidrs) == 1 && cidrs[0].Addr().Is4() && svc.Spec.ClusterIP == "" && slices.Equal(svc.Spec.IPFamilies, ipv6) && svc.Spec.Type != corev1.ServiceTypeExternalName {
+					svc.Spec.IPFamilies = nil
+					defer func() { svc.Spec.IPFamilies = ipv6 }()
+				}
+				return right(s, res, obj, dryRun)
 			}
 		})
 	}},

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
+	"github.com/service-conformance/conformance/internal/tier/variant"
+)
+
+func expectOutput(t *testing.T, dir string, arguments []string, code int, texts ...string) {
+	t.Helper()
+	out, errs, got := conformance(t, dir, arguments...)
+	for _, text := range append(texts, "") {
+		if got != code || !strings.Contains(out+errs, text) {
+			t.Fatalf("%q: exit code %d, want %d and %q\n%s%s", arguments, got, code, text, out, errs)
+		}
+	}
+}
+
+func TestAClusterWithWarningsEndingWatchesAndAnEmulatedVersionPasses(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	variants, err := variant.Parse("admission-warnings", "watches-end", "emulated-version")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := disturbance.Start(disturbance.Plan{Variants: variants}, fault.Set{}, filepath.Join(dir, "kubeconfig"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	const flags = " --tier cluster --kubeconfig kubeconfig --parallel 1 --focus api-warning-*,api-field-validation-*,api-watch-*,api-name-leading-digit"
+	expectOutput(t, dir, strings.Fields("run"+flags), report.ExitConformant, "v1.35")
+	expectOutput(t, dir, strings.Fields("doctor"+flags), report.ExitConformant, "v1.35, emulated by v1.37.1", "admission warns")
+}
+
+func TestVariantsHideNoFaultInTheirOwnPlace(t *testing.T) {
+	t.Parallel()
+	for _, c := range [][3]string{
+		{"admission-warnings", "ignore-warns", "api-field-validation-ignore"},
+		{"admission-warnings", "warning-always", "api-warning-form"},
+		{"watches-end", "watch-all-added", "api-watch-events"},
+		{"several-api-servers", "dry-run-reserves", "alloc-dry-run-create-keeps-nothing"},
+	} {
+		expectOutput(t, t.TempDir(), []string{"run", "--variant", c[0], "--fault", c[1], "--focus", c[2]}, report.ExitNonConformant, "--variant")
+	}
+}
+
+func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+		if !bodyContains(r, `"NodePort"`) {
+			return false
+		}
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"kind":"Status","status":"Failure","message":"admission webhook \"ports.example.com\" denied the request"}`)
+		return true
+	}})
+	os.WriteFile(filepath.Join(dir, "claim.yaml"), []byte(`{organization: o, project: p, version: "1", url: "https://example.com", contact: [c@example.com], suites: [apischema], profiles: [core, NodePort]}`), 0o600)
+	expectOutput(t, dir, s.arguments("certify --implementation claim.yaml"), report.ExitUnknown, "NodePort cannot be certified")
+
+	expectOutput(t, dir, s.arguments("run --implementation claim.yaml --parallel 1 --report-dir out"), report.ExitConformant)
+	r, err := report.Open(filepath.Join(dir, "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if uncovered := strings.Join(bundle.Uncovered(r), "\n"); r.Verdict != report.InPart || !strings.Contains(uncovered, "NodePort") {
+		t.Errorf("verdict %s, not certified: %q", r.Verdict, uncovered)
+	}
+	if r.Revision = 4; len(r.UntestedClaims()) > 0 {
+		t.Errorf("revision 4 has the untested claims %v", r.UntestedClaims())
+	}
+}
+
+func bodyContains(r *http.Request, text string) bool {
+	body, _ := io.ReadAll(r.Body)
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return bytes.Contains(body, []byte(text))
+}
+
+func TestOnlyAWriteThatIsAlwaysDroppedFails(t *testing.T) {
+	t.Parallel()
+	var tries atomic.Int64
+	for code, drops := range map[int]func(*http.Request) bool{
+		report.ExitNonConformant: func(r *http.Request) bool { return bodyContains(r, `"0abc"`) },
+		report.ExitConformant:    func(r *http.Request) bool { return bodyContains(r, `"0abc"`) && tries.Add(1) < 4 },
+		report.ExitUnknown:       func(r *http.Request) bool { return bodyContains(r, `"0abc"`) || bodyContains(r, `"control"`) },
+	} {
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(_ http.ResponseWriter, r *http.Request) bool {
+			if drops(r) {
+				panic(http.ErrAbortHandler)
+			}
+			return false
+		}})
+		expectOutput(t, t.TempDir(), s.arguments("run --disposable --parallel 1 --focus api-name-leading-digit"), code)
+	}
+}
+
+func TestTheOtherFamilyMustBeRejectedWithoutAClaimOfDualStack(t *testing.T) {
+	t.Parallel()
+	expectOutput(t, t.TempDir(), strings.Fields("run --profile core --fault other-family-accepted --focus api-ip-families-not-configured"), report.ExitNonConformant)
+}
+
+func TestFocusKeepsTheCommaOfATitle(t *testing.T) {
+	for pattern, want := range map[string]int{"*10.96.0.0/27, then the lower*": 1, "api-watch-*, alloc-unique": 2, "*upper band*, *lower band*": 2, "no such, title": 2} {
+		if got := splitFocus([]string{pattern}); len(got) != want {
+			t.Errorf("%q gives %q", pattern, got)
+		}
+	}
+}
