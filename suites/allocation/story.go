@@ -60,9 +60,10 @@ func newStory(ctx context.Context, what func(*check.ControlPlane) *plot, servers
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
 	s.history.Initially = s.initially(ctx, cp)
-	// Dynamic allocation may look for free addresses in a copy of what is stored, which follows within this time. On a virtual clock no time passes meanwhile.
+	// Dynamic allocation may look for free addresses in a copy of what is stored, which follows within this time.
+	s.history.Lag = reuse
 	if !cp.Has(spec.VirtualClock) {
-		s.history.Lag, s.settled = reuse, 2*time.Second
+		s.settled = 2 * time.Second
 	}
 	s.began = time.Now()
 	s.watchObjects(ctx)

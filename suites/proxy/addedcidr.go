@@ -24,12 +24,11 @@ var _ = ginkgo.Describe("an added ServiceCIDR", func() {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			added := addedCIDRs[net.PrimaryFamily()]
 			net.AddServiceCIDR(ctx, added.String())
-			// The API server needs a moment to start allocating from it. If it never does, Expose ends the check as unknown.
-			first := added.Addr().Next()
+			// Each API server needs a moment to start allocating from it. If none does, the empty change ends the check as unknown.
 			net.Poll(ctx, check.ConvergenceBound, func() bool {
-				return net.Create(ctx, check.Service("first", withoutSelector(), check.WithClusterIP(first.String()))).Accepted()
+				return net.Create(ctx, exposed("app", check.WithClusterIP(added.Addr().Next().Next().String()))).Accepted()
 			})
-			svc := net.Expose(ctx, exposed("app", check.WithClusterIP(first.Next().String())))
+			svc := net.Change(ctx, "app", "{}")
 			net.Expect(ctx, "a Service gets a cluster IP from the added ServiceCIDR "+added.String(),
 				clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)...)
 		})
