@@ -62,7 +62,7 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 	slices.Sort(r.Missing)
 	r.Missing = slices.DeleteFunc(slices.Compact(r.Missing), func(id spec.ID) bool {
 		q := catalogue.Get(id)
-		return q == nil || !claim.Includes(q) || slices.Contains(s.Unasked, id)
+		return q == nil || !claim.Includes(q) || !s.Quick && slices.Contains(s.Unasked, id)
 	})
 }
 
@@ -71,13 +71,25 @@ func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 	if r.Selection == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Concat(r.Selection.Unasked, r.Missing), func(id spec.ID) bool {
+	ids := slices.Concat(r.Selection.Unasked, r.Missing)
+	if r.Selection.Quick { // the two overlap
+		ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	}
+	return slices.DeleteFunc(ids, func(id spec.ID) bool {
 		q := catalogue.Get(id)
 		if q == nil {
 			return true
 		}
 		admits, err := spec.ParseVersions(q.Versions)
 		return err != nil || !admits(r.Candidate.Version)
+	})
+}
+
+// missingEvidence returns those of missing that limit a verdict. In a quick run, they exclude what only adds depth, such as the
+// numbers of a further worked example.
+func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
+	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool {
+		return r.Revision >= bugIdentity && r.Selection.Quick && !slices.Contains(r.Missing, id)
 	})
 }
 

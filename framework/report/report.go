@@ -81,7 +81,7 @@ type Report struct {
 	NotRun      int  `json:"notRun,omitempty"`
 	// Parts are the invocations that gave the results on an existing cluster. Each resumption adds one.
 	Parts []Invocation `json:"parts,omitempty"`
-	// Missing are the claimed requirements with a check that has no result, other than those of Selection.Unasked.
+	// Missing are the claimed requirements with a check that has no result. Only a quick run repeats those of Selection.Unasked.
 	Missing []spec.ID `json:"missing,omitempty"`
 	// Ended are programs of what was judged that ended by themselves. What was seen after that says nothing, so the verdict is unknown at best.
 	Ended []EndedProgram `json:"endedPrograms,omitempty"`

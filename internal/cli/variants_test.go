@@ -119,3 +119,8 @@ func TestFocusKeepsTheCommaOfATitle(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuickRunWithoutTheFillOfTheMaximumPassesOnlyInPart(t *testing.T) {
+	t.Parallel()
+	expectOutput(t, t.TempDir(), []string{"run", "--quick", "--focus", "alloc-example-*", "--parallel", "1"}, report.ExitConformant, "band offsets       passed in part")
+}

@@ -95,6 +95,9 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 				"both families, PreferDualStack":             {check.WithFamilies(p, o), prefer},
 				"unconfigured family first, PreferDualStack": {check.WithFamilies(o, p), prefer},
 			}) {
+				if !cp.MayUse(options...) {
+					continue
+				}
 				name := cp.Name("a")
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid(ipFamiliesFields...), what)
 				cp.NotStored(ctx, name)

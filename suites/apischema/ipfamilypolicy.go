@@ -119,6 +119,9 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 				"headless":     {require, check.Headless()},
 				"nodeport":     {require, check.OfType(corev1.ServiceTypeNodePort)},
 			}) {
+				if !cp.MayUse(options...) {
+					continue
+				}
 				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid("spec.ipFamilyPolicy"), name)
 				cp.NotStored(ctx, name)
 			}
