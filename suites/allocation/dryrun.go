@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			ip := freeAddress(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
-			Expect(onAnyServer(true, func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })).To(check.BeAccepted())
+			Expect(onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })).To(check.BeAccepted())
 			Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		})
@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("dry run", func() {
 				if port != 0 {
 					onNodePort(port)(svc)
 				}
-				if a := onAnyServer(true, func() check.Response { return cp.Create(ctx, svc, check.DryRun()) }); !a.Accepted() {
+				if a := onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) }); !a.Accepted() {
 					return a
 				}
 				Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := nodePorts(createOnChosenPort(ctx, cp))[0]
-			Expect(onAnyServer(false, func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
+			Expect(onAnyServer(Not(check.BeAccepted()), func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
 		})
 
 	// Several kube-apiservers are known to fail this check. The one above still fails a server that never looks.

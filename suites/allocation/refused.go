@@ -42,7 +42,9 @@ var _ = ginkgo.Describe("refused creates", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
-				Expect(cp.Create(ctx, check.Service(cp.Name("refused"), r.shape))).To(r.rejected(), r.name)
+				// The range may look full to a server that has not seen the earlier ones release their addresses.
+				svc := check.Service(cp.Name("refused"), r.shape)
+				Expect(onAnyServer(Or(check.BeAccepted(), r.rejected()), func() check.Response { return cp.Create(ctx, svc) })).To(r.rejected(), r.name)
 			}
 			check.Converge(ctx, "allocation of all five addresses", reuse, func(g Gomega) {
 				for len(cp.List(ctx)) < 5 {

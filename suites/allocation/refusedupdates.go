@@ -195,7 +195,7 @@ func (u updated) leavesFree(ctx context.Context, cp *check.ControlPlane) {
 		send := func() check.Response { return way.send(ctx, cp, before.Name, way.metadata, way.fields+fields) }
 		a := send()
 		if way.feature == spec.FeatureDryRun && a.Accepted() != way.stays {
-			a = onAnyServer(way.stays, send)
+			a = onAnyServer(HaveField("Accepted()", way.stays), send)
 		}
 		switch {
 		case way.stays:

@@ -232,7 +232,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			first := freeAddress(ctx, cp)
 			// One of several API servers may not know of the range yet. A server that asks only one range never gets through a series.
 			ip := ""
-			a := onAnyServer(true, func() (a check.Response) {
+			a := onAnyServer(check.BeAccepted(), func() (a check.Response) {
 				for range 30 { // whichever range a server asks, one of the addresses is of the other
 					for _, ip = range []string{first, "10.97.0.8", ""} {
 						if a = cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun()); !a.Accepted() {
@@ -366,7 +366,7 @@ func createOnceAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Se
 // createInAdded creates a Service once createOnceAdded has seen one API server use the range. Others may not know of it yet.
 func createInAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
-	return onAnyServer(true, func() check.Response { return cp.Create(ctx, svc) })
+	return onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })
 }
 
 // otherThan returns the first of the addresses that a Service does not have.
