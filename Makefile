@@ -7,7 +7,7 @@ FUZZ_RUNS  ?= 200000
 # Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
 export CGO_ENABLED := 0
 
-.PHONY: test-all selftest-faults lab-quick escapes escapes-sample disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: test-all selftest-faults lab-quick escapes escapes-sample variants three-servers disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -131,6 +131,15 @@ escapes: build
 COMMITS = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)
 escapes-sample: build
 	set -- kind quick in-use certificate-16 certificate-12; shift $$(($(COMMITS) % $$#)); $(BIN) selftest escapes --setup $$1 --sample 40 --seed $(COMMITS)
+
+## variants: check that RUNS combinations of legal variants pass, from a seed that changes with each commit
+variants: build
+	$(BIN) selftest variants --runs $(RUNS) --seed $$(($(COMMITS) * $(RUNS)))
+
+## three-servers: run the allocation suite on three real API servers behind a load balancer
+three-servers: build
+	go build -o bin/ ./hack/three-servers
+	hack/three-servers/run.sh "$$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')" --suite allocation --report-dir $(REPORT_DIR)/three-servers
 
 ## disturbances: check that other controllers, outages and deleted namespaces change no verdict in RUNS runs
 disturbances: build

@@ -34,6 +34,7 @@ jobs:
       - run: make budget
       - run: make selftest-quick
       - run: make escapes-sample COMMITS=${{ github.run_number }}
+      - run: make variants RUNS=3 COMMITS=${{ github.run_number }}
       - run: make replay-sample
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
