@@ -60,10 +60,10 @@ func newStory(ctx context.Context, what func(*check.ControlPlane) *plot, servers
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
 	s.history.Initially = s.initially(ctx, cp)
-	// Dynamic allocation may look for free addresses in a copy of what is stored, which follows within this time.
-	s.history.Lag = reuse
+	// Dynamic allocation may look for free addresses in a copy of what is stored, which follows within this time. That of the reference is faster.
+	s.history.Lag = 5 * time.Millisecond
 	if !cp.Has(spec.VirtualClock) {
-		s.settled = 2 * time.Second
+		s.history.Lag, s.settled = reuse, 2*time.Second
 	}
 	s.began = time.Now()
 	s.watchObjects(ctx)

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -12,6 +13,9 @@ import (
 
 // cacheLags is the number of writes by which the informers of each API server lag.
 var cacheLags = [...]int{0, 3, 8}
+
+// longestReleaseLag bounds in time how long a released address looks taken. The checks of histories allow the reference this much.
+const longestReleaseLag = 5 * time.Millisecond
 
 // caches is what several API servers believe of their shared record. They lag where kube-apiserver does, in
 // pkg/registry/core/service:
@@ -32,8 +36,9 @@ type caches struct {
 }
 
 type releasedAddress struct {
-	ip netip.Addr
-	at int
+	ip   netip.Addr
+	at   int
+	when time.Time
 }
 
 func newCaches(seed uint64) *caches {
@@ -65,7 +70,7 @@ func (c *caches) knows(r serviceRange) bool { return c == nil || c.seen(c.added[
 
 func (c *caches) addressReleased(ip netip.Addr) {
 	if c != nil {
-		c.released = append(c.released, releasedAddress{ip, c.writes})
+		c.released = append(c.released, releasedAddress{ip, c.writes, time.Now()})
 	}
 }
 
@@ -76,7 +81,7 @@ func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
 	}
 	if c != nil {
 		for _, gone := range c.released {
-			if !c.seen(gone.at) && r.Allocate(gone.ip) == nil {
+			if !c.seen(gone.at) && time.Since(gone.when) < longestReleaseLag && r.Allocate(gone.ip) == nil {
 				defer r.Release(gone.ip)
 			}
 		}
