@@ -41,8 +41,8 @@ func IsExternal(a netip.Addr) bool {
 	return slices.ContainsFunc(externalRanges, func(r netip.Prefix) bool { return r.Contains(a) })
 }
 
-// externalAddresses is how many of each family a lease has: enough for eight generated scenarios at a time.
-const externalAddresses = 32
+// externalAddresses is how many of each family a lease has: enough for 24 generated scenarios at a time.
+const externalAddresses = 96
 
 // Take returns those of one lease, of both families.
 func (e *ExternalAddresses) Take() []netip.Addr {

@@ -23,6 +23,7 @@ const (
 func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	sleep := func(d time.Duration) {
 		Must(n.plane.Pass(ctx, d))
+		n.passed.Add(int64(d))
 		n.shots.passed(d, false)
 	}
 	if n.virtual {
@@ -30,6 +31,14 @@ func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	}
 	watch := wait.StartStopwatch(sleep)
 	return watch, watch.Stop
+}
+
+// Now is the time on the candidate's clock. Only differences have a meaning.
+func (n *Network) Now() time.Time {
+	if n.virtual {
+		return time.Unix(0, n.passed.Load())
+	}
+	return time.Now()
 }
 
 // until runs a wait on the candidate's clock.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -34,6 +35,7 @@ type Network struct {
 	plane      candidate.DataPlane
 	what       candidate.Description
 	virtual    bool
+	passed     atomic.Int64 // virtual time
 	// patience multiplies every bound on time.
 	patience int
 
@@ -318,6 +320,7 @@ func (n *Network) Patiently(bound time.Duration) time.Duration {
 func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
 	Must(n.plane.Pass(ctx, d))
+	n.passed.Add(int64(d))
 	n.shots.passed(d, true)
 	n.journal.add(entry{pause: d})
 }

@@ -27,6 +27,12 @@ func pinSockets(b *book) {
 
 // applyBehaviors validates Behaviors, and adds to Absent the paths that they do not serve.
 func (o *Options) applyBehaviors() error {
+	for _, v := range o.Variants {
+		if declared := maps.Clone(declaredVariants[v]); declared != nil {
+			maps.Copy(declared, o.Behaviors)
+			o.Behaviors = declared
+		}
+	}
 	for d, value := range o.Behaviors {
 		if !slices.Contains(spec.Declarables[d], value) {
 			return fmt.Errorf("the reference has no behavior %q for %s", value, d)

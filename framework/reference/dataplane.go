@@ -48,7 +48,12 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 		controlPlane: &controlPlane{server: r.world.server, cidrs: r.serviceCIDRs(), ports: spec.DefaultNodePorts, release: release},
 		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, lent: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, ended: map[flowKey]*flow{}, healthAsked: map[flowKey]bool{}, missed: map[string]time.Time{}, reversed: map[string]candidate.Resolution{},
 	}
-	d.addresses = d.world.external.Take()
+	d.addresses, d.cached = d.world.external.Take(), map[cacheKey]cacheEntry{}
+	if d.world.lagging {
+		d.world.mu.Lock()
+		defer d.world.mu.Unlock()
+		d.drawLags()
+	}
 	return d, nil
 }
 
@@ -68,7 +73,9 @@ type dataPlane struct {
 	healthAsked map[flowKey]bool                // connections on which the health of a Service was asked, and told
 	missed      map[string]time.Time            // names that did not exist when they were first asked for
 	reversed    map[string]candidate.Resolution // the first PTR records of each address
-	ports       uint16                          // counts source ports
+	lags        []lag
+	cached      map[cacheKey]cacheEntry
+	ports       uint16 // counts source ports
 	once        sync.Once
 }
 
@@ -106,40 +113,6 @@ func (d *dataPlane) Release() {
 	})
 }
 
-// Resolve implements candidate.DataPlane.
-func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
-	_, services, endpoints := d.world.server.ProxySnapshot()
-	zone := d.world.dns.Zone(services, endpoints)
-	zone.HasEndpointsObject = d.world.server.HasEndpointsObject
-	said := make([]candidate.Resolution, len(questions))
-	d.world.mu.Lock()
-	defer d.world.mu.Unlock()
-	for i, q := range questions {
-		if q.From.Name != "" {
-			var err error
-			if said[i], err = d.search(zone, q); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		said[i] = zone.Resolve(q)
-		if q.Type == candidate.PTR && said[i].Said == candidate.Found {
-			if before, asked := d.reversed[q.Name]; asked {
-				said[i] = reverseForgotten.In(d.world.book).Do(before, said[i])
-			} else {
-				d.reversed[q.Name] = said[i]
-			}
-		}
-		if at, before := d.missed[q.Name]; before && said[i].Said == candidate.Found && !missForgotten.In(d.world.book).Do(d.now.Sub(at)) {
-			said[i] = candidate.Resolution{Said: candidate.NoName}
-		}
-		if _, before := d.missed[q.Name]; !before && said[i].Said == candidate.NoName {
-			d.missed[q.Name] = d.now
-		}
-	}
-	return said, nil
-}
-
 // Pass implements candidate.DataPlane.
 func (d *dataPlane) Pass(_ context.Context, t time.Duration) error {
 	d.world.mu.Lock()
@@ -150,6 +123,9 @@ func (d *dataPlane) Pass(_ context.Context, t time.Duration) error {
 
 // pass lets the proxies of the lease's own nodes work while time passes, as often as they may have something to do.
 func (d *dataPlane) pass(t time.Duration) {
+	if d.world.lagging {
+		d.advance() // the delay of a change starts now
+	}
 	end := d.now.Add(t)
 	if len(d.nodes) > 0 {
 		const step = 100 * time.Millisecond
@@ -167,6 +143,9 @@ func (d *dataPlane) advance() {
 	current := d.world.current()
 	for _, h := range d.world.shared {
 		h.Advance(d.now, current)
+	}
+	for i := range d.lags {
+		d.lags[i].note(d.now)
 	}
 	for _, h := range d.nodes {
 		object := d.world.server.Node(h.Name)

@@ -24,7 +24,7 @@ type Faults = fault.Set
 type wrong fault.Edit[book]
 
 // wrongs are all faults of the world itself.
-var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, wayFaults, searchFaults)
+var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, wayFaults, searchFaults, dnsReplicaFaults)
 
 // bookWith makes the rules of one world, with its behaviors and the deliberate bugs that are switched on.
 func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
@@ -282,6 +282,13 @@ var packetFaults = []wrong{
 		spec.ProxyRestartKeepsTraffic), func(b *book) {
 		connectionKept.In(b).Replace(func(f *flow, six bool) bool {
 			return f.decision.Answer != proxy.Forward || f.starts == f.node.Starts() || f.node.IsFirst(f.decision, six)
+		})
+	}},
+	{rulebook.Fault("only-terminating-pod-loses-connections", "Established connections break when the only Pod of a Service starts to terminate.",
+		spec.ProxyTerminatingConnectionsKept), func(b *book) {
+		connectionKept.In(b).Replace(func(f *flow, six bool) bool {
+			endpoints := f.node.EndpointsOf(f.decision, six)
+			return len(endpoints) != 1 || !endpoints[0].Terminating
 		})
 	}},
 	{rulebook.Fault("health-of-connected-kept", "Open connections to a health check node port keep getting 200 after the Service is deleted.",

@@ -97,6 +97,9 @@ func New(options Options) (*Reference, error) {
 	r.capabilities = slices.DeleteFunc(r.capabilities, func(c spec.Capability) bool {
 		return slices.ContainsFunc(options.Absent.Features(), func(f string) bool { return slices.Contains(offeredBy[f], c) })
 	})
+	if slices.ContainsFunc([]*variant.Variant{roundRobin, connectTime}, options.Variants.Has) { // which these modes do not do
+		r.capabilities = slices.DeleteFunc(r.capabilities, func(c spec.Capability) bool { return c == spec.IPTablesMode || c == spec.NFTablesMode })
+	}
 	return r, nil
 }
 

@@ -26,7 +26,7 @@ func (d *dataPlane) search(zone *dns.Zone, q candidate.Question) (candidate.Reso
 		return candidate.Resolution{}, fmt.Errorf("pod %s not found among those of this check", q.From)
 	}
 	return traffic.Search(q, searchList.In(d.world.book).Do(&p.Pod), clusterDomain, func(q candidate.Question) (candidate.Resolution, error) {
-		return zone.Resolve(q), nil
+		return d.fromReplica(q, zone.Resolve(q)), nil
 	})
 }
 

@@ -97,9 +97,14 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 				d.pass(p.Interval)
 			}
 			var o candidate.Outcome
-			if !p.From.Balanced {
-				o = d.shoot(p, &from)
-			} else if o, err = d.shootBalanced(*p, k); err != nil {
+			d.sendLagging(p, func() {
+				if p.From.Balanced {
+					o, err = d.shootBalanced(*p, k)
+				} else {
+					o = d.shoot(p, &from)
+				}
+			})
+			if err != nil {
 				return nil, err
 			}
 			o.Start = d.now
@@ -219,6 +224,20 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 		packet.Namespace = from.pod.Namespace
 	}
 	decision := node.Decide(d.now, &packet, w.random, d.openTo)
+	if decision.Answer == proxy.Pass && w.atConnect(from) && w.hostAt(p.To.Addr()) != nil && !w.hostAt(p.To.Addr()).Own { // the node port of any node
+		own := packet
+		own.To = netip.AddrPortFrom(node.Address(p.To.Addr()), p.To.Port())
+		decision = node.Decide(d.now, &own, w.random, d.openTo)
+	}
+	switch {
+	case !w.atConnect(from):
+	case decision.Answer == proxy.Refuse:
+		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
+	case decision.Answer == proxy.Forward && decision.Kind == proxy.ExternalIP: // CVE-2020-8554
+		decision = proxy.Decision{Answer: proxy.Pass}
+	case decision.Answer == proxy.Forward && decision.Kind != proxy.ClusterIP:
+		decision.Source = source.Addr()
+	}
 	if decision.Answer == proxy.Pass {
 		// The network brings it to the node that has the address, whose proxy looks at it too.
 		if owner := w.hostAt(p.To.Addr()); owner != nil && owner != node {
@@ -255,7 +274,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	case backend != nil:
 	case exists || f.at.Addr().IsLoopback():
 		return candidate.Outcome{Result: candidate.Refused}, false
-	case decision.Answer == proxy.Pass && !routes(f.at.Addr()):
+	case decision.Answer == proxy.Pass && !routes(f.at.Addr()) && !w.atConnect(from): // which has a default route
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
 	default:
 		return candidate.Outcome{Result: candidate.Dropped}, false
@@ -267,6 +286,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	f.backend, f.life = backend, backend.life
+	f.source = w.tunneled(f, from)
 	if decision.Answer == proxy.Forward && !replyFromVIP.In(w.book).Do(source, p.To) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/dns"
 	"github.com/service-conformance/conformance/framework/reference/kubelet"
 	"github.com/service-conformance/conformance/framework/reference/proxy"
+	"github.com/service-conformance/conformance/internal/tier/variant"
 	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
@@ -36,6 +37,11 @@ type world struct {
 	dns     *dns.Rules
 	proxy   *proxy.Rules
 	epoch   time.Time
+	// dnsCache is how long the DNS replicas cache their answers.
+	dnsCache time.Duration
+	variants variant.Set
+	// lagging says that some variant delays the shared nodes.
+	lagging bool
 
 	mu       sync.Mutex
 	random   *rand.Rand
@@ -87,6 +93,7 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 		h.Start(candidate.ProxyConfiguration{})
 		w.shared = append(w.shared, h)
 	}
+	w.vary(o.Variants)
 	return w, nil
 }
 

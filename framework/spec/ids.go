@@ -506,6 +506,7 @@ const (
 	ProxyAffinityNone               ID = "proxy-affinity-none"
 	ProxyAffinityBackendLost        ID = "proxy-affinity-backend-lost"
 	ProxyAffinityBackendAdded       ID = "proxy-affinity-backend-added"
+	ProxyAffinityFirstPacket        ID = "proxy-affinity-first-packet"
 	ProxyAffinityTimeout            ID = "proxy-affinity-timeout"
 	ProxyAffinityTimeoutDefault     ID = "proxy-affinity-timeout-default"
 	ProxyAffinityTimeoutWindows     ID = "proxy-affinity-timeout-windows"

@@ -314,6 +314,30 @@ var _ = ginkgo.Describe("session affinity", func() {
 			loseBackend(ctx, net, svc, pods, "a pod leaves the Service", func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
 		})
 
+	check.It(spec.ProxyAffinityFirstPacket, "answers the first SYN or datagram of each new client with sessionAffinity ClientIP", func(ctx context.Context, net *check.Network) {
+		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+		for k, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
+			// A network that loses one packet in six loses this many in a row with a probability below check.FalseAlarm.
+			var cases []check.Case
+			for len(cases) < check.TrialsUntil(5./6) && (k == 0 || net.Claims(spec.FeatureUDP)) {
+				svc := exposeSelectorless(ctx, net, net.Name("app"), sticky())
+				net.CreateSlice(ctx, net.Slice(svc, pods...))
+				cases = append(cases, fromEach(clients, check.ServiceAddress(svc, exposedPort), protocol)...)
+			}
+			settled(ctx, net, pods[0], clients...)
+			// The clients take turns until one is answered at once.
+			answered := slices.ContainsFunc(cases, func(c check.Case) bool {
+				o := net.Send(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: protocol})[0][0]
+				return o.Result == candidate.Answered && o.Repeated == 0
+			})
+			for i := range cases {
+				cases[i].Want = check.AnsweredBy(pods...)
+			}
+			net.Expect(ctx, "the clients connect again", cases...)
+			Expect(answered || len(cases) == 0, check.As("the first %s packets of new clients", protocol).Expected("answered").Observed("all %d were lost, and later ones were answered", len(cases))).To(BeTrue())
+		}
+	})
+
 	check.It(spec.ProxyAffinityBackendAdded, "preserves session affinity when endpoints are added", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(0), net.Node(1), net.Node(2))

@@ -42,8 +42,6 @@ type visitors struct {
 	paths    []check.Case
 	services []string
 	met      []candidate.Outcome // by each client
-	// backwards is the order in which they come next.
-	backwards bool
 }
 
 // sessionsPerPod is how many Services each of three client pods uses where there is no crowd of external clients.
@@ -85,27 +83,20 @@ func (v *visitors) setTimeout(ctx context.Context, timeout time.Duration) {
 }
 
 // connect lets every client connect once, and returns what it met the last time and what it met now. They come in
-// opposite order each time. A proxy that deals pods in turn would deal each client the same pod again, or another one,
-// as if it remembered or forgot them.
+// random order, because round robin would otherwise give each client the same pod again.
 func (v *visitors) connect(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
+	order := v.net.Rand().Perm(len(v.paths))
 	probes := make([]candidate.Probe, len(v.paths))
+	for k, i := range order {
+		probes[k] = candidate.Probe{From: v.paths[i].From, To: v.paths[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
+	}
+	before, v.met = v.met, make([]candidate.Outcome, len(v.paths))
+	for k, os := range v.net.Send(ctx, probes...) {
+		v.met[order[k]] = os[0]
+	}
 	for i, c := range v.paths {
-		probes[i] = candidate.Probe{From: c.From, To: c.To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
-	}
-	if v.backwards {
-		slices.Reverse(probes)
-	}
-	outcomes := v.net.Send(ctx, probes...)
-	if v.backwards {
-		slices.Reverse(outcomes)
-	}
-	v.backwards = !v.backwards
-	before, v.met = v.met, nil
-	for i, os := range outcomes {
-		c := v.paths[i]
-		Expect(os[0].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
-		v.met = append(v.met, os[0])
+		Expect(v.met[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
 	}
 	return before, v.met
 }

@@ -389,6 +389,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, ofBalancers("app", externalCluster)) // endpoints see the node that a connection came by
 			addresses := balancerOf(ctx, net, svc, nil)
+			// A pod network with tunnels shows the node under another address.
+			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
+			if o := net.Send(ctx, candidate.Probe{From: check.Host(own.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]; o.Source.IsValid() && !slices.Contains(own.Addresses, o.Source.Addr()) {
+				own.Addresses = append(slices.Clip(own.Addresses), o.Source.Addr())
+			}
 			shots := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
 			check.Deciding(func() {
 				made := net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, answeredOften(shots, pods...))...)

@@ -223,15 +223,18 @@ func (st *stage) runScenarios(ctx context.Context, scenarios []scenario.Scenario
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
 		for _, feature := range featuresOf(s) {
-			st.net.Claims(feature) // records the use
+			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims records the use
+				st.families = "46"
+			}
 		}
 	}
 	var findings []finding
 	if len(scenarios) > 0 {
-		st.net.NeedAddresses(ctx, min(len(scenarios), coverage.GroupSize))
+		batches := st.batches(scenarios)
+		st.net.NeedAddresses(ctx, len(batches[0]))
 		st.start(ctx, scenarios)
-		for batch := range slices.Chunk(scenarios, st.width()) {
-			findings = append(findings, st.test(ctx, batch, updated == "")...)
+		for _, batch := range batches {
+			findings = append(findings, st.test(ctx, batch, updated == "" || st.together)...)
 		}
 	}
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })

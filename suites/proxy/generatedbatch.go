@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/sessions"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -132,12 +134,12 @@ func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 		}
 		batch = append(batch, st.member(s, false))
 	}
-	batch = append(batch, st.member(coverage.Plain(false), true))
+	batch = append(batch, st.member(coverage.PlainIn(st.families, false), true))
 	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 && !m.States[1].Epilogue }) {
-		batch = append(batch, st.member(coverage.Plain(true), true))
+		batch = append(batch, st.member(coverage.PlainIn(st.families, true), true))
 	}
 	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation {
-		return st.expire(ctx, trials, st.await(ctx, what, trials))
+		return st.awaitAndTime(ctx, what, trials)
 	})
 	for _, m := range batch {
 		findings = append(findings, m.findings...)
@@ -241,15 +243,18 @@ type trial struct {
 	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
 	// requirements are those that violation can return.
 	requirements []spec.ID
-	// expires says that the client's session must expire too.
-	expires bool
+	// session is set if its affinity timeout is watched too.
+	session *sessions.Session
 	check.Case
 }
 
 // broken returns the requirement that the outcomes of a failed trial break.
 func (t *trial) broken(outcomes []candidate.Outcome) spec.ID {
-	if id := cmp.Or(t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || !t.expires {
+	if id := cmp.Or(t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || t.session == nil {
 		return id
+	}
+	if t.session.Timeout == time.Duration(corev1.DefaultClientIPServiceAffinitySeconds)*time.Second {
+		return spec.ProxyAffinityTimeoutDefault
 	}
 	return spec.ProxyAffinityTimeout
 }
@@ -292,7 +297,8 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 				}
 				continue
 			}
-			t := trial{member: m, probe: p, violation: st.judge(&out, &probe, st.env.Family(p.Family), previous), requirements: out.Requirements(), expires: out.Expires}
+			t := trial{member: m, probe: p, violation: st.judge(&out, &probe, st.env.Family(p.Family), previous), requirements: out.Requirements()}
+			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
 			want.Text, want.Shots = st.describe(&out, previous)

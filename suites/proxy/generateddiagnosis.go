@@ -55,12 +55,20 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	if st.net.Simulated() {
 		each = shrinkAll // nothing waits there, and the result should not depend on the load
 	}
+	// A plain Service that fails only in the secondary IP family says nothing about the primary one.
+	if rest := slices.DeleteFunc(slices.Clone(all), func(f finding) bool { return f.control && lastProbe(f.scenario).Family == 6 }); len(rest) > 0 && len(rest) < len(all) {
+		all, st.families = rest, "4"
+	}
 	if i := slices.IndexFunc(all, func(f finding) bool { return f.control }); i >= 0 {
 		all, each = all[i:i+1], 0                               // a plain Service fails, which explains the rest
 		if all[0].requirement == spec.ProxyClusterIPReachable { // which has its own checks, and which these build on
 			all[0].requirement = st.plain
 		}
+		if lastProbe(all[0].scenario).Family == 6 {
+			all[0].requirement = spec.ProxyDualStackAddresses
+		}
 	}
+	st.timesSessions = false // shrinking does not wait for timeouts
 	if st.env.AwaitIngress != nil {
 		each = 0 // each attempt would provision a load balancer
 	}
@@ -118,7 +126,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			continue
 		}
 		found, reduced := f, false
-		if each > 0 && !known && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout { // each attempt would wait for dozens of timeouts
+		if each > 0 && !known && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout && f.requirement != spec.ProxyAffinityTimeoutDefault { // each attempt would wait for dozens of timeouts
 			f = st.shrink(ctx, f, updated, time.Now().Add(min(each, time.Until(deadline))))
 			reduced = !f.unreduced
 		}
@@ -230,7 +238,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 		batch := st.attempt(ctx, candidates, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need the second turn
 				minimal = minimal && st.sync(ctx)
-				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, func(o check.Observation) bool { return o.Failure != "" }) {
+				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, hasFailed) {
 					break
 				}
 			}
@@ -369,7 +377,7 @@ func hasUnnumberedPort(s scenario.Scenario) bool {
 // sync waits until a new, plain Service works on every node, and reports whether it did.
 func (st *stage) sync(ctx context.Context) bool {
 	ginkgo.GinkgoHelper()
-	control := st.member(coverage.Plain(false), true)
+	control := st.member(coverage.PlainIn(st.families, false), true)
 	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
 		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})

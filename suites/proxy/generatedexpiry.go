@@ -1,19 +1,22 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"math/bits"
-	"reflect"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/sessions"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -28,36 +31,111 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 })
 
-// expire fails the trials whose session must expire and does not. All clients are idle together, and connect again until they
-// get another pod. Their order is random, so that a round-robin proxy does not repeat itself.
-func (st *stage) expire(ctx context.Context, trials []trial, seen []check.Observation) []check.Observation {
+// newTimingStage returns a stage that watches the timeout of every session.
+func newTimingStage(net *check.Network) *stage {
+	settableTimeout(net)
+	st := newStage(net)
+	st.timesSessions = true
+	return st
+}
+
+// awaitAndTime is await that also fails the trials whose session ends too early or does not end.
+func (st *stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	const idle = 2 * scenario.ShortTimeout * time.Second
-	waiting := slices.DeleteFunc(st.net.Rand().Perm(len(trials)), func(i int) bool { return !trials[i].expires || seen[i].Failure != "" || len(seen[i].Outcomes) == 0 })
-	rounds := check.TrialsUntil(0.5) + bits.Len(uint(len(waiting)))
-	for round := 0; round < rounds && len(waiting) > 0; round++ {
-		st.net.Pass(ctx, idle)
-		st.net.Rand().Shuffle(len(waiting), reflect.Swapper(waiting))
-		var probes []candidate.Probe
-		for _, i := range waiting {
-			t := &trials[i]
-			probes = append(probes, candidate.Probe{From: t.From, To: t.To, Protocol: t.Protocol, Unconnected: t.Unconnected, Timeout: check.LossTimeout, Repeats: 3})
-		}
-		var still []int
-		for k, now := range st.net.Send(ctx, probes...) {
-			if now[0].Result != candidate.Answered || now[0].Pod == seen[waiting[k]].Outcomes[0].Pod {
-				still = append(still, waiting[k])
-			}
-		}
-		waiting = still
+	if st.timesSessions && slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil && len(t.States) > 1 }) {
+		st.sync(ctx) // a session that begins before an update may keep its old timeout
 	}
-	for _, i := range waiting {
-		seen[i].Failure = fmt.Sprintf("the client (%s) made %d connections to %s/%s, and none that moved to another pod after being idle for %s with an affinity timeout of %ds",
-			trials[i].From, rounds, trials[i].To, trials[i].Protocol, idle, scenario.ShortTimeout)
-		c := &seen[i].Case
-		c.Facts = st.net.FactsOf(trials[i].Case, bug.AffinityKept)
-		c.Met, c.Waited, c.Expected.Text = false, 0, fmt.Sprintf("another backend at least once, after the client was idle for %s", idle)
-		c.Observed.Text, c.Observed.Results = fmt.Sprintf("%s after each of %d idle periods", seen[i].Outcomes[0].Pod.Name, rounds), nil
+	start := st.net.Now()
+	seen := st.await(ctx, what, trials)
+	var watched []int
+	var all []sessions.Session
+	for i := range trials {
+		if t := &trials[i]; t.session != nil && seen[i].Failure == "" && len(seen[i].Outcomes) > 0 {
+			watched, all = append(watched, i), append(all, *t.session)
+		}
+	}
+	if len(all) == 0 {
+		return seen
+	}
+	st.others.endBatch() // no document promises that an idle connection lasts
+	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
+	w.Connect = func(due []int) (backends []string) {
+		var probes []candidate.Probe
+		for _, k := range due {
+			t := &trials[watched[k]]
+			probes = append(probes, candidate.Probe{From: t.From, To: t.To, Protocol: t.Protocol, Unconnected: t.Unconnected, Timeout: 3 * time.Second, Repeats: 2})
+		}
+		for _, outcomes := range st.net.Send(ctx, probes...) {
+			backends = append(backends, outcomes[0].Pod.Name)
+		}
+		return backends
+	}
+	w.Run(all)
+	failed, held, expired := false, map[time.Duration]int{}, map[time.Duration]int{}
+	var doubtful []int // affinity may not work there at all, or the path may have stopped answering
+	var again []trial
+	for k, s := range all {
+		i := watched[k]
+		if held[s.Timeout] += s.Held; s.Expired {
+			expired[s.Timeout]++
+		}
+		if s.MovedTo != "" || s.Stuck {
+			failed = true
+			st.mistimed(&trials[i], &s, &seen[i])
+		}
+		if s.MovedTo != "" || s.Backend == "" {
+			doubtful, again = append(doubtful, i), append(again, trials[i])
+			again[len(again)-1].Shots = check.TrialsUntil(0.5)
+		}
+	}
+	for k, o := range st.await(ctx, "the clients were idle", again) {
+		if o.Failure != "" {
+			seen[doubtful[k]], failed = o, true
+		}
+	}
+	for _, timeout := range slices.Sorted(maps.Keys(held)) {
+		check.Record(fmt.Sprintf("timeout of %.0f s", timeout.Seconds()), "%d connections within it kept their pod, and %d clients moved after it", held[timeout], expired[timeout])
+		if st.timesSessions && !failed && (held[timeout] == 0 || expired[timeout] == 0 && timeout < sessions.Budget) && !slices.ContainsFunc(seen, hasFailed) {
+			check.TooSlow("too few clients reconnected in time to test a session affinity timeout of %s", timeout)
+		}
 	}
 	return seen
+}
+
+func hasFailed(o check.Observation) bool { return o.Failure != "" }
+
+// sessionOf returns the session of a probe to a Service, or nil if its timeout is not watched.
+func (st *stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out *oracle.Outcome) *sessions.Session {
+	if !out.Expires && (!st.timesSessions || out.Choices < 2) {
+		return nil
+	}
+	timeout := cmp.Or(v.AffinityTimeout, corev1.DefaultClientIPServiceAffinitySeconds)
+	s := &sessions.Session{Timeout: time.Duration(timeout) * time.Second, Choices: out.Choices, Pool: [4]any{m, p.Node, p.Port, p.Family}}
+	if st.timesSessions {
+		fromHost, protocol := p.From == scenario.FromHost, v.Ports[p.Port].Protocol
+		for i, trait := range []any{[3]any{p.To, fromHost, v.Type == ""}, [2]any{p.To, fromHost}, nil, v.Type, p.To, [2]any{p.To, p.At}, p.Port, p.Family, protocol} {
+			s.Groups = append(s.Groups, [3]any{timeout, i, trait}, [3]any{m, i, trait})
+		}
+	}
+	return s
+}
+
+// mistimed turns the observation of a trial into the failure of its session.
+func (st *stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
+	c, idle := &o.Case, s.Idle.Round(100*time.Millisecond)
+	c.Met, c.Waited, c.Observed.Results = false, 0, nil
+	if s.Stuck {
+		c.Facts = st.net.FactsOf(t.Case, bug.AffinityKept)
+		o.Failure = fmt.Sprintf("the client (%s) made %d connections to %s/%s, and none that moved to another pod after being idle for %s with an affinity timeout of %.0fs",
+			t.From, s.Rounds, t.To, t.Protocol, idle, s.Timeout.Seconds())
+		c.Expected.Text = fmt.Sprintf("another backend at least once, after the client was idle for %s", idle)
+		c.Observed.Text = fmt.Sprintf("%s after each of %d idle periods", s.Backend, s.Rounds)
+		if len(s.Groups) > 0 {
+			c.Observed.Text += ", and no similar client moved either"
+		}
+		return
+	}
+	c.Facts = st.net.FactsOf(t.Case, bug.AffinityLost)
+	o.Failure = fmt.Sprintf("the client (%s) of %s/%s lost its pod within %s, with an affinity timeout of %.0fs", t.From, t.To, t.Protocol, idle, s.Timeout.Seconds())
+	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }

@@ -39,6 +39,10 @@ type stage struct {
 	aboutBystanders bool
 	// ofHistories says that all Services of a scenario are under test, and not only Service 0.
 	ofHistories bool
+	// together runs all scenarios in as few batches as the external addresses allow, and timesSessions watches their affinity timeouts.
+	together, timesSessions bool
+	// families are those of the plain Services that show that the proxies have caught up. A proxy may sync each on its own.
+	families string
 	// copies is how often shrinking runs each scenario side by side. A race needs several.
 	copies int
 
@@ -57,7 +61,7 @@ type stage struct {
 }
 
 func newStage(net *check.Network) *stage {
-	st := &stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, supported: map[spec.ID]bool{}}
+	st := &stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, families: "4", supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
@@ -153,6 +157,23 @@ func (st *stage) width() int {
 		return coverage.GroupSize
 	}
 	return min(coverage.GroupSize, st.env.Capacity())
+}
+
+// batches divides scenarios into those that run side by side.
+func (st *stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
+	if !st.together {
+		return slices.Collect(slices.Chunk(scenarios, st.width()))
+	}
+	var inner, outer []scenario.Scenario
+	for _, s := range scenarios {
+		if v := s.States[len(s.States)-1].Service(0); len(v.External)+len(v.Ingress) > 0 {
+			outer = append(outer, s)
+		} else {
+			inner = append(inner, s)
+		}
+	}
+	first := min(len(outer), st.env.Capacity())
+	return slices.AppendSeq([][]scenario.Scenario{append(inner, outer[:first]...)}, slices.Chunk(outer[first:], st.env.Capacity()))
 }
 
 // start prepares for scenarios with probes.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
@@ -276,6 +277,24 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			cases = append(cases, caughtUp(ctx, net, pods[0], clients...)...)
 			net.Expect(ctx, "Services are created whose endpoints set only some of their conditions", cases...)
 		})
+
+	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to the only pod of a Service while it terminates", func(ctx context.Context, net *check.Network) {
+		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
+		svc := net.Expose(ctx, exposed("app", onNodePorts()))
+		held := append(connections(toClusterIP(svc, check.AnsweredBy(pods...), clients...)), check.Case{From: arriving(net, 1), To: onNode(net, 1, svc), Want: check.AnsweredBy(pods...)})
+		net.Expect(ctx, "the Service is created", held...)
+		settled(ctx, net, pods[0], clients...)
+		for i := range held {
+			held[i].Connection = "held"
+		}
+		net.ExpectNow(ctx, "connections are opened", held...)
+		net.Terminate(ctx, pods[0])
+		generated(ctx, net, svc, "the pod starts terminating", func(g Gomega, found []discoveryv1.EndpointSlice) {
+			g.Expect(found, check.As("the EndpointSlices")).NotTo(ContainElement(HaveField("Endpoints", ContainElement(HaveField("Conditions.Ready", HaveValue(BeTrue()))))))
+		})
+		settled(ctx, net, net.Backends(ctx, "marker", net.Node(1))[0], clients...)
+		net.ExpectNow(ctx, "the only pod is terminating", held...)
+	})
 
 	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to a terminating pod, even after it stops being ready", check.KeepsTimeline(), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {

@@ -56,7 +56,7 @@ func (c *connection) remember(e *Endpoint) {
 var (
 	affinityAsked = rulebook.Rule(registry, "proxy-affinity-where-asked", func(d *destination) bool {
 		return d.port.service.Spec.SessionAffinity == corev1.ServiceAffinityClientIP
-	}, spec.ProxyAffinityClientIP, spec.ProxyAffinityNone, spec.ProxyIptablesAffinityOrRandom, spec.ProxyDualStackAffinity)
+	}, spec.ProxyAffinityClientIP, spec.ProxyAffinityFirstPacket, spec.ProxyAffinityNone, spec.ProxyIptablesAffinityOrRandom, spec.ProxyDualStackAffinity)
 
 	// Each client address is tied by itself, and for each port of the Service.
 	affinityKeyed = rulebook.Rule(registry, "proxy-affinity-of-client-and-port", func(sp *servicePort, client netip.Addr) affinityKey {

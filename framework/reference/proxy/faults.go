@@ -28,6 +28,6 @@ type wrong fault.Edit[book]
 // wrongs are all faults of this package.
 var wrongs = slices.Concat(
 	serviceFaults, announceFaults, healthPortFaults, endpointFaults,
-	decideFaults, nodePortFaults, policyFaults, selectFaults, hintFaults, affinityFaults, scheduleFaults, seenFaults, flowFaults,
+	decideFaults, nodePortFaults, policyFaults, selectFaults, hintFaults, affinityFaults, circumstanceFaults, scheduleFaults, seenFaults, flowFaults,
 	rememberedFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, healthFaults, shapeFaults,
 )

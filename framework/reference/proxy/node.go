@@ -17,6 +17,8 @@ type Node struct {
 	Own bool
 	// Draining nodes are about to be removed: their health check fails (KEP-3836).
 	Draining bool
+	// Pick, if set, replaces the random number that selects an endpoint of a Service port.
+	Pick func(p *Packet, port string) int
 
 	*book
 	config     candidate.ProxyConfiguration
@@ -87,20 +89,29 @@ var (
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyDualStackNodePorts, spec.ProxyNftablesNodePortsPrimary)
 )
 
+// Programmed returns the objects that decide what becomes of packets.
+func (n *Node) Programmed() *Objects { return n.programmed }
+
+// Reprogram replaces them without a sync.
+func (n *Node) Reprogram(objects *Objects) { n.programmed = objects }
+
 // Starts is how often the proxy of the node was started.
 func (n *Node) Starts() int { return n.starts }
 
 // IsFirst reports whether a packet was sent to the first endpoint of its Service.
-func (n *Node) IsFirst(d Decision, ipv6 bool) bool {
+func (n *Node) IsFirst(d Decision, ipv6 bool) bool { return indexOf(n.EndpointsOf(d, ipv6), d.To) == 0 }
+
+// EndpointsOf returns the current endpoints of the Service port that a packet was sent to.
+func (n *Node) EndpointsOf(d Decision, ipv6 bool) []*Endpoint {
 	if n.programmed == nil {
-		return false
+		return nil
 	}
 	for _, s := range n.programmed.services {
 		for _, sp := range s.ports {
 			if sp.flow() == d.Service {
-				return indexOf(sp.endpoints(ipv6), d.To) == 0
+				return sp.endpoints(ipv6)
 			}
 		}
 	}
-	return false
+	return nil
 }

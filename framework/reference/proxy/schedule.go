@@ -34,7 +34,12 @@ var anyEndpoint = rulebook.Rule(registry, "proxy-endpoint-at-random", atRandom,
 	spec.ProxyIptablesRandom, spec.ProxyIptablesAffinityOrRandom, spec.ProxyIptablesNoRetry, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints)
 
 // atRandom gives each endpoint the same probability. Nobody looks whether the endpoint answers.
-func atRandom(c *connection, among []*Endpoint) *Endpoint { return among[c.random.IntN(len(among))] }
+func atRandom(c *connection, among []*Endpoint) *Endpoint {
+	if c.Pick != nil {
+		return among[c.Pick(c.Packet, c.dest.port.flow())%len(among)]
+	}
+	return among[c.random.IntN(len(among))]
+}
 
 // Rules for the IPVS schedulers.
 var (

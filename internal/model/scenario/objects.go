@@ -76,6 +76,10 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	if v.OtherProxy {
 		svc.Labels = map[string]string{"service.kubernetes.io/service-proxy-name": "conformance-none"}
 	}
+	if v.Labeled {
+		svc.Annotations = map[string]string{"example.com/team": "web"}
+		svc.Labels = labels.Merge(svc.Labels, svc.Annotations)
+	}
 	spec.Selector = v.Selector.labels()
 	if v.InternalLocal {
 		spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
@@ -174,7 +178,11 @@ func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
 	spec.LoadBalancerClass = new(unimplemented)
 	for _, in := range v.Ingress {
 		for _, ip := range p.external(in.Address, spec.IPFamilies) {
-			svc.Status.LoadBalancer.Ingress = append(svc.Status.LoadBalancer.Ingress, corev1.LoadBalancerIngress{IP: ip, IPMode: optional(in.Mode)})
+			point := corev1.LoadBalancerIngress{IP: ip, IPMode: optional(in.Mode)}
+			if in.Hostname && len(spec.Ports) > 0 {
+				point.Hostname, point.Ports = "lb.example.com", []corev1.PortStatus{{Port: spec.Ports[0].Port, Protocol: spec.Ports[0].Protocol}}
+			}
+			svc.Status.LoadBalancer.Ingress = append(svc.Status.LoadBalancer.Ingress, point)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // Parse reads and validates a scenario in JSON. An unknown field is an error.
@@ -102,7 +104,7 @@ func (s *State) validateTests(previous *State) error {
 // Has reports whether the client, Service, port and address that a probe refers to by number exist.
 func (s *State) Has(p Probe) bool {
 	v := s.Service(p.Service)
-	return v != nil && below(len(v.Ports), p.Port) && below(Nodes, p.Node) && below(v.addresses(p.To), p.At) && isFamily(p.Family) &&
+	return v != nil && below(len(v.Ports), p.Port) && below(Nodes, p.Node) && below(candidate.OutsideBackend-1, p.Address) && below(v.addresses(p.To), p.At) && isFamily(p.Family) &&
 		slices.Contains([]From{FromPod, FromBackend, FromHost, FromOutside, FromOutsideOther, FromBalancer}, p.From)
 }
 

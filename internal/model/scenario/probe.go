@@ -14,6 +14,8 @@ type Probe struct {
 	From From `json:"from"`
 	// Node is the client's node, or the node at which an external client's traffic arrives.
 	Node int `json:"node"`
+	// Address selects a further address of the client FromOutsideOther.
+	Address int `json:"address,omitempty"`
 	// Service is the ID of the Service, and Port the index of its port.
 	Service int `json:"service"`
 	Port    int `json:"port"`
@@ -99,6 +101,9 @@ func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 	}
 	port, family := svc.Spec.Ports[probe.Port], p.env.Family(probe.Family)
 	out := candidate.Probe{From: p.env.Client(probe.From, probe.Node), Protocol: port.Protocol, Wire: probe.Wire}
+	if probe.From == FromOutsideOther {
+		out.From.Address += probe.Address
+	}
 	var address netip.Addr
 	number := port.Port
 	switch probe.To {

@@ -94,6 +94,8 @@ type Service struct {
 	LongName bool `json:"longName,omitempty"`
 	// PrefixName gives it a name that starts with those of all such Services with a lower ID.
 	PrefixName bool `json:"prefixName,omitempty"`
+	// Labeled gives it a label and an annotation that mean nothing to Kubernetes.
+	Labeled bool `json:"labeled,omitempty"`
 	// OtherProxy sets the label service.kubernetes.io/service-proxy-name.
 	OtherProxy bool     `json:"otherProxy,omitempty"`
 	Selector   Selector `json:"selector,omitempty"`
@@ -104,7 +106,7 @@ type Service struct {
 	ExternalLocal bool `json:"externalLocal,omitempty"`
 	// Leftovers sets externalName and loadBalancerIP, which have no effect on the types ClusterIP and NodePort.
 	Leftovers bool `json:"leftovers,omitempty"`
-	// Affinity sets sessionAffinity to ClientIP. AffinityTimeout is in seconds, and must outlast the scenario.
+	// Affinity sets sessionAffinity to ClientIP. AffinityTimeout is in seconds. It must outlast the scenario, unless sessions are timed.
 	AffinityTimeout int32  `json:"affinityTimeout,omitempty"`
 	Affinity        bool   `json:"affinity,omitempty"`
 	Distribution    string `json:"distribution,omitempty"`
@@ -205,6 +207,9 @@ func Labels(backend int) map[string]string {
 	if backend >= Backends {
 		return HostNetwork.labels()
 	}
+	if backend > UnreadyBackend {
+		return map[string]string{"number": fmt.Sprint(backend)}
+	}
 	return map[string]string{"app": string(AllBackends), "half": string(halfOf(backend)), "number": fmt.Sprint(backend)}
 }
 
@@ -212,6 +217,8 @@ func Labels(backend int) map[string]string {
 type Ingress struct {
 	Address int                       `json:"address"`
 	Mode    corev1.LoadBalancerIPMode `json:"mode,omitempty"`
+	// Hostname adds a hostname and the status of a port.
+	Hostname bool `json:"hostname,omitempty"`
 }
 
 // Source is a source range, named after the clients in it.

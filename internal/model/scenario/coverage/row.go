@@ -227,15 +227,18 @@ func (r *Row) Needs() (ids []spec.ID) {
 	return ids
 }
 
-// Plain returns an ordinary Service that is probed from every node. Once it works, the proxies have seen the Services
-// and EndpointSlices that were written before it. Its first state is empty if late is set.
-func Plain(late bool) scenario.Scenario {
-	r := Row{}
-	for node := range scenario.Nodes {
-		r.probes = append(r.probes, scenario.Probe{From: scenario.FromPod, Node: node, To: scenario.ToClusterIP, Family: 4})
+// PlainIn returns an ordinary Service that is probed from every node, in each of some IP families. Once it works, the proxies have
+// seen the Services and EndpointSlices that were written before it. Its first state is empty if late is set.
+func PlainIn(families string, late bool) scenario.Scenario {
+	d, _ := assignment{}.draft(nil)
+	d.Families, d.pods = families, []int{0}
+	state := d.state(d.IPFamilies())
+	for _, family := range d.IPFamilies() {
+		for node := range scenario.Nodes {
+			state.Probes = append(state.Probes, scenario.Probe{From: scenario.FromPod, Node: node, To: scenario.ToClusterIP, Family: family, Brief: true})
+		}
 	}
-	s, _ := r.Scenario(nil)
-	s.States[0].Slices[0].Endpoints = s.States[0].Slices[0].Endpoints[:1]
+	s := scenario.Scenario{States: []scenario.State{state}}
 	if late {
 		s.States = append([]scenario.State{{}}, s.States...)
 	}

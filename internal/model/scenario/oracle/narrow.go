@@ -52,7 +52,7 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 		{p.To == scenario.ToHealth && v.Families != "4", spec.ProxyDualStackAddresses},
 		{p.To == scenario.ToHealth, broken},
 		{v.Mirrored, spec.ProxySelectorlessEndpointsMirrored},
-		{port.TargetByName, spec.ProxyTargetPortName},
+		{port.TargetByName && !v.ExternalLocal && !v.InternalLocal, spec.ProxyTargetPortName},
 		{len(last.Slices) > 1 && !slices.ContainsFunc(last.Slices, ofOther) && len(last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
 		{port.AppProtocol != "", spec.ProxyAppProtocolForwarded},
 		{v.NoBalancerPorts, spec.ProxyLoadBalancerWithoutNodePorts},

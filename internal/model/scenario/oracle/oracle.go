@@ -57,6 +57,8 @@ type Outcome struct {
 	SameBackend bool
 	// Expires means that a client who is idle for longer than scenario.ShortTimeout gets a backend at random again.
 	Expires bool
+	// Choices is the least number of backends among which a client with session affinity is assigned one, or 0 if that is open.
+	Choices int
 	// Premise is a requirement that the whole outcome rests on, if there is one. It takes the blame for a violation.
 	Premise spec.ID
 

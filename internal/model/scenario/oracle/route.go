@@ -294,8 +294,11 @@ func (r *route) finish(local bool) {
 	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP
 	}
+	if r.Affinity && r.Each {
+		r.Choices = cmp.Or(r.preferred, r.Backends).Len()
+	}
 	if r.Affinity && r.service.AffinityTimeout == scenario.ShortTimeout {
-		r.Affinity, r.Expires = false, r.Each && r.preferred.Len() != 1
+		r.Affinity, r.Expires = false, r.Choices > 1
 	}
 	r.Each = r.Each && several && !r.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
 	switch {

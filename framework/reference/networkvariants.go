@@ -1,0 +1,166 @@
+package reference
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/reference/proxy"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/variant"
+)
+
+// Variants of when a change takes effect.
+var (
+	dnsCaches = variant.Register(variant.Variant{
+		Name: "dns-caches", Description: "Each of two DNS replicas caches its answers for 30 seconds.", Like: "CoreDNS as kubeadm configures it",
+	})
+	nodesLag = variant.Register(variant.Variant{
+		Name: "nodes-lag", Description: "Each node follows a change after a delay of its own.", Like: "any proxy that watches the API from each node",
+	})
+	familiesLag = variant.Register(variant.Variant{
+		Name: "families-lag", Description: "A change reaches one IP family after the other.", Like: "kube-proxy, which has a sync loop for each family",
+	})
+	portsLag = variant.Register(variant.Variant{
+		Name: "ports-lag", Description: "A sync programs one port after the other.", Like: "kube-proxy in ipvs mode",
+	})
+	eventsMerged = variant.Register(variant.Variant{
+		Name: "events-merged", Description: "A node syncs once a second, and never sees the states in between.", Like: "kube-proxy with its default minSyncPeriod",
+	})
+)
+
+// Variants of how packets travel.
+var (
+	tunnel = variant.Register(variant.Variant{
+		Name: "masquerading-tunnel", Description: "Traffic from a host or an external client to a pod on another node gets the address of the tunnel.", Like: "Cilium with VXLAN",
+	})
+	connectTime = variant.Register(variant.Variant{
+		Name:        "connect-time-translation",
+		Description: "Sockets in the cluster get their backend when they connect. They are rejected with EHOSTUNREACH, keep their address, and reach no external IP.",
+		Like:        "Cilium with socket load balancing",
+	})
+	roundRobin = variant.Register(variant.Variant{
+		Name: "round-robin", Group: "choice of backend", Description: "Backends take turns.", Like: "kube-proxy in ipvs mode",
+	})
+	hashedChoice = variant.Register(variant.Variant{
+		Name: "hashed-backends", Group: "choice of backend", Description: "A hash of the addresses and ports selects the backend.", Like: "Open vSwitch in OVN-Kubernetes and Antrea",
+	})
+)
+
+// declaredVariants are choices that an implementation declares.
+var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
+	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea"}): {
+		spec.AffinityTimer: "fixed",
+	},
+	variant.Register(variant.Variant{Name: "local-policy-rejects", Description: "A node without local endpoints rejects traffic.", Like: "Cilium, Antrea and OVN-Kubernetes"}): {
+		spec.InternalLocalWithoutEndpoints: "reject", spec.ExternalLocalWithoutEndpoints: "reject",
+	},
+}
+
+// longestLag bounds each of the delays.
+const longestLag = time.Second
+
+// vary applies the variants to the DNS and to the shared nodes. The nodes that checks configure remain kube-proxy's.
+func (w *world) vary(variants variant.Set) {
+	if w.variants = variants; variants.Has(dnsCaches) {
+		w.dnsCache = 30 * time.Second
+	}
+	w.lagging = slices.ContainsFunc([]*variant.Variant{nodesLag, familiesLag, portsLag, eventsMerged}, variants.Has)
+	for _, h := range w.shared {
+		turns := map[string]int{}
+		switch {
+		case variants.Has(roundRobin):
+			h.Pick = func(p *proxy.Packet, port string) int {
+				port = fmt.Sprint(port, p.To.Addr().Is6())
+				turns[port]++
+				return turns[port]
+			}
+		case variants.Has(hashedChoice):
+			h.Pick = func(p *proxy.Packet, _ string) int { return hashOf(p.Source, p.To, p.Protocol) }
+		}
+	}
+}
+
+func hashOf(values ...any) int {
+	sum := sha256.Sum256(fmt.Append(nil, values...))
+	return int(binary.BigEndian.Uint32(sum[:]) >> 1)
+}
+
+// drawLags gives a lease delays of its own, so that one run tries many.
+func (d *dataPlane) drawLags() {
+	w := d.world
+	draw := func(v *variant.Variant) time.Duration {
+		if !w.variants.Has(v) {
+			return 0
+		}
+		return time.Duration(w.random.Int64N(int64(longestLag)))
+	}
+	for _, h := range w.shared {
+		node := draw(nodesLag)
+		d.lags = append(d.lags, lag{host: h, byFamily: map[bool]time.Duration{false: node + draw(familiesLag), true: node + draw(familiesLag)}})
+	}
+	d.advance()
+	d.now = d.now.Add(10 * longestLag) // the nodes have caught up with earlier leases
+}
+
+// lag is how far a node is behind its proxy, in one lease.
+type lag struct {
+	host     *host
+	byFamily map[bool]time.Duration // by whether it is IPv6
+	history  []programming
+}
+
+type programming struct {
+	at      time.Time
+	objects *proxy.Objects
+}
+
+// note records what the proxy has programmed by now.
+func (l *lag) note(now time.Time) {
+	if n := len(l.history); n == 0 || l.history[n-1].objects != l.host.Programmed() {
+		l.history = append(l.history, programming{now, l.host.Programmed()})
+	}
+}
+
+// sendLagging sends a request through the nodes as they were some time ago.
+func (d *dataPlane) sendLagging(p *candidate.Probe, send func()) {
+	variants := d.world.variants
+	for _, l := range d.lags {
+		then := d.now.Add(-l.byFamily[p.To.Addr().Is6()])
+		if variants.Has(portsLag) || variants.Has(eventsMerged) {
+			period := longestLag / 5
+			if variants.Has(eventsMerged) {
+				period = longestLag
+			}
+			if variants.Has(portsLag) { // each has its turn before the next sync begins
+				then = then.Add(-time.Duration(hashOf(p.To, p.Protocol)) % period)
+			}
+			then = then.Truncate(period).Add(-1)
+		}
+		i := len(l.history) - 1
+		for i > 0 && l.history[i].at.After(then) {
+			i--
+		}
+		defer l.host.Reprogram(l.host.Programmed())
+		l.host.Reprogram(l.history[i].objects)
+	}
+	send()
+}
+
+// atConnect reports whether the client's socket is translated when it connects.
+func (w *world) atConnect(from *sender) bool {
+	return from.inside && !from.entry.Own && w.variants.Has(connectTime)
+}
+
+// tunneled returns the source address that the backend of a flow sees.
+func (w *world) tunneled(f *flow, from *sender) netip.AddrPort {
+	if !w.variants.Has(tunnel) || f.backend.host == f.node || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.byAddr[f.source.Addr()] != nil {
+		return f.source
+	}
+	addresses := podAddresses(f.node.index, 0)
+	return netip.AddrPortFrom(addresses[f.source.Addr().BitLen()/128], f.source.Port())
+}

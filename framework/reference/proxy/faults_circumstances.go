@@ -1,0 +1,85 @@
+package proxy
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/rulebook"
+)
+
+// Faults that break a rule of the six behaviors in one circumstance only.
+var circumstanceFaults = []wrong{
+	{rulebook.Fault("affinity-of-cluster-ip-type-never-expires", "Session affinity never expires on a Service of type ClusterIP.", spec.ProxyAffinityTimeout),
+		affinityTimeoutIf(defaultAffinity, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Type == corev1.ServiceTypeClusterIP })},
+	{rulebook.Fault("affinity-timeout-of-two-minutes-ignored", "A timeoutSeconds of 120 is ignored on a Service of type ClusterIP.", spec.ProxyAffinityTimeout),
+		affinityTimeoutIf(defaultAffinity, func(s *corev1.ServiceSpec, set time.Duration) bool {
+			return set == 2*time.Minute && s.Type == corev1.ServiceTypeClusterIP
+		})},
+	{rulebook.Fault("affinity-of-three-minutes-ends-early", "Session affinity ends after two minutes if timeoutSeconds is 180.", spec.ProxyAffinityTimeout),
+		affinityTimeoutIf(2*time.Minute, func(_ *corev1.ServiceSpec, set time.Duration) bool { return set == 3*time.Minute })},
+	{rulebook.Fault("affinity-with-app-protocol-ends-early", "Session affinity ends after a second if a port has an appProtocol.", spec.ProxyAffinityTimeout),
+		affinityTimeoutIf(time.Second, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Ports[0].AppProtocol != nil })},
+	{rulebook.Fault("affinity-of-ipv6-lost-with-new-service", "IPv6 clients lose their session affinity when any Service is created or deleted.", spec.ProxyAffinityClientIP), func(b *book) {
+		syncSteps.Append(b, func(n *Node, earlier, current *Objects) {
+			if earlier != nil && len(earlier.services) != len(current.services) {
+				maps.DeleteFunc(n.affinity, func(k affinityKey, _ *affinityEntry) bool { return k.client.Is6() })
+			}
+		})
+	}},
+	{rulebook.Fault("affinity-drops-first-datagram", "The datagram that starts a session is dropped.", spec.ProxyAffinityFirstPacket), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			among, _ := c.candidates()
+			if c.Protocol != corev1.ProtocolUDP || len(among) == 0 || !affinityAsked.In(b).Do(c.dest) || c.affinity[affinityKeyed.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
+				return true
+			}
+			c.remember(c.choose(among))
+			return false
+		})
+	}},
+	{rulebook.Fault("affinity-not-with-five-endpoints", "Session affinity does not apply to a Service with exactly five endpoints.", spec.ProxyAffinityClientIP),
+		noAffinity(func(d *destination) bool { return len(d.port.v4) == 5 })},
+	{rulebook.Fault("external-local-ignored-on-third-port", "externalTrafficPolicy Local is ignored on the third port of a Service.",
+		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops), policyIgnoredIf(externalLocal, func(c *connection) bool {
+		return len(c.serviceSpec().Ports) > 2 && c.serviceSpec().Ports[2].Name == c.dest.port.port.Name
+	})},
+	{rulebook.Fault("internal-local-ignored-with-labels", "internalTrafficPolicy Local is ignored on a Service with annotations and labels.",
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops), policyIgnoredIf(internalLocal, func(c *connection) bool {
+		return len(c.dest.port.service.Annotations) > 0 && len(c.dest.port.service.Labels) > 0
+	})},
+	{rulebook.Fault("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints),
+		policyIgnoredIf(internalLocal, crowded)},
+	{rulebook.Fault("external-local-ignored-on-crowded-node", "externalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyExternalLocalNodeEndpoints),
+		policyIgnoredIf(externalLocal, crowded)},
+	{rulebook.Fault("external-local-misses-named-host-port", "With externalTrafficPolicy Local, a hostNetwork Pod behind a named targetPort gets no external traffic.",
+		spec.ProxyExternalLocalNodeEndpoints), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			return c.dest.kind == ClusterIP || !c.underLocal() || c.dest.port.port.TargetPort.StrVal == "" ||
+				!slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return c.has(e.Address.Addr()) })
+		})
+	}},
+}
+
+func crowded(c *connection) bool { return len(c.localEndpoints(c.dest.port.v4)) >= 4 }
+
+func policyIgnoredIf(policy rulebook.Handle[book, asking], when asking) func(*book) {
+	return func(b *book) {
+		policy.In(b).Wrap(func(right asking) asking { return func(c *connection) bool { return right(c) && !when(c) } })
+	}
+}
+
+func affinityTimeoutIf(wrong time.Duration, when func(s *corev1.ServiceSpec, set time.Duration) bool) func(*book) {
+	return func(b *book) {
+		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
+			return func(s *corev1.ServiceSpec) time.Duration {
+				if when(s, right(s)) {
+					return wrong
+				}
+				return right(s)
+			}
+		})
+	}
+}

@@ -1,0 +1,271 @@
+package coverage
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+// Rule is a traffic rule of the six behaviors. Its plan shows each of its effects under every circumstance that allows it.
+type Rule struct {
+	// setting is the circumstance that turns the rule on. The default of that dimension turns it off.
+	setting string
+	effects []effect
+	// timed says that it takes idle sessions to see the rule.
+	timed bool
+}
+
+// effect is a result on a kind of address that a proxy would not give if it ignored the rule.
+type effect struct {
+	name string
+	to   scenario.To
+	is   func(*oracle.Outcome) bool
+}
+
+func pins(o *oracle.Outcome) bool   { return o.Affinity }
+func unpins(o *oracle.Outcome) bool { return o.Choices > 1 }
+func serves(o *oracle.Outcome) bool { return o.Backends != 0 }
+func drops(o *oracle.Outcome) bool  { return o.Backends == 0 }
+
+func reports(status int) func(*oracle.Outcome) bool {
+	return func(o *oracle.Outcome) bool { return o.Health == status }
+}
+
+// The rules.
+var (
+	AffinityRule = &Rule{setting: clientIP, effects: []effect{
+		{"pins", scenario.ToClusterIP, pins}, {"pins", scenario.ToNodePort, pins}, {"pins", scenario.ToIngress, pins}, {"pins", scenario.ToExternal, pins},
+	}}
+	TimeoutRule = &Rule{setting: watchedTimeout, timed: true, effects: []effect{
+		{"times out", scenario.ToClusterIP, unpins}, {"times out", scenario.ToNodePort, unpins}, {"times out", scenario.ToIngress, unpins}, {"times out", scenario.ToExternal, unpins},
+	}}
+	InternalLocalRule = &Rule{setting: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, serves}, {"drops", scenario.ToClusterIP, drops}}}
+	// An answer under ExternalLocalRule includes the source IP.
+	ExternalLocalRule = &Rule{setting: externalLocal, effects: []effect{
+		{"serves", scenario.ToNodePort, serves}, {"drops", scenario.ToNodePort, drops}, {"serves", scenario.ToIngress, serves}, {"drops", scenario.ToIngress, drops},
+		{"serves", scenario.ToExternal, serves}, {"drops", scenario.ToExternal, drops},
+		{"passes", scenario.ToHealth, reports(http.StatusOK)}, {"fails", scenario.ToHealth, reports(http.StatusServiceUnavailable)},
+	}}
+)
+
+// effectSet has a bit for each effect of a rule.
+type effectSet uint
+
+// Planner plans the scenarios of a rule for one implementation and cluster. The result does not depend on the seed of the run.
+type Planner struct {
+	*Lifecycle
+	Rule      *Rule
+	Supported func(needs []spec.ID) bool
+}
+
+// exposures are what a Service may need besides, for an effect to be visible. Those that allow the most effects come first.
+var exposures = [][]string{
+	{oneIngress, oneExternalIP}, {oneIngress}, {asLoadBalancer, oneExternalIP}, {asNodePort, oneExternalIP}, {oneExternalIP}, {asNodePort}, {},
+}
+
+// Scenarios returns the plan.
+func (p *Planner) Scenarios() (all []scenario.Scenario) {
+	for i, s := range p.settings() {
+		all = append(all, p.scenario(s, i))
+	}
+	return all
+}
+
+// settings starts with a plain Service of each type, and a dual-stack one. Each further one has as many untested circumstances as fit together.
+func (p *Planner) settings() (plan []setting) {
+	tested := map[choice]effectSet{}
+	accept := func(s setting) {
+		effects := p.effects(s)
+		if effects == 0 || slices.Contains(plan, s) {
+			return
+		}
+		plan = append(plan, s)
+		for d := range s {
+			tested[s.of(d)] |= effects
+		}
+	}
+	on, _ := setting{}.add(p.Rule.setting)
+	for _, plain := range [][]string{{}, {asNodePort}, {oneIngress}, {oneExternalIP}, {asNodePort, "spec.ipFamilies=both"}} {
+		s, _ := on.add(plain...)
+		accept(s)
+	}
+	// Those that presuppose the most are the hardest to fit in.
+	order := slices.DeleteFunc(slices.Clone(choices), func(c choice) bool { return c.circumstance().timed && !p.Rule.timed })
+	slices.Reverse(order)
+	for _, c := range order {
+		for _, s := range p.simplest(on, c) {
+			if tested[c] == 1<<len(p.Rule.effects)-1 {
+				break
+			}
+			wanted := p.effects(s) &^ tested[c]
+			if wanted == 0 {
+				continue
+			}
+			for _, other := range order {
+				if s[other.dimension] == 0 && wanted&^tested[other] != 0 {
+					if next, ok := s.add(other.String()); ok && wanted&^p.effects(next) == 0 {
+						s = next
+					}
+				}
+			}
+			accept(s)
+		}
+	}
+	return plan
+}
+
+// simplest returns the settings that have a circumstance, and no more than some effect needs.
+func (p *Planner) simplest(on setting, c choice) (all []setting) {
+	layouts, exposed := [][]string{{}}, exposures
+	if p.Cluster.TwoNodes { // the default leaves no node without an endpoint
+		layouts = append(layouts, []string{"endpoints.addresses=2+0+0"})
+	}
+	if p.Rule == InternalLocalRule {
+		exposed = [][]string{{}, {asNodePort}}
+	}
+	for _, layout := range layouts {
+		for _, exposure := range exposed {
+			if s, ok := on.add(slices.Concat([]string{c.String()}, layout, exposure)...); ok {
+				all = append(all, s)
+			}
+		}
+	}
+	return all
+}
+
+// stages returns the objects before the rule is tested, those with the rule, and those without it.
+func (p *Planner) stages(s setting) (before, on, off scenario.State, ok bool) {
+	without := s.replace(choice{dimension: choiceNamed[p.Rule.setting].dimension})
+	if on, ok = s.state(p.Supported); !ok {
+		return before, on, off, false
+	}
+	off, ok = without.state(p.Supported)
+	switch was := s.of(len(s) - 1).circumstance().was; {
+	case !ok:
+	case s.has(updatedToIt):
+		before, _ = without.state(p.Supported)
+	case s.has(recreated):
+		before, _ = without.state(p.Supported)
+		before.Services[0].Incarnation = 1
+	case s.has(afterSlices):
+		before.Slices = on.Slices
+	case was != "":
+		before, ok = s.replace(choiceNamed[was]).state(p.Supported)
+	}
+	return before, on, off, ok
+}
+
+// effects returns those that can be seen on every port of a Service.
+func (p *Planner) effects(s setting) (set effectSet) {
+	_, on, off, ok := p.stages(s)
+	if !ok {
+		return 0
+	}
+	v := on.Service(0)
+	if p.Rule.timed { // each port needs a client of its own
+		probed := map[scenario.To]uint{}
+		for _, probe := range p.sessions(&on, len(v.Ports)) {
+			probed[probe.To] |= 1 << probe.Port
+		}
+		for i, e := range p.Rule.effects {
+			if probed[e.to] == 1<<len(v.Ports)-1 {
+				set |= 1 << i
+			}
+		}
+		return set
+	}
+	for _, to := range addressKinds {
+		for node := range scenario.Nodes {
+			set |= p.shows(&on, &off, route(clientsOf(to)[0], node, to, 0, 0, v.IPFamilies()[0]))
+		}
+	}
+	return set
+}
+
+// shows returns the effects that a probe tests, as a MUST.
+func (p *Planner) shows(on, off *scenario.State, probe scenario.Probe) (set effectSet) {
+	if !slices.ContainsFunc(p.Rule.effects, func(e effect) bool { return e.to == probe.To }) {
+		return 0
+	}
+	out, ok := p.promised(on, probe)
+	if !ok {
+		return 0
+	}
+	if ignored, _ := p.Cluster.Against(off, off, probe); ignored.Behavior == out.Behavior {
+		return 0
+	}
+	for i, e := range p.Rule.effects {
+		if e.to == probe.To && e.is(&out) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// promised returns the outcome of a probe that can be sent, unless it rests on less than a MUST.
+func (l *Lifecycle) promised(state *scenario.State, probe scenario.Probe) (oracle.Outcome, bool) {
+	out, ok := l.Cluster.Against(state, state, probe)
+	return out, ok && (out.Premise == "" || spec.Default().Get(out.Premise).Level == spec.Must) && l.CanSend(probe, &out)
+}
+
+// scenario takes a Service through its history. It then creates another Service, or turns the rule off by an update or a recreation.
+func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
+	before, on, off, _ := p.stages(s)
+	v := on.Service(0)
+	if p.Rule.timed {
+		on.Probes = p.sessions(&on, len(v.Ports))
+		return scenario.Scenario{States: []scenario.State{before, on}}
+	}
+	on.Probes = p.probes(&on, &off, rand.New(rand.NewPCG(uint64(serial), 0)))
+	var few []scenario.Probe // one for each kind of address and IP family
+	for _, probe := range on.Probes {
+		if probe.To != scenario.ToHealth && p.shows(&on, &off, probe) != 0 && !slices.ContainsFunc(few, func(q scenario.Probe) bool { return q.To == probe.To && q.Family == probe.Family }) {
+			few = append(few, probe)
+			if probe.Brief = true; before.Has(probe) { // so that the proxy has sessions and flows from before
+				before.Probes = append(before.Probes, probe)
+			}
+		}
+	}
+	states := []scenario.State{before, on}
+	if p.Rule == AffinityRule {
+		other := PlainIn(v.Families, false).States[0]
+		other.Services[0].ID = neighborID
+		for i := range other.Slices {
+			other.Slices[i].ID, other.Slices[i].Service = other.Slices[i].Family, neighborID
+		}
+		for i := range other.Probes {
+			other.Probes[i].Service, other.Probes[i].Brief = neighborID, true
+		}
+		if len(v.Families) > 1 || serial == 0 { // the others of the batch need no Service of their own
+			states = append(states, scenario.State{Services: slices.Concat(on.Services, other.Services), Slices: slices.Concat(on.Slices, other.Slices), Probes: slices.Concat(few, other.Probes)})
+		} else {
+			states = append(states, scenario.State{Services: on.Services, Slices: on.Slices, Probes: few})
+		}
+	}
+	if off.Probes, off.Epilogue = few, true; serial%2 == 1 && !v.Mirrored {
+		off.Services[0].Incarnation = 2
+	}
+	return scenario.Scenario{States: append(states, off)}
+}
+
+// Crowded returns scenarios with three and four endpoints on a node, for a cluster with TwoNodes.
+func (p *Planner) Crowded() (all []scenario.Scenario) {
+	on, _ := setting{}.add(p.Rule.setting)
+	candidates := p.simplest(on, choiceNamed["endpoints.addresses=2+2+2"])
+	i := slices.IndexFunc(candidates, func(s setting) bool { return p.effects(s) != 0 })
+	for listed := scenario.Backends - 1; listed <= scenario.Backends && i >= 0; listed++ {
+		_, state, off, _ := p.stages(candidates[i])
+		state.Slices[0].Endpoints = state.Slices[0].Endpoints[:listed]
+		for _, probe := range p.probes(&state, &off, rand.New(rand.NewPCG(0, 0))) {
+			if probe = route(probe.From, 1, probe.To, 0, 0, probe.Family); !slices.Contains(state.Probes, probe) {
+				state.Probes = append(state.Probes, probe)
+			}
+		}
+		all = append(all, scenario.Scenario{States: []scenario.State{state}})
+	}
+	return all
+}

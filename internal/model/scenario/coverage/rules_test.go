@@ -1,0 +1,156 @@
+package coverage
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+func allSupported([]spec.ID) bool { return true }
+
+func plannerOf(rule *Rule, twoNodes bool) *Planner {
+	cluster := planned
+	cluster.TwoNodes = twoNodes
+	return &Planner{Rule: rule, Supported: allSupported, Lifecycle: &Lifecycle{Cluster: &cluster, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}}
+}
+
+var rules = []*Rule{AffinityRule, TimeoutRule, InternalLocalRule, ExternalLocalRule}
+
+// probed returns the effects that the probes of a scenario show on every port, list entry and IP family.
+func (p *Planner) probed(s setting, state *scenario.State) (set effectSet) {
+	_, _, off, _ := p.stages(s)
+	v := state.Service(0)
+	for i, e := range p.Rule.effects {
+		ports, at, families := map[int]bool{}, map[int]bool{}, map[int]bool{}
+		for _, probe := range state.Probes {
+			out, specified := p.Cluster.Against(state, state, probe)
+			ignored, _ := p.Cluster.Against(&off, &off, probe)
+			if specified && probe.To == e.to && e.is(&out) && (p.Rule.timed || out.Behavior != ignored.Behavior) {
+				ports[probe.Port], at[probe.At], families[probe.Family] = true, true, true
+			}
+		}
+		if (len(ports) == len(v.Ports) || e.to == scenario.ToHealth) && len(at) >= entries(v, e.to) && len(families) == len(v.Families) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// Ignoring a rule under any one circumstance must change a probe, for each effect that random Services show to be possible there.
+func TestThePlanOfEachRuleIsComplete(t *testing.T) {
+	for _, rule := range rules {
+		p, tested, probes := plannerOf(rule, false), map[choice]effectSet{}, 0
+		plan := p.settings()
+		for i, s := range plan {
+			built := p.scenario(s, i)
+			data, _ := json.Marshal(built)
+			if _, err := scenario.Parse(data); err != nil {
+				t.Errorf("%s, scenario %d: %v", rule.setting, i, err)
+			}
+			effects := p.probed(s, &built.States[1])
+			for d := range s {
+				tested[s.of(d)] |= effects
+			}
+			probes += len(built.States[1].Probes)
+		}
+		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.setting, len(plan), probes, len(tested))
+		on, _ := setting{}.add(rule.setting)
+		random, possible := rand.New(rand.NewPCG(1, 0)), map[choice]effectSet{}
+		for range 3000 {
+			s := on
+			for range 8 {
+				if c := choices[random.IntN(len(choices))]; !c.circumstance().timed || rule.timed {
+					if next, ok := s.add(c.String()); ok {
+						s = next
+					}
+				}
+			}
+			effects := p.effects(s)
+			for d := range s {
+				possible[s.of(d)] |= effects
+			}
+		}
+		for _, c := range choices {
+			for i, e := range rule.effects {
+				if possible[c]&^tested[c]&(1<<i) != 0 {
+					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.setting, e.name, e.to, c)
+				}
+			}
+			if _, compatible := on.add(c.String()); compatible && tested[c] == 0 && !c.circumstance().timed && !slices.Contains(unobservable[rule], c.String()) {
+				t.Errorf("%s is never tested with %s", rule.setting, c)
+			}
+		}
+	}
+}
+
+// With one endpoint there is no choice. Nothing promises a spread over terminating endpoints, or where an endpoint without a node is.
+var unobservable = map[*Rule][]string{
+	AffinityRule:      {"endpoints.addresses=1+0+0"},
+	TimeoutRule:       {"endpoints.addresses=1+0+0", "endpoints.conditions=all-terminating"},
+	InternalLocalRule: {"endpoints.nodeName=unset"},
+	ExternalLocalRule: {"endpoints.nodeName=unset"},
+}
+
+func TestRulesAreCrossedWithEveryDimension(t *testing.T) {
+	leftOut := map[string]string{
+		"provisioned":                        "each load balancer costs time or money",
+		"spec.ports.nodePort":                "a proxy cannot tell a requested port from an allocated one",
+		"metadata.labels.service-proxy-name": "no rule applies",
+		"EndpointSlice.ports.port":           "host-network backends have another one",
+		"EndpointSlice.ports.name":           "it follows spec.ports.name",
+		"neighbor":                           "all Services of a plan share their backends",
+		"order":                              "it is part of the history",
+
+		"EndpointSlice.metadata.labels.service-name": "no rule applies",
+	}
+	for i := range Dimensions {
+		name := Dimensions[i].Name
+		if strings.HasPrefix(name, "endpoints.conditions.") {
+			name = "endpoints.conditions"
+		}
+		if crossed := slices.ContainsFunc(choices, func(c choice) bool { return circumstances[c.dimension].dimension == name }); crossed == (leftOut[name] != "") {
+			t.Errorf("%s needs either circumstances or a reason why it has none", name)
+		}
+	}
+}
+
+func TestTheLadderHasEnoughSeparateSessionsOnEachPath(t *testing.T) {
+	for _, twoNodes := range []bool{false, true} {
+		count := map[[2]any]int{}
+		for _, s := range plannerOf(TimeoutRule, twoNodes).Ladder(allSupported) {
+			v, clients := s.States[0].Service(0), map[scenario.Probe]bool{}
+			for _, p := range s.States[0].Probes {
+				clients[scenario.Probe{From: p.From, Node: p.Node, Address: p.Address, Family: p.Family}] = true
+				for _, path := range []any{p.To, p.From, p.Family, v.Type, v.Ports[0].Protocol} {
+					count[[2]any{v.AffinityTimeout, path}]++
+				}
+			}
+			if len(clients) != len(s.States[0].Probes) {
+				t.Errorf("probes of %+v share a client", v)
+			}
+		}
+		for _, timeout := range shortTimeouts {
+			for _, path := range []any{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToIngress, scenario.ToExternal, 4, 6, corev1.ServiceType(""), corev1.ProtocolTCP, corev1.ProtocolUDP} {
+				if n := count[[2]any{timeout, path}]; n < ladderSessions {
+					t.Errorf("%d s, %v: only %d sessions", timeout, path, n)
+				}
+			}
+		}
+	}
+}
+
+func BenchmarkRulePlans(b *testing.B) {
+	for b.Loop() {
+		for _, rule := range rules {
+			plannerOf(rule, false).Scenarios()
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// choice identifies a circumstance.
+type choice struct{ dimension, value int }
+
+func (c choice) circumstance() *circumstance { return &circumstances[c.dimension].values[c.value] }
+
+func (c choice) String() string {
+	return circumstances[c.dimension].dimension + "=" + c.circumstance().name
+}
+
+// choices lists all circumstances, and choiceNamed finds them.
+var choices, choiceNamed = func() (all []choice, named map[string]choice) {
+	named = map[string]choice{}
+	for d := range circumstances {
+		for v := range circumstances[d].values {
+			all, named[choice{d, v}.String()] = append(all, choice{d, v}), choice{d, v}
+		}
+	}
+	return all, named
+}()
+
+// setting has a circumstance for each dimension: its index plus 1, or 0 while the dimension is open and has its default.
+type setting [len(circumstances)]uint8
+
+func (s setting) of(dimension int) choice { return choice{dimension, max(0, int(s[dimension])-1)} }
+
+func (s setting) has(name string) bool {
+	c := choiceNamed[name]
+	return s.of(c.dimension) == c
+}
+
+// add sets circumstances and what they presuppose. It returns false if a dimension already has another value.
+func (s setting) add(names ...string) (setting, bool) {
+	for _, name := range names {
+		c, ok := choiceNamed[name]
+		if !ok {
+			panic("unknown circumstance " + name)
+		}
+		if s[c.dimension] != 0 && s.of(c.dimension) != c {
+			return s, false
+		}
+		s[c.dimension] = uint8(c.value + 1)
+		if s, ok = s.add(c.circumstance().with...); !ok {
+			return s, false
+		}
+	}
+	return s, true
+}
+
+// replace changes one dimension, and resets those that presupposed its value.
+func (s setting) replace(c choice) setting {
+	s[c.dimension] = uint8(c.value + 1)
+	for d := range s {
+		if slices.ContainsFunc(s.of(d).circumstance().with, func(name string) bool { return !s.has(name) }) {
+			s[d] = 0
+		}
+	}
+	return s
+}
+
+// state builds the objects. It returns false if they are invalid or not supported.
+func (s setting) state(supported func([]spec.ID) bool) (scenario.State, bool) {
+	d := &draft{Service: scenario.Service{Families: "4"}, first: readyEndpoint()}
+	for i := range s {
+		c := s.of(i).circumstance()
+		if c.when != nil && !c.when(d) || len(c.needs) > 0 && !supported(c.needs) {
+			return scenario.State{}, false
+		}
+		if c.set != nil {
+			c.set(d)
+		}
+	}
+	for _, p := range d.Ports {
+		d.slicePorts = append(d.slicePorts, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: scenario.BackendPort})
+	}
+	return d.state(d.IPFamilies()), !d.ExternalLocal || d.Type != "" || supported(needs(spec.ProxyExternalLocalClusterIPType))
+}

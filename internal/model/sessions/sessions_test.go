@@ -1,0 +1,91 @@
+package sessions
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// proxy describes a simulated one. Its sessions last factor times their timeout.
+type proxy struct {
+	factor, loss           float64
+	fixedTimer, roundRobin bool
+	slowest                time.Duration
+}
+
+// watch returns how many sessions held, expired, ended early and were stuck.
+func (p proxy) watch(seed uint64, timeout time.Duration, clients, backends int) (held, expired, early, stuck int) {
+	random, now, turn := rand.New(rand.NewPCG(seed, 0)), time.Duration(0), 0
+	all, pinned, since := make([]Session, clients), make([]string, clients), make([]time.Duration, clients)
+	connect := func(i int) string {
+		if pinned[i] == "" || now-since[i] > time.Duration(p.factor*float64(timeout)) {
+			if turn++; !p.roundRobin {
+				turn = random.IntN(backends)
+			}
+			pinned[i], since[i] = fmt.Sprint(turn%backends), now
+		} else if !p.fixedTimer {
+			since[i] = now
+		}
+		return pinned[i]
+	}
+	for i := range all {
+		all[i] = Session{Timeout: timeout, Choices: backends, Groups: []any{"all"}}
+	}
+	w := Watch{Now: func() time.Duration { return now }, Sleep: func(d time.Duration) { now += d }, Random: random, Connect: func(due []int) []string {
+		now += time.Duration(random.Int64N(int64(p.slowest) + 1))
+		answers := make([]string, len(due))
+		for i := range all { // clients arrive in a fixed order, whichever was asked first
+			if k := slices.Index(due, i); k >= 0 {
+				if answers[k] = connect(i); random.Float64() < p.loss {
+					answers[k] = ""
+				}
+			}
+		}
+		return answers
+	}}
+	w.Run(all)
+	for _, s := range all {
+		for counter, counts := range map[*int]bool{&held: s.Held > 0, &expired: s.Expired, &early: s.MovedTo != "", &stuck: s.Stuck} {
+			if counts {
+				*counter++
+			}
+		}
+	}
+	return held, expired, early, stuck
+}
+
+var shapes = []struct {
+	timeout           time.Duration
+	clients, backends int
+}{{6 * time.Second, 2, 2}, {6 * time.Second, 6, 3}, {30 * time.Second, 24, 6}, {90 * time.Second, 24, 6}, {180 * time.Second, 24, 6}}
+
+func TestCorrectProxiesPass(t *testing.T) {
+	for _, p := range []proxy{{factor: 1}, {factor: 1, fixedTimer: true}, {factor: 1, roundRobin: true}, {factor: 1, fixedTimer: true, loss: 0.1, slowest: 8 * time.Second}} {
+		for seed := range uint64(1000) {
+			shape := shapes[seed%uint64(len(shapes))]
+			held, expired, early, stuck := p.watch(seed, shape.timeout, shape.clients, shape.backends)
+			if early+stuck > 0 || p.slowest == 0 && (held == 0 || expired == 0) {
+				t.Fatalf("%+v, %+v, seed %d: %d held, %d expired, %d early, %d stuck", p, shape, seed, held, expired, early, stuck)
+			}
+		}
+	}
+}
+
+func TestWrongTimeoutsFailOnTheirSide(t *testing.T) {
+	for _, shape := range shapes {
+		missed := 0
+		for seed := range uint64(100) {
+			if _, _, early, stuck := (proxy{factor: 1.5}).watch(seed, shape.timeout, shape.clients, shape.backends); stuck == 0 || early > 0 {
+				t.Fatalf("a longer timeout, %+v, seed %d: %d early, %d stuck", shape, seed, early, stuck)
+			}
+			if _, _, early, _ := (proxy{factor: 0.4}).watch(seed, shape.timeout, shape.clients, shape.backends); early == 0 {
+				missed++
+			}
+		}
+		if missed > 3 {
+			t.Errorf("a shorter timeout, %+v: missed %d of 100 times", shape, missed)
+		}
+	}
+}
