@@ -23,11 +23,42 @@ type polling struct {
 	silent       map[int][]candidate.Outcome
 	// doubtful marks the cases that could hold by chance, because they have been wrong in this wait.
 	doubtful []bool
+	// progress is how far each case has got, in a wait with more than manyCases. It is nil in other waits.
+	progress []stage
 	// lagging reports whether some node is still behind. It is nil if that takes a poll of all cases.
 	lagging func() bool
-	// sent and outcomes are the last poll that counts.
-	sent     []Case
-	outcomes [][]candidate.Outcome
+	// sent and outcomes are the last poll that counts, and full is the last that was no confirmation.
+	sent           []Case
+	outcomes, full [][]candidate.Outcome
+}
+
+// With more than manyCases, a busy machine delays some request of every poll. So each case goes through the stages on its own.
+const manyCases = 100
+
+type stage int
+
+const (
+	scouted stage = iota + 1
+	sampled
+	verified
+)
+
+// before returns the indexes of the cases that have not reached a stage.
+func (p *polling) before(s stage) []int {
+	return slices.DeleteFunc(indexes(len(p.cases)), func(i int) bool { return p.progress != nil && p.progress[i] >= s })
+}
+
+// reach notes that the cases which were sent have reached a stage, and that the unmet ones among them start over.
+func (p *polling) reach(s stage, sent, unmet []int) {
+	if p.progress == nil {
+		return
+	}
+	for _, i := range sent {
+		p.progress[i] = s
+	}
+	for _, i := range unmet {
+		p.progress[i] = 0
+	}
 }
 
 // knownFailure reports whether the unmet cases of a poll show only what has failed before.
@@ -49,7 +80,10 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 			p.probes[i].Timeout = LossTimeout
 		}
 	}
-	polled, superseded := false, false
+	if len(cases) > manyCases {
+		p.progress = make([]stage, len(cases))
+	}
+	begun, superseded := false, false
 	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.extension(ctx, what), Replicas: 2}
 	w.Confirm = func(samples int) bool { return within == 0 || superseded || p.confirm(ctx, samples) }
 	if known != nil {
@@ -62,7 +96,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		if !decisive && p.lagging != nil && clock.Elapsed() < fullPollDue && p.lagging() {
 			return false
 		}
-		superseded, polled = polled && cases[0].superseded != nil && cases[0].superseded(), true
+		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
 		defer func() { fullPollDue = clock.Elapsed() + fullPollEvery }()
 		return superseded || p.poll(ctx, decisive)
 	})
@@ -85,7 +119,9 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 	var silent map[int][]candidate.Outcome
 	if p.within > 0 {
 		var unmet []int
-		if silent, unmet = p.scout(ctx, all); len(unmet) > 0 && !decisive {
+		open := p.before(scouted)
+		silent, unmet = p.scout(ctx, open)
+		if p.reach(scouted, open, unmet); len(unmet) > 0 && !decisive {
 			p.silent = silent
 			p.watchNodes(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
 			return false
@@ -93,11 +129,20 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 	}
 	// A scout waits only briefly, so one that times out for the first time does not decide its case.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.silent[i] == nil })
-	p.sent, p.outcomes = p.cases, p.refusedOnly(ctx, p.cases, p.sendExcept(ctx, silent, p.probes))
+	known := map[int][]candidate.Outcome{}
+	maps.Copy(known, silent)
+	for i, reached := range p.progress {
+		if reached >= sampled {
+			known[i] = p.full[i]
+		}
+	}
+	p.sent, p.outcomes = p.cases, p.refusedOnly(ctx, p.cases, p.sendExcept(ctx, known, p.probes))
 	if !allMet(p.cases, p.outcomes) && (decisive || onlyWithheld(p.cases, p.outcomes)) {
 		p.outcomes = p.refusedOnly(ctx, p.cases, p.findLost(ctx, p.within, p.cases, p.outcomes))
 	}
 	unmet := unmetOf(all, p.cases, p.outcomes)
+	p.full = p.outcomes
+	p.reach(sampled, p.before(sampled), unmet)
 	for _, i := range unmet { // slow requests are repeated only after a relapse
 		c := &p.cases[i]
 		p.doubtful[i] = p.doubtful[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
@@ -110,20 +155,21 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 // no replica hides behind another.
 func (p *polling) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
-	for open := indexes(len(p.cases)); len(open) > 0; {
+	for open := p.before(verified); len(open) > 0; {
 		again, seen := p.lookAgain(ctx, pick(p.cases, open), pick(p.probes, open))
 		seen = p.refusedOnly(ctx, again, p.findLost(ctx, p.within, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
 		}
-		if unmet := unmetOf(open, again, seen); len(unmet) > 0 {
+		unmet, enough := unmetOf(open, again, seen), func(i int) bool { return !p.doubtful[i] || counts[i] >= samples }
+		if p.reach(verified, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet); len(unmet) > 0 {
 			for _, i := range unmet {
 				p.doubtful[i] = true
 			}
 			p.sent, p.outcomes = sent, outcomes
 			return false
 		}
-		open = slices.DeleteFunc(open, func(i int) bool { return !p.doubtful[i] || counts[i] >= samples })
+		open = slices.DeleteFunc(open, enough)
 	}
 	return true
 }

@@ -81,3 +81,37 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		net.ExpectWithin(ctx, "the endpoint is replaced", 10*pacedBound, cases...)
 	}, judged{verdict: NonConformant, message: []string{second.String(), "by old"}})
 })
+
+var _ = ginkgo.Describe("a wait with many cases", func() {
+	// many has the given function answer the n-th request to each port.
+	many := func(answer func(port, n int) candidate.Outcome) TrafficBody {
+		return func(ctx context.Context, net *Network) {
+			script.virtualIPs = []string{vip.Addr().String()}
+			requests := map[uint16]int{}
+			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+				if p.To.Addr() != vip.Addr() {
+					return script.honest(p)
+				}
+				requests[p.To.Port()]++
+				return answer(int(p.To.Port()), requests[p.To.Port()])
+			}
+			var cases []Case
+			for port := range uint16(2 * manyCases) {
+				cases = append(cases, Case{From: Host("node-0"), To: netip.AddrPortFrom(vip.Addr(), port+1), Want: AnsweredBy(podNamed("backend"))})
+			}
+			net.Expect(ctx, "the Services are created", cases...)
+		}
+	}
+	it("passes although no two polls in a row are free of errors", many(func(port, n int) candidate.Outcome {
+		if n == port {
+			return met(candidate.Refused)
+		}
+		return by("backend")
+	}), judged{verdict: Conformant})
+	it("fails one case that is wrong now and then", many(func(port, n int) candidate.Outcome {
+		if port == 7 && n%5 == 0 {
+			return by("old")
+		}
+		return by("backend")
+	}), judged{verdict: NonConformant, message: []string{"by old"}})
+})

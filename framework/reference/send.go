@@ -232,7 +232,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	switch {
 	case !w.atConnect(from):
 	case decision.Answer == proxy.Refuse:
-		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
+		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host", AtConnect: true}, false
 	case decision.Answer == proxy.Forward && decision.Kind == proxy.ExternalIP: // CVE-2020-8554
 		decision = proxy.Decision{Answer: proxy.Pass}
 	case decision.Answer == proxy.Forward && decision.Kind != proxy.ClusterIP:
@@ -274,7 +274,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	case backend != nil:
 	case exists || f.at.Addr().IsLoopback():
 		return candidate.Outcome{Result: candidate.Refused}, false
-	case decision.Answer == proxy.Pass && !routes(f.at.Addr()) && !w.atConnect(from): // which has a default route
+	case decision.Answer == proxy.Pass && !routes(f.at.Addr()):
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
 	default:
 		return candidate.Outcome{Result: candidate.Dropped}, false

@@ -70,6 +70,14 @@ func newVisitors(ctx context.Context, net *check.Network, name string, options .
 			first, v.paths = append(first, fromEach(early, to, corev1.ProtocolTCP)...), append(v.paths, fromEach(late, to, corev1.ProtocolTCP)...)
 		}
 	}
+	if c := exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, it expires between two requests
+		for i := range first {
+			first[i].Want = check.AnsweredBy(pods...)
+		}
+		net.Expect(ctx, "the Service is created", first...)
+		settled(ctx, net, pods[0], hosts(net)...)
+		return v
+	}
 	settle(ctx, net, "the Service is created", first, pods...)
 	return v
 }

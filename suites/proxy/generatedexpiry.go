@@ -42,8 +42,8 @@ func newTimingStage(net *check.Network) *stage {
 // awaitAndTime is await that also fails the trials whose session ends too early or does not end.
 func (st *stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	if st.timesSessions && slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil && len(t.States) > 1 }) {
-		st.sync(ctx) // a session that begins before an update may keep its old timeout
+	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
+		st.sync(ctx) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
 	}
 	start := st.net.Now()
 	seen := st.await(ctx, what, trials)

@@ -40,6 +40,8 @@ type Prober struct {
 	named  map[connectionName]*connection
 	flows  map[flow]bool
 	own    Ports // without others
+	// active has a place for each probe that has just started.
+	active chan struct{}
 }
 
 // connectionName names a connection: clients have names of their own.
@@ -88,6 +90,7 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 	}
 	probe.To = netip.AddrPortFrom(probe.To.Addr().Unmap(), probe.To.Port())
 	source := netip.AddrPortFrom(local.Unmap(), uint16(probe.SourcePort))
+	defer p.admit()()
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -108,6 +111,29 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 		}
 	}
 	return outcomes
+}
+
+// A burst of hundreds of probes would time out from its own load, and delay those of other checks. So only maxActive start
+// together. One that takes longer than activeFor is probably waiting, and makes room for the next.
+const (
+	maxActive = 32
+	activeFor = 100 * time.Millisecond
+)
+
+// admit waits until a probe may start, and returns the function to call when it has ended.
+func (p *Prober) admit() (ended func()) {
+	p.mu.Lock()
+	if p.active == nil {
+		p.active = make(chan struct{}, maxActive)
+	}
+	p.mu.Unlock()
+	p.active <- struct{}{}
+	timer := time.AfterFunc(activeFor, func() { <-p.active })
+	return func() {
+		if timer.Stop() {
+			<-p.active
+		}
+	}
 }
 
 // pause waits, not longer than the context.
