@@ -52,7 +52,7 @@ const (
 )
 
 // spareNodes is how many the traffic cluster has.
-const spareNodes = 3
+const spareNodes = 2
 
 func newKindModel(c candidate.Candidate) *kindModel {
 	m := &kindModel{Candidate: c, alone: map[string]bool{}, pods: map[string]int64{}, idle: map[pool]int{}, clients: map[string]int{}, ranges: map[apiservers.Ranges]bool{}}
