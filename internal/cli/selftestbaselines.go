@@ -28,7 +28,7 @@ second fault of another requirement turns the run red.`,
 	cmd.Flags().Uint64Var(&t.Seed, "seed", 1, "seed of the sample and of the first run")
 	cmd.Flags().IntVar(&t.Pairs, "pairs", 20, "number of faults that also get a second fault of the same requirement")
 	cmd.Flags().StringSliceVar(&names, "fault", nil, "faults to try in place of a sample")
-	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new folder of this `directory`")
+	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := (&selftestFlags{faults: names, parallel: 1}).options()
 		switch {

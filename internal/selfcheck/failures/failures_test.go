@@ -45,6 +45,20 @@ var onlyCaughtBy = map[string]string{
 	"local-host-backend":                  "generated: pairs ",
 	"local-ignored-with-named-udp-target": "generated: routes traffic correctly for the Services of public charts",
 	"third-policy-change-ignored":         "generated: update of spec.internalTrafficPolicy",
+
+	"affinity-not-for-unconnected-udp":          "sessionAffinity ClientIP, whatever",
+	"affinity-not-with-named-target":            "sessionAffinity ClientIP, whatever",
+	"affinity-not-with-unready-published":       "sessionAffinity ClientIP, whatever",
+	"affinity-of-ipv6-lost-with-new-service":    "sessionAffinity ClientIP, whatever",
+	"affinity-of-cluster-ip-type-never-expires": "and no longer, whatever",
+	"affinity-with-app-protocol-ends-early":     "and no longer, whatever",
+	"affinity-of-three-minutes-ends-early":      "from 10 to 180 seconds",
+	"affinity-timeout-of-two-minutes-ignored":   "from 10 to 180 seconds",
+	"external-local-ignored-on-crowded-node":    "health check, with three",
+	"external-local-ignored-on-third-port":      "health check, whatever",
+	"external-local-misses-named-host-port":     "health check, whatever",
+	"internal-local-ignored-on-crowded-node":    "internalTrafficPolicy Local, with three",
+	"internal-local-ignored-with-labels":        "internalTrafficPolicy Local, whatever",
 }
 
 // trial is a fault, and what a run of the checks of the requirements that it breaks finds.

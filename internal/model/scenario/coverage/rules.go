@@ -232,6 +232,11 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	}
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
+		kept := few
+		if plain, _ := (setting{}).add(clientIP, asNodePort, "spec.ipFamilies=both"); s == plain { // a few clients could all get their pod again
+			kept = p.sessions(&on, ladderSessions)
+			states[1].Probes = slices.Concat(on.Probes, kept)
+		}
 		other := PlainIn(v.Families, false).States[0]
 		other.Services[0].ID = neighborID
 		for i := range other.Slices {
@@ -241,7 +246,7 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 			other.Probes[i].Service, other.Probes[i].Brief = neighborID, true
 		}
 		if len(v.Families) > 1 || serial == 0 { // the others of the batch need no Service of their own
-			states = append(states, scenario.State{Services: slices.Concat(on.Services, other.Services), Slices: slices.Concat(on.Slices, other.Slices), Probes: slices.Concat(few, other.Probes)})
+			states = append(states, scenario.State{Services: slices.Concat(on.Services, other.Services), Slices: slices.Concat(on.Slices, other.Slices), Probes: slices.Concat(kept, other.Probes)})
 		} else {
 			states = append(states, scenario.State{Services: on.Services, Slices: on.Slices, Probes: few})
 		}
