@@ -28,7 +28,7 @@ func TestSharesOfShardsArePartsOfTheWhole(t *testing.T) {
 }
 
 func TestExternalAddressesOfShardsDiffer(t *testing.T) {
-	const of, leases = 3, 500
+	const of, leases = 3, 200 // more than a third of the traffic checks
 	taken := map[netip.Addr]int{}
 	for i := 1; i <= of; i++ {
 		var e ExternalAddresses

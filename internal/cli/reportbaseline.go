@@ -27,15 +27,16 @@ func newReportBaseline() *cobra.Command {
 			if len(args) != 1 {
 				return usage("specify one report")
 			}
-			r, err := readReport(args[0])
-			if err != nil {
-				return usage("%w", err)
-			}
 			var old []byte
 			if file != "" {
+				var err error
 				if old, err = os.ReadFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return usage("--update: %w", err)
 				}
+			}
+			r, err := readReport(args[0])
+			if err != nil {
+				return usage("%w", err)
 			}
 			text, notes, err := r.UpdateBaseline(file, old)
 			switch {

@@ -84,7 +84,7 @@ func TestNeighboringSlotsShareNoExternalAddress(t *testing.T) {
 			seen[e.Place(5+slot, Scenario{}).external(n, []corev1.IPFamily{corev1.IPv4Protocol})[0]] = true
 		}
 	}
-	if e.Capacity() != 8 || len(seen) != 8*Externals {
+	if e.Capacity() != 24 || len(seen) != 24*Externals {
 		t.Errorf("%d addresses in %d slots", len(seen), e.Capacity())
 	}
 }

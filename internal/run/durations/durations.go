@@ -83,6 +83,9 @@ func Items(s runner.Selection) (items []Item) {
 		}
 		if !d.Slow || s.Slow {
 			item.Alone, item.Time = expected(d, cidr, own, s.Slow)
+			if long, _ := d.Scheduling(); long && recorded()[d.Name] == nil {
+				item.Alone = 3 * time.Minute // as long as the longest waits, so that it starts early
+			}
 		}
 		items = append(items, item)
 	}

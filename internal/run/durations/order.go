@@ -66,7 +66,6 @@ func (o Order) Priorities(items []Item) map[string]int {
 }
 
 func (o Order) queues(items []Item) (all []*queue) {
-	const unrecordedWait = 3 * time.Minute
 	place := func(i Item) uint32 {
 		file, _, _ := strings.Cut(i.Location, ":")
 		return crc32.ChecksumIEEE(fmt.Append(nil, o.Seed, file))
@@ -77,9 +76,6 @@ func (o Order) queues(items []Item) (all []*queue) {
 			continue
 		}
 		long, _ := item.Scheduling()
-		if long && recorded()[item.Name] == nil {
-			item.Alone = unrecordedWait
-		}
 		name, size := cmp.Or(item.Server, item.Key()), 1
 		if item.OwnNodes() > 0 && o.SpareNodes > 0 {
 			name, size = "spare nodes", o.SpareNodes

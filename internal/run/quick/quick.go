@@ -21,14 +21,14 @@ func Checks() (names []string) {
 	return names
 }
 
-// selects is true of the API schema checks, which take little time, and of the checks of the six behaviors. Of those that
-// only add depth, it leaves out the ones that are mainly about something else or need a spare node or an API server of their own.
+// selects is true of the API schema checks, which take little time, and of the checks of the six behaviors that need no spare node. Of those that
+// only add depth, it leaves out the ones that are mainly about something else or need an API server of their own.
 func selects(d *check.Declaration) bool {
 	if len(d.Deepened()) > 0 {
 		fixedCIDR, nodePorts := d.Ranges()
 		return OfBehavior(d.Requirements[0]) && d.OwnNodes() == 0 && !fixedCIDR && nodePorts == ""
 	}
-	return d.Suite == string(spec.APISchema) || slices.ContainsFunc(d.Requirements, OfBehavior)
+	return d.Suite == string(spec.APISchema) || slices.ContainsFunc(d.Requirements, OfBehavior) && d.OwnNodes() == 0
 }
 
 // OfBehavior reports whether a requirement belongs to one of the six behaviors.
