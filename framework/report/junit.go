@@ -122,7 +122,17 @@ func (r *Report) JUnit() ([]byte, error) {
 }
 
 // releasedClasses keeps the class of the requirements that have moved to another feature, because dashboards key on it.
-var releasedClasses = map[spec.ID]string{spec.ProxyRestartKeepsTraffic: "KubeProxy"}
+var releasedClasses = map[spec.ID]string{
+	spec.ProxyRestartKeepsTraffic:         "KubeProxy",
+	spec.APIIPFamiliesDefault:             "DualStack",
+	spec.APIIPFamiliesNotConfigured:       "DualStack",
+	spec.APIIPFamiliesValues:              "DualStack",
+	spec.APIIPFamiliesAtMostTwo:           "DualStack",
+	spec.APIIPFamilyPolicyDefault:         "DualStack",
+	spec.APIIPFamilyPolicyValues:          "DualStack",
+	spec.APIPreferDualStackOnSingleStack:  "DualStack",
+	spec.APIRequireDualStackOnSingleStack: "DualStack",
+}
 
 // junit is the test case of a check. Its name and its class stay the same when a sentence is reworded.
 func (c *CheckVerdict) junit(effect check.Verdict) junitCase {

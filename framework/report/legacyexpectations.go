@@ -170,6 +170,10 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 		candidates := bugs
 		if len(then) == 0 {
 			candidates = slices.Concat(bugs, absent)
+			// Words do not say how far a bug reaches. A newer generated check may find it under settings that no earlier check had.
+			if f.check.Failure != nil && f.check.Failure.Diagnosed && slices.ContainsFunc(matched, func(m failure) bool { return m.Requirement == f.Requirement }) {
+				candidates = append(candidates, r.bugsOf([]failure{f})...)
+			}
 		}
 		for _, b := range candidates {
 			if len(then) == 0 { // it may try the same bug in more ways, and the earlier checks still tell those from another bug
