@@ -270,6 +270,7 @@ linters:
             - github.com/service-conformance/conformance/framework/report
             - github.com/service-conformance/conformance/internal/run/pipeline
             - github.com/service-conformance/conformance/internal/run/durations
+            - github.com/service-conformance/conformance/internal/run/milestones
             - github.com/service-conformance/conformance/internal/util/plaintext
             - github.com/service-conformance/conformance/internal/util/yamlfile
           deny: *everything

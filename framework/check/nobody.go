@@ -60,12 +60,14 @@ func (n *Network) refusedOnly(ctx context.Context, cases []Case, outcomes [][]ca
 			continue
 		}
 		said := n.saidOfNobody(ctx, &c)
-		outcomes[i] = slices.Clone(outcomes[i])
-		for k, o := range outcomes[i] {
+		var marked []candidate.Outcome
+		for _, o := range outcomes[i] {
 			if unreachable(o) && errorOf(&o) == said {
-				outcomes[i][k].Result = unheeded
+				o.Result = unheeded
 			}
+			marked = append(marked, o)
 		}
+		outcomes[i] = marked
 	}
 	return outcomes
 }

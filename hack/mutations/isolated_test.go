@@ -98,7 +98,7 @@ func TestDraw(t *testing.T) {
 		return rules, nil
 	}
 	uncompared := mutation.Named("freeze Node spec.taints")
-	from := append(ofKind(mutation.Ignore)[:6], uncompared)
+	from := slices.Concat(ofKind(mutation.Ignore)[:6], []*mutation.Mutation{uncompared})
 	first, _, _ := draw(t.Context(), write, from, 6, 1)
 	again, _, _ := draw(t.Context(), write, from, 3, 1)
 	other, _, _ := draw(t.Context(), write, from, 6, 2)
