@@ -7,7 +7,7 @@ linters:
   enable:
     - bodyclose      # response bodies are closed
     - copyloopvar
-    - depguard       # who may import whom: docs/architecture.md
+    - depguard       # who may import whom: docs/contributing/architecture.md
     - durationcheck  # no duration times duration
     - errcheck
     - errorlint      # errors are compared with errors.Is and errors.As
@@ -53,8 +53,8 @@ linters:
           files: ["**/framework/spec/**"]
           allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/yamlcache]
           deny: &everything
-            - {pkg: github.com/service-conformance/conformance/framework, desc: imports run one way, see docs/architecture.md}
-            - {pkg: github.com/service-conformance/conformance/internal, desc: imports run one way, see docs/architecture.md}
+            - {pkg: github.com/service-conformance/conformance/framework, desc: imports run one way, see docs/contributing/architecture.md}
+            - {pkg: github.com/service-conformance/conformance/internal, desc: imports run one way, see docs/contributing/architecture.md}
             - {pkg: github.com/service-conformance/conformance/suites, desc: only internal/cli knows the suites}
         candidate:
           list-mode: lax

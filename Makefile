@@ -30,7 +30,7 @@ test-all:
 	hack/test.sh $(TEST_FLAGS)
 
 ## lab: test kube-apiserver at each of VERSIONS
-# The first run downloads or builds the servers (docs/lab.md).
+# The first run downloads or builds the servers (docs/reference/lab.md).
 LAB_FLAGS ?=
 lab: build
 	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema $(LAB_FLAGS) --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
@@ -172,7 +172,7 @@ verify: build
 	go -C docs/examples/allocator vet ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
-	$(BIN) verify README.md docs/specification.md docs/differential.md docs/public-bugs.md docs/e2e-parity.md
+	$(BIN) verify README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
 
 ## generate: write ID constants, check names, the generated pages of docs/ and the pages of reports/
 generate:
@@ -180,7 +180,7 @@ generate:
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue
-	$(BIN) verify --write README.md docs/specification.md docs/differential.md docs/public-bugs.md docs/e2e-parity.md
+	$(BIN) verify --write README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
 	$(BIN) report index reports
 
 ## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
@@ -220,7 +220,7 @@ budget:
 budget-update:
 	go run ./hack/budget -write bench/budget.json
 
-## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/performance.md
+## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/reference/performance.md
 MEASURE ?=
 measure: build
 	cd bench && go run . runs -count $(or $(COUNT),3) $(MEASURE) && go run . servers && go run . page

@@ -14,9 +14,9 @@ import (
 const quietShare = 0.1
 
 // page is what writePage writes.
-var page = filepath.Join("..", "docs", "performance.md")
+var page = filepath.Join("..", "docs", "reference", "performance.md")
 
-// writePage writes docs/performance.md from what was measured of the newest version.
+// writePage writes docs/reference/performance.md from what was measured of the newest version.
 func writePage() error {
 	files, err := latest()
 	if err != nil {

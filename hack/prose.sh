@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The prose linter on everything that people read: documents, the texts of requirements (docs/specification.md) and the help of all commands.
+# The prose linter on everything that people read: documents, the texts of requirements (docs/reference/specification.md) and the help of all commands.
 # VALE names a program; without it the one of the tools module is built.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -18,4 +18,4 @@ help() {
     sed -n '/^[A-Za-z ]*Commands[a-z ]*:$/,/^$/s/^  \([a-z-]*\) .*/\1/p' | grep -vE '^(help|completion)$')
 }
 help
-"${vale[@]}" --config .vale.ini $(git ls-files '*.md' | grep -vE '^(docs/scorecard|docs/coverage|reports/.*|hack/candidates/[^/]*/defects/.*)\.md$') "$texts"
+"${vale[@]}" --config .vale.ini $(git ls-files '*.md' | grep -vE '^(docs/reference/scorecard|docs/reference/coverage|reports/.*|hack/candidates/[^/]*/defects/.*)\.md$') "$texts"

@@ -150,7 +150,7 @@ func wrongValue(v reflect.Value, m types.GomegaMatcher, want bool) string {
 	return either(!v.IsValid() || (list || v.Kind() == reflect.String) && v.Len() == 0, bug.Missing, bug.WrongValue)
 }
 
-// Kind says which kind of wrong result a failure is, where the matcher does not tell. docs/files.md lists the values of `observed`.
+// Kind says which kind of wrong result a failure is, where the matcher does not tell. docs/reference/known-deviations.md lists the values of `observed`.
 func (s *Subject) Kind(observed string) *Subject {
 	s.kind = observed
 	return s

@@ -117,7 +117,7 @@ func checksByRequirement() map[spec.ID][]check.Declaration {
 	return byID
 }
 
-// specification renders docs/specification.md.
+// specification renders docs/reference/specification.md.
 func specification() string {
 	checks := checksByRequirement()
 	return spec.Default().Markdown(func(id spec.ID) []string {

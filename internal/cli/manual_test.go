@@ -29,7 +29,7 @@ func TestDocumentedLinksResolve(t *testing.T) {
 	anchors := map[string][]string{}
 	relativeLink := regexp.MustCompile(`\]\(([^):#\s]*)(?:#([^)\s]+))?\)`)
 	heading, punctuation := regexp.MustCompile(`(?m)^#+ (.*)`), regexp.MustCompile(`[^\w -]`)
-	for _, pattern := range []string{"*.md", "docs/*.md", "reports/*.md", "hack/candidates/*.md", "hack/candidates/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "reports/*.md", "hack/candidates/*.md", "hack/candidates/*/*.md"} {
 		pages, err := filepath.Glob(filepath.Join("..", "..", pattern))
 		if len(pages) == 0 {
 			t.Fatalf("no page matches %s: %v", pattern, err)

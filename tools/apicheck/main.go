@@ -136,7 +136,7 @@ func compare(dir, snapshot string) error {
 	}
 	if len(breaks) > 0 {
 		slices.Sort(breaks)
-		return fmt.Errorf("these changes break programs written for the released API (see docs/compatibility.md):\n  %s", strings.Join(breaks, "\n  "))
+		return fmt.Errorf("these changes break programs written for the released API (see docs/reference/compatibility.md):\n  %s", strings.Join(breaks, "\n  "))
 	}
 	fmt.Printf("the API of all %d released packages is compatible\n", len(released))
 	return nil

@@ -1,5 +1,5 @@
 // Package verdict turns what checks have recorded into every verdict of a run. Decide is a pure function, and
-// docs/architecture.md lists its rules.
+// docs/contributing/architecture.md lists its rules.
 package verdict
 
 import (

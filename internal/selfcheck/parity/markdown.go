@@ -51,7 +51,7 @@ an [external client](external-client.md) or a disposable cluster: ` + "`conforma
 |---|---|--:|--:|
 `
 
-// Markdown returns docs/e2e-parity.md.
+// Markdown returns docs/reference/e2e-parity.md.
 func (m *Mapping) Markdown() string {
 	var overview, tables strings.Builder
 	var specs, conformance [len(classes)]int

@@ -17,7 +17,7 @@ type class struct {
 
 var classes = []class{
 	{spec.BugReproduced, "Reproduced on the affected release", "A check failed on a real component that has the bug.",
-		"Evidence", func(b *spec.RealBug) string { return fmt.Sprintf("[`%s`](../%[1]s)", b.Evidence) }},
+		"Evidence", func(b *spec.RealBug) string { return fmt.Sprintf("[`%s`](../../%[1]s)", b.Evidence) }},
 	{spec.BugSameTrigger, "Same trigger on a fault", "A check makes the bug's trigger, and catches a fault that behaves like the bug.",
 		"Fault", func(b *spec.RealBug) string { return "`" + b.Fault + "`" }},
 	{spec.BugRelated, "Related only", "Checks test the behavior, but the fault is coarser or different, or the trigger is unconfirmed. The real bug may pass.",
@@ -48,7 +48,7 @@ A summary is not enough for the second class, so some bugs that are listed as re
 |---|---|--:|--:|
 `
 
-// Markdown returns docs/public-bugs.md. It depends only on the list, so it needs no self-test.
+// Markdown returns docs/reference/public-bugs.md. It depends only on the list, so it needs no self-test.
 func Markdown(bugs []spec.RealBug) string {
 	var overview, tables strings.Builder
 	caught, distinct := 0, 0

@@ -32,7 +32,7 @@ func TestOnlyTwoClassesAreCaughtAndDuplicatesCountOnce(t *testing.T) {
 		"**2 of 4** distinct Service bugs from 6 public reports",
 		"model-labelled",
 		"The real bug may pass. | 1 | 1 |\n",
-		"| summary | [`reports/r.md`](../reports/r.md) |\n",
+		"| summary | [`reports/r.md`](../../reports/r.md) |\n",
 		"| [a/b#3](https://github.com/a/b/issues/3) | It broke | report | No check does this. |\n",
 		"| [a/b#4](https://github.com/a/b/issues/4) | It broke | report | [a/b#1](https://github.com/a/b/issues/1) |\n",
 	} {

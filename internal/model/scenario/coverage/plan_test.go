@@ -105,7 +105,7 @@ func TestEveryUpdateWithAnEffectIsCovered(t *testing.T) {
 }
 
 func TestTheManualHasTheFiguresOfThePlan(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/generated-checks.md")
+	page, err := os.ReadFile("../../../../docs/contributing/generated-checks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestTheManualHasTheFiguresOfThePlan(t *testing.T) {
 		fmt.Sprintf("| %d pairs | %d |", len(pairs), pairRows), fmt.Sprintf("| %d triples | %d |", len(triples), tripleRows),
 	} {
 		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/generated-checks.md lacks %q", row)
+			t.Errorf("docs/contributing/generated-checks.md lacks %q", row)
 		}
 	}
 }

@@ -82,8 +82,8 @@ func TestEveryPairOfTheSurveyGetsTraffic(t *testing.T) {
 	if len(open) > 0 {
 		t.Errorf("no scenario has %v", slices.Collect(maps.Keys(open)))
 	}
-	page, err := os.ReadFile("../../../../docs/generated-checks.md")
+	page, err := os.ReadFile("../../../../docs/contributing/generated-checks.md")
 	if row := fmt.Sprintf("| %d classes and pairs | %d |", total, len(scenarios)); err != nil || !strings.Contains(string(page), row) {
-		t.Errorf("docs/generated-checks.md lacks %q (%v)", row, err)
+		t.Errorf("docs/contributing/generated-checks.md lacks %q (%v)", row, err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // The files that Write updates, relative to the root of the repository.
 const (
 	dataFile      = "internal/selfcheck/mutation/quickscore/score.json"
-	scorecardFile = "docs/scorecard.md"
+	scorecardFile = "docs/reference/scorecard.md"
 )
 
 const heading = "\n## Mutations of kube-proxy\n"
@@ -77,13 +77,13 @@ func (s *Score) Table() string {
 
 // Section returns the section of the scorecard. s may be nil.
 func (s *Score) Section() string {
-	const intro = heading + "\nThese [mutations](mutations.md#score-the-quick-run) make the real kube-proxy ignore session affinity, its timeout or a traffic policy under\n" +
+	const intro = heading + "\nThese [mutations](../contributing/mutations.md#score-the-quick-run) make the real kube-proxy ignore session affinity, its timeout or a traffic policy under\n" +
 		"a condition that is drawn from the API's fields. One is caught if a traffic check of `run --quick` fails a MUST in the lab.\n\n"
 	if s == nil {
 		return intro + "The score has not been measured.\n"
 	}
 	return intro + s.Table() + fmt.Sprintf("\nMeasured on kube-proxy %s with suite %s, of whose %d checks the lab could use %d.\n"+
-		"[score.json](../%s) lists each mutation.\n\n```console\n$ %s\n```\n", s.Proxy, s.Suite, s.Checks, s.Usable, dataFile, s.Command)
+		"[score.json](../../%s) lists each mutation.\n\n```console\n$ %s\n```\n", s.Proxy, s.Suite, s.Checks, s.Usable, dataFile, s.Command)
 }
 
 // aroundSection returns the text of the scorecard before and after the section.
