@@ -31,7 +31,7 @@ func newRun() *cobra.Command {
 Exit codes:
   0   every MUST requirement that was tested passed or is a known deviation
   1   a MUST requirement failed, or a failure listed in --expectations passed
-  2   inconclusive: a MUST requirement is unknown, the run was interrupted, nothing was tested, or --require-complete is not met
+  2   inconclusive: a MUST requirement could not be decided, the run was interrupted, nothing was tested, or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,
 		Example: `  conformance run --tier kind                                            # create kind clusters and test them
