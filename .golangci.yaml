@@ -322,7 +322,7 @@ linters:
         - name: dot-imports
           arguments:
             # The matchers and blocks of the suites are a language of their own.
-            - allowed-packages: [github.com/onsi/ginkgo/v2, github.com/onsi/gomega]
+            - allowed-packages: [github.com/onsi/ginkgo/v2, github.com/onsi/gomega, github.com/service-conformance/conformance/internal/model/steps]
         - name: error-naming
         - name: error-return
         - name: error-strings

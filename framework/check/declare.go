@@ -3,6 +3,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -227,7 +228,8 @@ func It(id spec.ID, text string, args ...any) {
 	caller := make([]uintptr, 1)
 	runtime.Callers(2, caller)
 	frame, _ := runtime.CallersFrames(caller).Next()
-	d.Suite, d.Location = placed(&frame)
+	suite, location := placed(&frame)
+	d.Suite, d.Location = suite, cmp.Or(d.Location, location) // an option may have set it
 	d.Name, d.Title = spec.CheckName(id, text), text
 	for _, id := range d.Requirements {
 		r := spec.Default().Get(id)

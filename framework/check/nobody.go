@@ -55,7 +55,8 @@ func freeBeside(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
 func (n *Network) refusedOnly(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	unreachable := func(o candidate.Outcome) bool { return o.Result == candidate.Unreachable }
-	for i, c := range cases {
+	for i := range outcomes {
+		c := cases[i]
 		if !c.Want.ConnectionRefused || !slices.ContainsFunc(outcomes[i], unreachable) {
 			continue
 		}

@@ -69,7 +69,7 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 		add(detail{Label: "Source", Lines: []string{source}})
 	}
 	location := v.Check.Failure.Location
-	if strings.HasPrefix(location, "check/") { // the check went on after the failure, and the framework ended it
+	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "proxy/row") { // shared code ended the check
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
 	title := spec.CheckTitle(v.Check.Check)

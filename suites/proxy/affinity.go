@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // sticky switches session affinity on.
@@ -120,29 +121,11 @@ func stickyService(ctx context.Context, net *check.Network, name string, pods ..
 }
 
 var _ = ginkgo.Describe("session affinity", func() {
-	check.It(spec.ProxyAffinityClientIP, "keeps each client on one pod with sessionAffinity ClientIP, via the cluster IP and node ports", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			near, far := net.ClientPod(ctx, net.Node(0)), net.ClientPod(ctx, net.Node(2))
-			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
-			want := check.AlwaysBySame(pods...)
-			var cases []check.Case
-			for _, from := range []candidate.Client{near, far, check.Host(net.Node(1))} {
-				cases = append(cases,
-					check.Case{From: from, To: check.ServiceAddress(svc, exposedPort), Want: want},
-					check.Case{From: from, To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolUDP, Want: want})
-			}
-			for i := range 3 {
-				from := check.Outside(net.Node(i))
-				if net.Has(spec.RoutedClient) {
-					from.Address = i
-				}
-				cases = append(cases,
-					check.Case{From: from, To: onNode(net, i, svc), Want: want},
-					check.Case{From: from, To: onNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-affinity-client-ip-1", Requirement: spec.ProxyAffinityClientIP, Options: options{check.KeepsTimeline()},
+		Title: "keeps each client on one pod with sessionAffinity ClientIP, via the cluster IP and node ports", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1, A2), TypeNodePort, AffinityClientIP)).Then(
+				From(Pods(0, 2), Hosts(1)).To(ClusterIP).And(Outside().To(NodePort)).Gets(PinnedTo(A0, A1, A2))),
+		}})
 
 	check.It(spec.ProxyAffinityClientIP, "applies session affinity again after a Service loses and regains its endpoints", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
@@ -232,44 +215,18 @@ var _ = ginkgo.Describe("session affinity", func() {
 			stay(ctx, net, "every client is pinned to a pod", cases, chosen)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "turns session affinity on and off when sessionAffinity is updated", check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			client := net.ClientPod(ctx, net.Node(0))
-			svc := net.Expose(ctx, exposed("app"))
-			both := func(want check.Want) []check.Case {
-				return []check.Case{
-					{From: client, To: check.ServiceAddress(svc, exposedPort), Want: want},
-					{From: client, To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolUDP, Want: want},
-				}
-			}
-			check.Deciding(func() {
-				net.Expect(ctx, "the Service is created", both(check.AnsweredByEach(pods...))...)
-			}, spec.ProxyAffinityNone)
-			net.Change(ctx, svc.Name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
-			check.Deciding(func() {
-				net.Expect(ctx, "sessionAffinity becomes ClientIP", both(check.AlwaysBySame(pods...))...)
-			}, spec.ProxyAffinityClientIP)
-			net.Change(ctx, svc.Name, `{"spec":{"sessionAffinity":"None"}}`)
-			check.Deciding(func() {
-				net.Expect(ctx, "sessionAffinity becomes None", both(check.AnsweredByEach(pods...))...)
-			}, spec.ProxyAffinityNone)
-		})
+	declare(row{ID: "proxy-affinity-client-ip-6", Requirement: spec.ProxyAffinityClientIP, Options: options{check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone)},
+		Title: "turns session affinity on and off when sessionAffinity is updated", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1, A2))).Then(Pods(0).To(ClusterIP).Gets(EachOf(A0, A1, A2))).Deciding(spec.ProxyAffinityNone),
+			When("sessionAffinity becomes ClientIP", Service("app", AffinityClientIP)).Then(Pods(0).To(ClusterIP).Gets(PinnedTo(A0, A1, A2))).Deciding(spec.ProxyAffinityClientIP),
+			When("sessionAffinity becomes None", Service("app", AffinityNone)).Then(Pods(0).To(ClusterIP).Gets(EachOf(A0, A1, A2))).Deciding(spec.ProxyAffinityNone),
+		}})
 
-	check.It(spec.ProxyAffinityNone, "spreads one client's connections over all endpoints with sessionAffinity None", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			client := net.ClientPod(ctx, net.Node(0))
-			none := check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityNone })
-			svc := net.Expose(ctx, exposed("app", onNodePorts(), none))
-			each := check.AnsweredByEach(pods...)
-			net.Expect(ctx, "the Service is created",
-				check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: each},
-				check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolUDP, Want: each},
-				check.Case{From: check.Host(net.Node(1)), To: check.ServiceAddress(svc, exposedPort), Want: each},
-				check.Case{From: check.Outside(net.Node(2)), To: onNode(net, 2, svc), Want: each},
-				check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, 1), Protocol: corev1.ProtocolUDP, Want: each})
-		})
+	declare(row{ID: "proxy-affinity-none-1", Requirement: spec.ProxyAffinityNone, Options: options{check.KeepsTimeline()},
+		Title: "spreads one client's connections over all endpoints with sessionAffinity None", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1, A2), TypeNodePort)).Then(
+				Pods(0).To(ClusterIP).And(Hosts(1).To(ClusterIP).Port(0), Outside(2).To(NodePort)).Gets(EachOf(A0, A1, A2))),
+		}})
 
 	check.It(spec.ProxyAffinityClientsIndependent, "does not pin all client IPs to the same pod with sessionAffinity ClientIP", check.KeepsTimeline(), check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("type ClusterIP", func() {
@@ -27,15 +27,10 @@ var _ = ginkgo.Describe("type ClusterIP", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyClusterIPClusterInternal, "stops serving node ports when a Service's type changes from NodePort to ClusterIP", check.Claiming(spec.FeatureNodePort),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			served := clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)
-			callers := append(outsiders(net), clients[0])
-			net.Expect(ctx, "the Service is created", slices.Concat(served, toNodePorts(net, svc, check.AnsweredBy(pods...), callers...))...)
-			net.Change(ctx, svc.Name, `{"spec":{"type":"`+string(corev1.ServiceTypeClusterIP)+`"}}`)
-			net.Expect(ctx, "its type becomes ClusterIP", slices.Concat(served, once(toNodePorts(net, svc, check.NotBy(pods...), callers...)))...)
-		})
+	served, nodePorts := Pods().To(ClusterIP).Alternating().Gets(EachOf(A0, A1)), From(Outside(), Pods(0)).To(EveryNodePort).Alternating()
+	declare(row{ID: "proxy-clusterip-cluster-internal-2", Requirement: spec.ProxyClusterIPClusterInternal, Options: options{check.Claiming(spec.FeatureNodePort)},
+		Title: "stops serving node ports when a Service's type changes from NodePort to ClusterIP", Steps: Steps{
+			When("the Service is created", Service("app", TypeNodePort, Endpoints(A0, A1))).Then(served, nodePorts.Gets(AnyOf(A0, A1))),
+			When("its type becomes ClusterIP", Service("app", TypeClusterIP)).Then(served, nodePorts.Former().Gets(NoneOf(A0, A1))),
+		}})
 })

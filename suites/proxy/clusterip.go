@@ -11,19 +11,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("a cluster IP", func() {
-	check.It(spec.ProxyClusterIPReachable, "routes cluster IP traffic from pods and nodes to an endpoint on the same or another node",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app"))
-			var cases []check.Case // by TCP: that UDP is forwarded is demanded by itself
-			for _, c := range []candidate.Client{clients[0], clients[2], check.Host(net.Node(0)), check.Host(net.Node(1))} {
-				cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredBy(pods...)})
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-clusterip-reachable-1", Requirement: spec.ProxyClusterIPReachable,
+		Title: "routes cluster IP traffic from pods and nodes to an endpoint on the same or another node", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0))).Then(From(Pods(0, 2), Hosts(0, 1)).To(ClusterIP).Port(0).Gets(AnyOf(A0))), // UDP has its own check
+		}})
 
 	check.It(spec.ProxyClusterIPOnEveryNode, "serves a cluster IP on every node", check.Also(spec.ProxyNotAnsweredBySingleHost),
 		func(ctx context.Context, net *check.Network) {
@@ -79,37 +74,26 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.Expect(ctx, "a Service of the same name is created in two namespaces", cases...)
 		})
 
-	check.It(spec.ProxyClusterIPSpreads, "spreads each client's connections to a cluster IP over all endpoints",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app"))
-			net.Expect(ctx, "the Service is created", clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)...)
-		})
+	declare(row{ID: "proxy-clusterip-spreads-1", Requirement: spec.ProxyClusterIPSpreads,
+		Title: "spreads each client's connections to a cluster IP over all endpoints", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1, A2))).Then(inCluster.To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1, A2))),
+		}})
 
-	check.It(spec.ProxyEqualPortsSeparate, "routes two Services with the same port to their own endpoints",
-		func(ctx context.Context, net *check.Network) {
-			one, clients := backendsAndClients(ctx, net, "one", net.Node(0), net.Node(1))
-			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			first, second := net.Expose(ctx, exposed("one")), net.Expose(ctx, exposed("two"))
-			of := func(svc *corev1.Service, pods []candidate.Pod) []check.Case {
-				return clusterIPCalls(svc, exactlyBy(4, pods...), clients[0], clients[2], check.Host(net.Node(1)))
-			}
-			net.Expect(ctx, "two Services are created", append(of(first, one), of(second, two)...)...)
-			net.Unexpose(ctx, first.Name)
-			net.Expect(ctx, "one of two Services is deleted",
-				append(of(second, two), once(toClusterIP(first, check.NotBy(slices.Concat(one, two)...), clients[0]))...)...)
-		})
+	traffic := From(Pods(0, 2), Hosts(1)).To(ClusterIP).Alternating()
+	declare(row{ID: "proxy-equal-ports-separate-1", Requirement: spec.ProxyEqualPortsSeparate,
+		Title: "routes two Services with the same port to their own endpoints", Steps: Steps{
+			When("two Services are created", Service("one", Selects(A0, A1)), Service("two", Selects(B0, B1))).Then(
+				traffic.Of("one").Gets(EachOf(A0, A1)), traffic.Of("two").Gets(EachOf(B0, B1))),
+			When("one of two Services is deleted", Delete("one")).Then(
+				traffic.Of("two").Gets(EachOf(B0, B1)), Pods(0).To(ClusterIP).Of("one").Former().Gets(NoneOf(A0, A1, B0, B1))),
+		}})
 
-	check.It(spec.ProxyVIPForEveryType, "serves the cluster IP of ClusterIP, NodePort and LoadBalancer Services",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			var cases []check.Case
-			for _, typ := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), onNodePorts(), balanced()} {
-				svc := net.Expose(ctx, exposed(net.Name("app"), selecting("app"), typ))
-				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), clients[0], clients[2], check.Host(net.Node(2)))...)
-			}
-			net.Expect(ctx, "Services of three types are created", cases...)
-		})
+	declare(row{ID: "proxy-vip-for-every-type-1", Requirement: spec.ProxyVIPForEveryType,
+		Title: "serves the cluster IP of ClusterIP, NodePort and LoadBalancer Services", Steps: Steps{
+			When("Services of three types are created",
+				Service("app", Selects(A0, A1)), Service("node-port", Selects(A0, A1), TypeNodePort), Service("load-balancer", Selects(A0, A1), TypeLoadBalancer)).Then(
+				From(Pods(0, 2), Hosts(2)).To(ClusterIP).Alternating().Of("app", "node-port", "load-balancer").Gets(EachOf(A0, A1))),
+		}})
 
 	check.It(spec.ProxyVIPForEveryType, "keeps serving the cluster IP when the type changes between ClusterIP, NodePort and LoadBalancer",
 		func(ctx context.Context, net *check.Network) {
@@ -169,17 +153,12 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
-	check.It(spec.ProxyRedirectTransparent, "sends replies from the cluster IP or node port that the client connected to", check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared),
-		func(ctx context.Context, net *check.Network) {
-			// A socket that is connected to an address takes datagrams from nowhere else. Where the backend is near the client, a reply
-			// finds its way back without passing where the address was translated.
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			by, self := check.AnsweredBy(pods...), check.FromPod(pods[0])
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				toClusterIP(svc, by, slices.Concat(clients, hosts(net))...),
-				toNodePorts(net, svc, by, append(outsiders(net), clients[0])...),
-				check.About(spec.ProxyHairpin, toClusterIP(svc, by, self)...),
-				check.About(spec.ProxyHairpinDeclared, toNodePorts(net, svc, by, self)...))...)
-		})
+	// A connected socket accepts datagrams only from that address. A reply from a nearby backend may bypass the place that translated it.
+	declare(row{ID: "proxy-redirect-transparent-1", Requirement: spec.ProxyRedirectTransparent, Options: options{check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared)},
+		Title: "sends replies from the cluster IP or node port that the client connected to", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0), TypeNodePort)).Then(
+				inCluster.To(ClusterIP).And(From(Outside(), Pods(0)).To(EveryNodePort).Alternating()).Gets(AnyOf(A0)),
+				Backends(A0).To(ClusterIP).Gets(AnyOf(A0)).About(spec.ProxyHairpin),
+				Backends(A0).To(EveryNodePort).Alternating().Gets(AnyOf(A0)).About(spec.ProxyHairpinDeclared)),
+		}})
 })

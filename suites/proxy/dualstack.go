@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // bothFamilies are the IP families.
@@ -50,104 +51,54 @@ func onNodePortOf(net *check.Network, i int, svc *corev1.Service, k int, family 
 }
 
 var _ = ginkgo.Describe("a dual-stack Service", func() {
-	check.It(spec.ProxyDualStackAddresses, "routes each cluster IP of a dual-stack Service to endpoints of the same IP family", check.DualStack(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			selecting, byHand := net.Expose(ctx, exposed("app", inBothFamilies())), exposeSelectorless(ctx, net, "by-hand", inBothFamilies())
-			for i, f := range bothFamilies {
-				net.CreateSlice(ctx, sliceOf(net, byHand, f, pods[i]))
-			}
-			var cases []check.Case
-			for i, f := range bothFamilies {
-				all := slices.Concat(clients, hosts(net), []candidate.Client{check.FromPod(pods[0])})
-				cases = slices.Concat(cases,
-					eachWay(atFamily(selecting, f), check.AnsweredBy(pods...), all...),
-					eachWay(atFamily(selecting, f), check.AnsweredByEach(pods...), clients[0]),
-					eachWay(atFamily(byHand, f), exactlyBy(2, pods[i]), all...))
-			}
-			net.Expect(ctx, "dual-stack Services are created", cases...)
-		})
+	traffic := From(inCluster, Backends(A0)).To(ClusterIP)
+	declare(row{ID: "proxy-dual-stack-addresses-1", Requirement: spec.ProxyDualStackAddresses, Options: options{check.DualStack()},
+		Title: "routes each cluster IP of a dual-stack Service to endpoints of the same IP family", Steps: Steps{
+			When("dual-stack Services are created",
+				Service("app", DualStack, Selects(A0, A1)), Service("by-hand", DualStack, Endpoints(A0)), Slice("by-hand", 1, Families(Secondary), Endpoints(A1))).Then(
+				traffic.Gets(AnyOf(A0, A1)), Pods(0).To(ClusterIP).Gets(EachOf(A0, A1)),
+				traffic.Of("by-hand").In(Primary).Gets(EachOf(A0)), traffic.Of("by-hand").In(Secondary).Gets(EachOf(A1))),
+		}})
 
-	check.It(spec.ProxyDualStackAddresses, "serves each IP family of a dual-stack Service once it has endpoints, in either order", check.DualStack(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			callers := append(clients, check.Host(net.Node(2)))
-			for i, name := range []string{"one", "two"} {
-				svc := exposeSelectorless(ctx, net, name, inBothFamilies())
-				first, later := bothFamilies[i], bothFamilies[1-i]
-				net.CreateSlice(ctx, sliceOf(net, svc, first, pods[0]))
-				served := eachWay(atFamily(svc, first), exactlyBy(2, pods[0]), callers...)
-				net.Expect(ctx, "endpoints of family "+string(first)+" are added", append(served, once(eachWay(atFamily(svc, later), check.NotBy(pods...), callers...))...)...)
-				net.CreateSlice(ctx, sliceOf(net, svc, later, pods[1]))
-				net.Expect(ctx, "endpoints of family "+string(later)+" are also added", append(served, eachWay(atFamily(svc, later), exactlyBy(2, pods[1]), callers...)...)...)
-			}
-		})
+	traffic = From(Pods(), Hosts(2)).To(ClusterIP)
+	earlier, later := traffic.Of("one").In(Primary).And(traffic.Of("two").In(Secondary)), traffic.Of("one").In(Secondary).And(traffic.Of("two").In(Primary))
+	declare(row{ID: "proxy-dual-stack-addresses-3", Requirement: spec.ProxyDualStackAddresses, Options: options{check.DualStack()},
+		Title: "serves each IP family of a dual-stack Service once it has endpoints, in either order", Steps: Steps{
+			When("endpoints of one family are added", Service("one", DualStack, Endpoints(A0)), Service("two", DualStack), Slice("two", 1, Families(Secondary), Endpoints(A0))).Then(
+				earlier.Gets(EachOf(A0)), later.Gets(NoneOf(A0, A1))),
+			When("endpoints of the other family are also added", Slice("one", 1, Families(Secondary), Endpoints(A1)), Slice("two", 2, Endpoints(A1))).Then(
+				earlier.Gets(EachOf(A0)), later.Gets(EachOf(A1))),
+		}})
 
-	check.It(spec.ProxyDualStackAddresses, "serves Services whose ipFamilies begin with the cluster's secondary IP family", check.DualStack(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			reversed := net.Expose(ctx, exposed("app", inBothFamilies(), check.WithFamilies(net.OtherFamily(), net.PrimaryFamily())))
-			single := net.Expose(ctx, exposed("single", selecting("app"), check.WithFamilies(net.OtherFamily())))
-			cases := eachWay(atFamily(single, net.OtherFamily()), check.AnsweredBy(pods...), append(clients, check.Host(net.Node(2)))...)
-			for _, f := range bothFamilies {
-				cases = append(cases, eachWay(atFamily(reversed, f), check.AnsweredBy(pods...), append(clients, check.Host(net.Node(2)))...)...)
-			}
-			net.Expect(ctx, "Services are created with ipFamilies in reverse order", cases...)
-		})
+	declare(row{ID: "proxy-dual-stack-addresses-2", Requirement: spec.ProxyDualStackAddresses, Options: options{check.DualStack()},
+		Title: "serves Services whose ipFamilies begin with the cluster's secondary IP family", Steps: Steps{
+			When("Services are created with ipFamilies in reverse order",
+				Service("app", Families(Secondary, Primary), Selects(A0, A1)), Service("single", Families(Secondary), Selects(A0, A1))).Then(
+				traffic.Of("single", "app").Gets(AnyOf(A0, A1))),
+		}})
 
-	check.It(spec.ProxyDualStackNodePorts, "serves the node ports of a dual-stack Service on node IPs of both families", check.DualStack(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", inBothFamilies(), onNodePorts()))
-			var cases []check.Case
-			for _, f := range bothFamilies {
-				for i := range 3 {
-					for _, c := range []candidate.Client{check.Outside(net.Node(i)), clients[i], clients[(i+1)%3]} {
-						for k := range 2 {
-							cases = append(cases, check.Case{From: c, To: onNodePortOf(net, i, svc, k, f), Protocol: inTurn(k), Want: check.AnsweredBy(pods...)})
-						}
-					}
-				}
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-dual-stack-node-ports-1", Requirement: spec.ProxyDualStackNodePorts, Options: options{check.DualStack()},
+		Title: "serves the node ports of a dual-stack Service on node IPs of both families", Steps: Steps{
+			When("the Service is created", Service("app", DualStack, Selects(A0, A1), TypeNodePort)).Then(
+				From(Outside(), Pods()).To(NodePort).And(Pods(1).To(NodePortOn(0)), Pods(2).To(NodePortOn(1)), Pods(0).To(NodePortOn(2))).Gets(AnyOf(A0, A1))),
+		}})
 
-	check.It(spec.ProxyDualStackPolicies, "applies Local traffic policies to each IP family of a dual-stack Service separately", check.Needs(spec.ThreeNodes), check.DualStack(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), onNodePorts(), internalLocal, externalLocal)
-			var cases []check.Case
-			for i, f := range bothFamilies { // the first node has an endpoint of one family, the second node one of the other
-				net.CreateSlice(ctx, sliceOf(net, svc, f, pods[i]))
-				to, without := atFamily(svc, f), 1-i
-				none := check.NotBy(pods[without])
-				cases = slices.Concat(cases,
-					eachWay(to, onlyBy(2, pods[i]), clients[i], check.Host(net.Node(i))),
-					once(dropped(spec.ProxyInternalLocalDrops, eachWay(to, none, clients[without], clients[2])...)),
-					[]check.Case{
-						{From: check.Outside(net.Node(i)), To: onNodePortOf(net, i, svc, 0, f), Want: onlyBy(2, pods[i])},
-						{From: check.Outside(net.Node(i)), To: onNodePortOf(net, i, svc, 1, f), Protocol: corev1.ProtocolUDP, Want: onlyBy(2, pods[i])},
-					},
-					dropped(spec.ProxyExternalLocalDrops,
-						check.Case{From: check.Outside(net.Node(without)), To: onNodePortOf(net, without, svc, 0, f), Want: none, Shots: 1},
-						check.Case{From: check.Outside(net.Node(2)), To: onNodePortOf(net, 2, svc, 0, f), Want: none, Shots: 1}))
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	localTo := func(node int, own, other Backend) Traffic {
+		inside, outside := Pods(1-node, 2).To(ClusterIP), Outside(1-node, 2).To(NodePort).Port(0)
+		return From(Pods(node), Hosts(node)).To(ClusterIP).And(Outside(node).To(NodePort)).Gets(AnyOf(own)).And(
+			inside.Gets(NoAnswer).About(spec.ProxyInternalLocalDrops), outside.Gets(NoAnswer).About(spec.ProxyExternalLocalDrops), inside.And(outside).Gets(NoneOf(other)))
+	}
+	declare(row{ID: "proxy-dual-stack-policies-1", Requirement: spec.ProxyDualStackPolicies, Options: options{check.Needs(spec.ThreeNodes), check.DualStack()},
+		Title: "applies Local traffic policies to each IP family of a dual-stack Service separately", Steps: Steps{
+			When("the Service is created", Service("app", DualStack, TypeNodePort, InternalLocal, ExternalLocal, Endpoints(A0)), Slice("app", 1, Families(Secondary), Endpoints(A1))).Then(
+				localTo(0, A0, A1).In(Primary), localTo(1, A1, A0).In(Secondary)),
+		}})
 
-	check.It(spec.ProxyDualStackAffinity, "applies session affinity in each IP family of a dual-stack Service", check.KeepsTimeline(), check.DualStack(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := exposeSelectorless(ctx, net, "app", inBothFamilies(), sticky())
-			var cases []check.Case
-			for _, f := range bothFamilies {
-				net.CreateSlice(ctx, sliceOf(net, svc, f, pods...))
-				for _, c := range append(clients, check.Host(net.Node(2))) {
-					cases = append(cases, check.Case{From: c, To: atFamily(svc, f), Want: check.AlwaysBySame(pods...)})
-				}
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-dual-stack-policies-2", Requirement: spec.ProxyDualStackAffinity, Options: options{check.KeepsTimeline(), check.DualStack()},
+		Title: "applies session affinity in each IP family of a dual-stack Service", Steps: Steps{
+			When("the Service is created", Service("app", DualStack, AffinityClientIP, Endpoints(A0, A1, A2)), Slice("app", 1, Families(Secondary), Endpoints(A0, A1, A2))).Then(
+				traffic.Port(0).Gets(PinnedTo(A0, A1, A2))),
+		}})
 
 	check.It(spec.ProxyDualStackTransition, "converts a Service to dual-stack and back without losing a connection to its primary cluster IP", check.KeepsTimeline(), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {

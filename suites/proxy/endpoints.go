@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
-	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // byEachOf demands that connections are answered by the pods on the ports, and each combination answers at least once.
@@ -41,16 +41,11 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 }
 
 var _ = ginkgo.Describe("endpoints", func() {
-	check.It(spec.ProxySelectorlessSlicesUsed, "routes a Service without a selector to the endpoints of a manually created EndpointSlice",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
-			net.CreateSlice(ctx, net.Slice(svc, pods[0], pods[2])) // the third has the same label
-			want := exactlyBy(3, pods[0], pods[2])
-			net.Expect(ctx, "an EndpointSlice is created", append(
-				clusterIPCalls(svc, want, append(clients, check.Host(net.Node(1)))...),
-				toNodePorts(net, svc, want, check.Outside(net.Node(1)))...)...)
-		})
+	declare(row{ID: "proxy-selectorless-slices-used-1", Requirement: spec.ProxySelectorlessSlicesUsed, Decoys: []Backend{A1},
+		Title: "routes a Service without a selector to the endpoints of a manually created EndpointSlice", Steps: Steps{
+			When("an EndpointSlice is created", Service("app", TypeNodePort, Endpoints(A0, A2))).Then(
+				From(Pods(), Hosts(1)).To(ClusterIP).And(Outside(1).To(EveryNodePort)).Alternating().Gets(EachOf(A0, A2))),
+		}})
 
 	check.It(spec.ProxyEveryEndpointSelected, "sends traffic to every endpoint, including those that share an IP and differ in port",
 		func(ctx context.Context, net *check.Network) {
@@ -74,24 +69,14 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "the Service has more than 100 endpoints", toClusterIP(svc, byEachOf(pods, numbers), client)...)
 		})
 
-	check.It(spec.ProxyEndpointAdded, "sends cluster IP and node port traffic to added endpoints and none to removed ones", check.Also(spec.ProxyEndpointRemoved),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
-			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			list := func(what string, listed ...candidate.Pod) {
-				slice.Endpoints = net.Slice(svc, listed...).Endpoints
-				slice = net.UpdateSlice(ctx, slice)
-				want := exactlyBy(3, listed...)
-				net.Expect(ctx, what, append(
-					clusterIPCalls(svc, want, append(clients, check.Host(net.Node(2)))...),
-					toNodePorts(net, svc, want, check.Outside(net.Node(0)))...)...)
-			}
-			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredBy(pods[0]), clients...)...)
-			check.Deciding(func() { list("a second endpoint is added", pods[0], pods[1]) }, spec.ProxyEndpointAdded)
-			check.Deciding(func() { list("the first of two endpoints is removed", pods[1]) }, spec.ProxyEndpointRemoved)
-			list("two endpoints are added and one removed", pods[2], pods[0])
-		})
+	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0).To(EveryNodePort)).Alternating()
+	declare(row{ID: "proxy-endpoint-added-1", Requirement: spec.ProxyEndpointAdded, Options: options{check.Also(spec.ProxyEndpointRemoved)},
+		Title: "sends cluster IP and node port traffic to added endpoints and none to removed ones", Steps: Steps{
+			When("the Service is created", Service("app", TypeNodePort, Endpoints(A0))).Then(Pods().To(ClusterIP).Gets(AnyOf(A0))),
+			When("a second endpoint is added", Service("app", Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))).Deciding(spec.ProxyEndpointAdded),
+			When("the first of two endpoints is removed", Service("app", Endpoints(A1))).Then(traffic.Gets(EachOf(A1))).Deciding(spec.ProxyEndpointRemoved),
+			When("two endpoints are added and one removed", Service("app", Endpoints(A2, A0))).Then(traffic.Gets(EachOf(A2, A0))),
+		}})
 
 	check.It(spec.ProxyEndpointAdded, "sends external IP and load balancer IP traffic to added endpoints and none to removed ones", check.Needs(spec.RoutedClient),
 		check.Also(spec.ProxyEndpointRemoved, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable),
@@ -146,16 +131,11 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "a pod is deleted", clusterIPCalls(svc, exactlyBy(3, pods[1:]...), clients...)...)
 		})
 
-	check.It(spec.ProxyReadyUnsetUsed, "treats an endpoint whose ready condition is unset as ready",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app")
-			slice := net.Slice(svc, pods...)
-			slice.Endpoints[0].Conditions.Ready = nil                        // "A nil value should be interpreted as true"
-			slice.Endpoints[1].Conditions = discoveryv1.EndpointConditions{} // none is set
-			net.CreateSlice(ctx, slice)
-			net.Expect(ctx, "an EndpointSlice is created", clusterIPCalls(svc, exactlyBy(3, pods...), append(clients, check.Host(net.Node(0)))...)...)
-		})
+	declare(row{ID: "proxy-ready-unset-used-1", Requirement: spec.ProxyReadyUnsetUsed,
+		Title: "treats an endpoint whose ready condition is unset as ready", Steps: Steps{
+			When("an EndpointSlice is created", Service("app", Endpoints(A0.Conditions(nil, new(true), nil), A1.Conditions(nil, nil, nil)))).Then(
+				From(Pods(), Hosts(0)).To(ClusterIP).Alternating().Gets(EachOf(A0, A1))),
+		}})
 
 	check.It(spec.ProxyUnreadyEndpointAvoided, "sends traffic to a pod only while it is ready",
 		func(ctx context.Context, net *check.Network) {

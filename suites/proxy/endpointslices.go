@@ -11,29 +11,19 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("several EndpointSlices", func() {
-	check.It(spec.ProxyEndpointSlicesJoined, "uses the endpoints of all of a Service's EndpointSlices as they are created, updated and deleted",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := exposeSelectorless(ctx, net, "app")
-			among := func(listed ...candidate.Pod) []check.Case {
-				return clusterIPCalls(svc, exactlyBy(3, listed...), append(clients, check.Host(net.Node(1)))...)
-			}
-			one, two := net.CreateSlice(ctx, net.Slice(svc, pods[0])), net.CreateSlice(ctx, net.Slice(svc, pods[1]))
-			net.Expect(ctx, "two EndpointSlices are created", among(pods[:2]...)...)
-			three := net.CreateSlice(ctx, net.Slice(svc, pods[2]))
-			net.Expect(ctx, "a third EndpointSlice is created", among(pods...)...)
-			net.DeleteSlice(ctx, two)
-			net.Expect(ctx, "an EndpointSlice is deleted", among(pods[0], pods[2])...)
-			one.Endpoints = nil
-			net.UpdateSlice(ctx, one)
-			net.Expect(ctx, "an EndpointSlice is emptied", among(pods[2])...)
-			three.Endpoints = net.Slice(svc, pods...).Endpoints
-			net.UpdateSlice(ctx, three)
-			net.Expect(ctx, "endpoints are added to an EndpointSlice", among(pods...)...)
-		})
+	traffic := From(Pods(), Hosts(1)).To(ClusterIP).Alternating()
+	declare(row{ID: "proxy-endpoint-slices-joined-1", Requirement: spec.ProxyEndpointSlicesJoined,
+		Title: "uses the endpoints of all of a Service's EndpointSlices as they are created, updated and deleted", Steps: Steps{
+			When("two EndpointSlices are created", Service("app"), Slice("app", 1, Endpoints(A0)), Slice("app", 2, Endpoints(A1))).Then(traffic.Gets(EachOf(A0, A1))),
+			When("a third EndpointSlice is created", Slice("app", 3, Endpoints(A2))).Then(traffic.Gets(EachOf(A0, A1, A2))),
+			When("an EndpointSlice is deleted", DeleteSlice("app", 2)).Then(traffic.Gets(EachOf(A0, A2))),
+			When("an EndpointSlice is emptied", Slice("app", 1)).Then(traffic.Gets(EachOf(A2))),
+			When("endpoints are added to an EndpointSlice", Slice("app", 3, Endpoints(A0, A1, A2))).Then(traffic.Gets(EachOf(A0, A1, A2))),
+		}})
 
 	check.It(spec.ProxyEndpointSlicesJoined, "loses no connection while endpoints move from one EndpointSlice to another", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
@@ -54,58 +44,25 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
-	check.It(spec.ProxyEndpointDuplicate, "gives no extra traffic to an endpoint that several EndpointSlices list",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app")
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			// So many that its share would be nine tenths if each counted: few connections tell that from a half.
-			copies := make([]*discoveryv1.EndpointSlice, 8)
-			for i := range copies {
-				copies[i] = net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			}
-			evenly := []check.Case{
-				{From: clients[0], To: check.ServiceAddress(svc, exposedPort), Want: check.Evenly(pods...)},
-				{From: clients[2], To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolUDP, Want: check.Evenly(pods...)},
-			}
-			net.Expect(ctx, "nine EndpointSlices list the same endpoint, and one also lists a second endpoint",
-				append(evenly, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
-			for _, c := range copies[1:] {
-				net.DeleteSlice(ctx, c)
-			}
-			net.Expect(ctx, "seven of nine EndpointSlices that list an endpoint are deleted",
-				append(evenly, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
-		})
+	var copies, deletions []Change // if each copy counted, the endpoint would get nine tenths, which few connections tell from a half
+	for n := 1; n <= 8; n++ {
+		copies, deletions = append(copies, Slice("app", n, Endpoints(A0))), append(deletions, DeleteSlice("app", n))
+	}
+	traffic = Pods(0, 2).To(ClusterIP).Alternating()
+	declare(row{ID: "proxy-endpoint-duplicate-1", Requirement: spec.ProxyEndpointDuplicate,
+		Title: "gives no extra traffic to an endpoint that several EndpointSlices list", Steps: Steps{
+			When("nine EndpointSlices list the same endpoint, and one also lists a second endpoint", Service("app", Endpoints(A0, A1)), AtOnce(copies...)).Then(
+				traffic.Gets(Evenly(A0, A1))).SeenBy(Pods(0, 2)),
+			When("seven of nine EndpointSlices that list an endpoint are deleted", deletions[1:]...).Then(traffic.Gets(Evenly(A0, A1))).SeenBy(Pods(0, 2)),
+		}})
 
-	check.It(spec.ProxyEndpointAddressReused, "sends traffic to an IP that is ready in one EndpointSlice and terminating in another", check.Disruptive("it publishes contradictory endpoints"),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			terminating := func(pod candidate.Pod) discoveryv1.Endpoint {
-				e := check.Endpoint(pod, net.PrimaryFamily())
-				no, yes := false, true
-				e.Conditions = discoveryv1.EndpointConditions{Ready: &no, Serving: &yes, Terminating: &yes}
-				return e
-			}
-			var cases []check.Case
-			for _, order := range []string{"before", "after"} {
-				svc := exposeSelectorless(ctx, net, order)
-				running, ending := net.Slice(svc, pods...), net.Slice(svc)
-				ending.Endpoints = []discoveryv1.Endpoint{terminating(pods[0])}
-				// Whether the one or the other comes first, by its name and by its time.
-				running.Name, ending.Name = order+"-b", order+"-a"
-				if order == "after" {
-					running.Name, ending.Name = ending.Name, running.Name
-					net.CreateSlice(ctx, running)
-					net.CreateSlice(ctx, ending)
-				} else {
-					net.CreateSlice(ctx, ending)
-					net.CreateSlice(ctx, running)
-				}
-				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), clients[0], clients[2])...)
-			}
-			net.Expect(ctx, "EndpointSlices list the same address as both running and terminating",
-				append(cases, caughtUp(ctx, net, pods[1], clients[0], clients[2])...)...)
-		})
+	declare(row{ID: "proxy-endpoint-address-reused-1", Requirement: spec.ProxyEndpointAddressReused, Options: options{check.Disruptive("it publishes contradictory endpoints")},
+		Title: "sends traffic to an IP that is ready in one EndpointSlice and terminating in another", Steps: Steps{
+			When("EndpointSlices list the same address as both running and terminating", // in either order, by name and by time
+				Service("before", Endpoints(A0.Draining())), Slice("before", 1, Endpoints(A0, A1)),
+				Service("after", Endpoints(A0, A1)), Slice("after", 1, Endpoints(A0.Draining()))).Then(
+				traffic.Of("before", "after").Gets(EachOf(A0, A1))).SeenBy(Pods(0, 2)),
+		}})
 
 	check.It(spec.ProxyEndpointWithoutNodeRemote, "treats an endpoint without a nodeName as local or remote, as declared",
 		func(ctx context.Context, net *check.Network) {
@@ -167,54 +124,21 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			net.Expect(ctx, "the usable EndpointSlice gets another endpoint", clusterIPCalls(svc, exactlyBy(4, pods...), at...)...)
 		})
 
-	check.It(spec.ProxyEndpointSlicesJoined, "serves every port of a Service whose pods are listed in one EndpointSlice per port", check.Also(spec.ProxyEndpointPortNameMatched),
-		func(ctx context.Context, net *check.Network) {
-			numbers := []int{check.BackendPort, 9090}
-			pods := listening(ctx, net, "app", numbers, net.Node(0), net.Node(1))
-			clients := clientPods(ctx, net)
-			svc := exposeSelectorless(ctx, net, "app", check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, numbers[0]), check.Port("b", corev1.ProtocolTCP, 81, numbers[1])))
-			for i := range numbers { // of the pods' two ports each slice tells one
-				slice := net.Slice(svc, pods...)
-				slice.Ports = slices.Clone(slice.Ports[i : i+1])
-				net.CreateSlice(ctx, slice)
-			}
-			var cases []check.Case
-			for _, c := range append(clients, check.Host(net.Node(1))) {
-				for i, number := range numbers {
-					cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, 80+int32(i)), Want: byEachOf(pods, []int{number})})
-				}
-			}
-			net.Expect(ctx, "one EndpointSlice per port is created", cases...)
-		})
+	a, b := TCP("a", 80, 8080), TCP("b", 81, 9090)
+	declare(row{ID: "proxy-endpoint-slices-joined-3", Requirement: spec.ProxyEndpointSlicesJoined, Options: options{check.Also(spec.ProxyEndpointPortNameMatched)},
+		Title: "serves every port of a Service whose pods are listed in one EndpointSlice per port", Steps: Steps{
+			When("one EndpointSlice per port is created", Service("app", Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(A0, A1)), Slice("app", 2, Ports(b), Endpoints(A0, A1))).Then(
+				From(Pods(), Hosts(1)).To(ClusterIP).Gets(EachOf(A0, A1).OnTargetPort())),
+		}})
 
-	check.It(spec.ProxyEndpointPortNameMatched, "matches EndpointSlice ports to Service ports by name",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2), net.Node(2))
-			port := func(name string, number int32) corev1.ServicePort {
-				return check.Port(name, corev1.ProtocolTCP, number, check.BackendPort)
-			}
-			svc := exposeSelectorless(ctx, net, "app", check.WithPorts(port("a", 80), port("b", 81)))
-			unnamed := exposeSelectorless(ctx, net, "unnamed", check.WithPorts(port("", 80)))
-			offer := func(to *corev1.Service, name string, pod candidate.Pod) {
-				slice := net.Slice(to, pod)
-				slice.Ports = slice.Ports[:1]
-				slice.Ports[0].Name = &name
-				net.CreateSlice(ctx, slice)
-			}
-			// The empty name is no wildcard on either side. Unmatched ports come first, so that a proxy has seen them once it answers.
-			offer(svc, "c", pods[2])
-			offer(svc, "", pods[3])
-			offer(unnamed, "a", pods[1])
-			offer(svc, "a", pods[0])
-			offer(svc, "b", pods[1])
-			offer(unnamed, "", pods[0])
-			var cases []check.Case
-			for _, c := range append(clients, check.Host(net.Node(0))) {
-				cases = append(cases,
-					check.Case{From: c, To: check.ServiceAddress(unnamed, 80), Want: onlyBy(3, pods[0])},
-					check.Case{From: c, To: check.ServiceAddress(svc, 80), Want: onlyBy(3, pods[0])},
-					check.Case{From: c, To: check.ServiceAddress(svc, 81), Want: onlyBy(3, pods[1])})
-			}
-			net.Expect(ctx, "one EndpointSlice per port is created", append(cases, caughtUp(ctx, net, pods[0], clients...)...)...)
-		})
+	// The empty name is no wildcard on either side. Unmatched ports come first, so that a proxy has seen them once it answers.
+	offer := func(port string, pod Backend) Setting { return All(Ports(TCP(port, 80, 8080)), Endpoints(pod)) }
+	traffic = From(Pods(), Hosts(0)).To(ClusterIP)
+	declare(row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched,
+		Title: "matches EndpointSlice ports to Service ports by name", Steps: Steps{
+			When("one EndpointSlice per port is created",
+				Service("app", Ports(a, TCP("b", 81, 8080))), Slice("app", 1, offer("c", A2)), Slice("app", 2, offer("", B2)), Slice("app", 3, offer("a", A0)), Slice("app", 4, offer("b", A1)),
+				Service("unnamed", Ports(TCP("", 80, 8080))), Slice("unnamed", 1, offer("a", A1)), Slice("unnamed", 2, offer("", A0))).Then(
+				traffic.Of("unnamed", "app").Port(0).Gets(AnyOf(A0)), traffic.Port(1).Gets(AnyOf(A1))).SeenBy(Pods()),
+		}})
 })

@@ -65,7 +65,6 @@ func onExternalIPs(addresses ...netip.Addr) check.ServiceOption {
 
 // The traffic policies.
 var (
-	internalCluster = internally(corev1.ServiceInternalTrafficPolicyCluster)
 	internalLocal   = internally(corev1.ServiceInternalTrafficPolicyLocal)
 	externalCluster = externally(corev1.ServiceExternalTrafficPolicyCluster)
 	externalLocal   = externally(corev1.ServiceExternalTrafficPolicyLocal)

@@ -9,22 +9,17 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("an external IP", func() {
-	check.It(spec.ProxyExternalIPReachable, "routes traffic for an external IP to the Service's endpoints from every node", check.Aside(spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			one, two := net.ExternalAddress(), net.ExternalAddress()
-			svc := net.Expose(ctx, exposed("app", onExternalIPs(one, two)))
-			want := check.AnsweredByEach(pods...)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				eachWay(exposedAt(one), want, slices.Concat(outsiders(net), clients)...),
-				eachWay(exposedAt(two), want, outsiders(net)...),
-				toClusterIP(svc, want, clients[0]))...)
-			net.Expect(ctx, "the Service is created", check.About(spec.ProxyExternalIPFromPod, eachWay(exposedAt(one), check.AnsweredBy(pods...), clients...)...)...)
-			net.Expect(ctx, "the Service is created", check.About(spec.ProxyExternalIPFromNode, eachWay(exposedAt(two), check.AnsweredBy(pods...), hosts(net)...)...)...)
-		})
+	declare(row{ID: "proxy-external-ip-reachable-1", Requirement: spec.ProxyExternalIPReachable, Options: options{check.Aside(spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod)},
+		Title: "routes traffic for an external IP to the Service's endpoints from every node", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), ExternalIPs(0, 1))).Then(
+				From(Outside(), Pods()).To(ExternalIP).And(Pods(0).To(ClusterIP)).Gets(EachOf(A0, A1))),
+			When("the Service is created").Then(Pods().To(ExternalIP).Gets(AnyOf(A0, A1)).About(spec.ProxyExternalIPFromPod)),
+			When("the Service is created").Then(Hosts().To(ExternalIP).Gets(AnyOf(A0, A1)).About(spec.ProxyExternalIPFromNode)),
+		}})
 
 	check.It(spec.ProxyExternalIPReachable, "serves only the IPs currently in externalIPs, and only on the Service's ports", check.Long(),
 		func(ctx context.Context, net *check.Network) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // externalHost is a name that nobody has (RFC 2606).
@@ -73,13 +74,9 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			net.Expect(ctx, "its type becomes NodePort", everywhere(now, check.AnsweredByEach(pods...))...)
 		})
 
-	check.It(spec.ProxyExternalNameStopsProxying, "starts proxying a Service that was created as ExternalName when its type changes",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app", check.OfType(corev1.ServiceTypeExternalName), check.With(func(s *corev1.Service) { s.Spec.ExternalName = externalHost }))
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			settled(ctx, net, pods[0], clients...)
-			svc = net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalName":null}}`)
-			net.Expect(ctx, "its type becomes ClusterIP", toClusterIP(svc, check.AnsweredBy(pods...), clients...)...)
-		})
+	declare(row{ID: "proxy-externalname-stops-proxying-2", Requirement: spec.ProxyExternalNameStopsProxying,
+		Title: "starts proxying a Service that was created as ExternalName when its type changes", Steps: Steps{
+			When("another Service is created", Service("app", TypeExternalName, Endpoints(A0, A1))).SeenBy(Pods()),
+			When("its type becomes ClusterIP", Service("app", TypeClusterIP)).Then(Pods().To(ClusterIP).Gets(AnyOf(A0, A1))),
+		}})
 })

@@ -10,34 +10,23 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("externalTrafficPolicy Cluster", func() {
-	check.It(spec.ProxyExternalClusterAllEndpoints, "spreads external traffic evenly over all endpoints with externalTrafficPolicy Cluster",
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			svc, addresses := exposeOutside(ctx, net, "app")
-			even, each := check.Evenly(all...), check.AnsweredByEach(all...)
-			cases := slices.Concat(
-				arrivals(net, 0, svc, addresses, each),
-				arrivals(net, 1, svc, addresses, each),
-				arrivals(net, 2, svc, addresses, each))
-			for i := range 3 {
-				cases = append(cases, check.Case{From: check.Outside(net.Node(i)), To: onNode(net, i, svc), Want: even})
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-external-cluster-all-endpoints-1", Requirement: spec.ProxyExternalClusterAllEndpoints,
+		Title: "spreads external traffic evenly over all endpoints with externalTrafficPolicy Cluster", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed)).Then(
+				Outside().To(ExternalAddresses).Gets(EachOf(A0, B0, A1)), Outside().To(NodePort).Port(0).Gets(Evenly(A0, B0, A1))),
+		}})
 })
 
 var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
-	check.It(spec.ProxyExternalLocalNodeEndpoints, "sends external traffic only to node-local endpoints with externalTrafficPolicy Local",
-		func(ctx context.Context, net *check.Network) {
-			first, second, all := lopsided(ctx, net, "app")
-			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
-			net.Expect(ctx, "the Service is created", append(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
-				arrivals(net, 1, svc, addresses, onlyBy(len(all), second...))...)...)
-		})
+	declare(row{ID: "proxy-external-local-node-endpoints-1", Requirement: spec.ProxyExternalLocalNodeEndpoints,
+		Title: "sends external traffic only to node-local endpoints with externalTrafficPolicy Local", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(1).To(ExternalAddresses).Gets(AnyOf(A1))),
+		}})
 
 	check.It(spec.ProxyExternalLocalNodeEndpoints, "sends external traffic to a node-local hostNetwork endpoint with externalTrafficPolicy Local", check.Deepens(),
 		func(ctx context.Context, net *check.Network) {
@@ -53,21 +42,13 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			}
 		})
 
-	check.It(spec.ProxyExternalLocalNodeEndpoints, "applies an update of externalTrafficPolicy from Cluster to Local and back", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			first, second, all := lopsided(ctx, net, "app")
-			svc, addresses := exposeOutside(ctx, net, "app")
-			everywhere := append(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(all...)),
-				arrivals(net, 1, svc, addresses, check.AnsweredByEach(all...))...)
-			net.Expect(ctx, "the Service is created", everywhere...)
-			net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
-			net.Expect(ctx, "externalTrafficPolicy becomes Local", append(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
-				arrivals(net, 1, svc, addresses, onlyBy(len(all), second...))...)...)
-			net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Cluster"}}`)
-			net.Expect(ctx, "externalTrafficPolicy becomes Cluster", everywhere...)
-		})
+	declare(row{ID: "proxy-external-local-node-endpoints-2", Requirement: spec.ProxyExternalLocalNodeEndpoints, Options: options{check.KeepsTimeline()},
+		Title: "applies an update of externalTrafficPolicy from Cluster to Local and back", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed)).Then(Outside(0, 1).To(ExternalAddresses).Gets(EachOf(A0, B0, A1))),
+			When("externalTrafficPolicy becomes Local", Service("app", ExternalLocal)).Then(
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(1).To(ExternalAddresses).Gets(AnyOf(A1))),
+			When("externalTrafficPolicy becomes Cluster", Service("app", ExternalCluster)).Then(Outside(0, 1).To(ExternalAddresses).Gets(EachOf(A0, B0, A1))),
+		}})
 
 	check.It(spec.ProxyExternalLocalClientAddress, "preserves the client source IP with externalTrafficPolicy Local",
 		func(ctx context.Context, net *check.Network) {
@@ -132,49 +113,32 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				arrivals(net, 2, svc, addresses, check.Dropped())...)...)
 		})
 
-	check.It(spec.ProxyExternalPolicyScope, "does not apply externalTrafficPolicy Local to cluster IP traffic",
-		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
-			each := check.AnsweredByEach(all...)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)), // the policy is in force
-				clusterIPCalls(svc, each, clients[0], clients[2], check.Host(net.Node(2)), check.Host(net.Node(1))))...)
-		})
+	declare(row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope,
+		Title: "does not apply externalTrafficPolicy Local to cluster IP traffic", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
+				From(Pods(0, 2), Hosts(2, 1)).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
+		}})
 
-	check.It(spec.ProxyExternalLocalFromCluster, "does not apply externalTrafficPolicy Local to in-cluster traffic to external and load balancer IPs",
-		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
-			each := check.AnsweredByEach(all...)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)), // the policy is in force
-				check.Essential(toOutside(addresses, each, clients[0], clients[2], check.Host(net.Node(1)), check.Host(net.Node(2)))...))...)
-		})
+	declare(row{ID: "proxy-external-local-from-cluster-1", Requirement: spec.ProxyExternalLocalFromCluster,
+		Title: "does not apply externalTrafficPolicy Local to in-cluster traffic to external and load balancer IPs", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
+				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Essential()),
+		}})
 })
 
 var _ = ginkgo.Describe("the traffic policies", func() {
-	check.It(spec.ProxyPoliciesIndependent, "applies internalTrafficPolicy and externalTrafficPolicy independently", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			first, second, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			inward := net.Expose(ctx, exposed("inward", selecting("app"), onNodePorts(), internalLocal, externalCluster))
-			outward := net.Expose(ctx, exposed("outward", selecting("app"), onNodePorts(), internalCluster, externalLocal))
-			each, one, two := check.AnsweredByEach(all...), check.AnsweredByEach(first...), onlyBy(len(all), second...)
-			paths := func(internal, external *corev1.Service) []check.Case {
-				return slices.Concat(
-					clusterIPCalls(internal, one, clients[0]), clusterIPCalls(internal, two, clients[1]),
-					arrivals(net, 0, internal, nil, each), arrivals(net, 1, internal, nil, each), arrivals(net, 2, internal, nil, each),
-					arrivals(net, 0, external, nil, one), arrivals(net, 1, external, nil, two),
-					clusterIPCalls(external, each, clients...))
-			}
-			net.Expect(ctx, "two Services with opposite policies are created", paths(inward, outward)...)
-			net.Change(ctx, inward.Name, `{"spec":{"internalTrafficPolicy":"Cluster","externalTrafficPolicy":"Local"}}`)
-			net.Change(ctx, outward.Name, `{"spec":{"internalTrafficPolicy":"Local","externalTrafficPolicy":"Cluster"}}`)
-			net.Expect(ctx, "both Services change their policies", paths(outward, inward)...)
-		})
+	localInside := Pods(0).To(ClusterIP).Gets(EachOf(A0, B0)).And(Pods(1).To(ClusterIP).Gets(AnyOf(A1))).Port(0).And(Outside().To(NodePort).Gets(EachOf(A0, B0, A1)))
+	localOutside := Outside(0).To(NodePort).Gets(EachOf(A0, B0)).And(Outside(1).To(NodePort).Gets(AnyOf(A1)), Pods().To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1)))
+	declare(row{ID: "proxy-policies-independent-1", Requirement: spec.ProxyPoliciesIndependent, Options: options{check.KeepsTimeline()},
+		Title: "applies internalTrafficPolicy and externalTrafficPolicy independently", Steps: Steps{
+			When("two Services with opposite policies are created",
+				Service("one", Selects(A0, B0, A1), TypeNodePort, InternalLocal), Service("two", Selects(A0, B0, A1), TypeNodePort, ExternalLocal)).Then(
+				localInside.Of("one"), localOutside.Of("two")),
+			When("both Services change their policies", Service("one", InternalCluster, ExternalLocal), Service("two", InternalLocal, ExternalCluster)).Then(
+				localInside.Of("two"), localOutside.Of("one")),
+		}})
 
 	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {

@@ -98,16 +98,6 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 	}
 
-	for _, c := range coverage.Examples {
-		check.It(c.Requirement, c.Title, diagnosing, check.Needs(c.Needs...), func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			st.subject = c.Requirement
-			scenarios, err := coverage.Written(st.supportsAll, c.Rows...)
-			check.Must(err)
-			st.runScenarios(ctx, scenarios, len(c.Rows), len(c.Rows)-len(scenarios), "")
-		})
-	}
-
 	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", diagnosing, func(ctx context.Context, net *check.Network) {
 		st := newStage(net)
 		scenarios := st.lifecycle().Surveyed(st.supportsAll, "")

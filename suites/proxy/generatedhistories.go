@@ -22,7 +22,6 @@ import (
 const missedRace = 0.01
 
 var _ = ginkgo.Describe("generated histories", func() {
-	narrowing := check.MayFail(histories.Diagnosable...)
 	check.It(spec.ProxyServicesIndependent, "generated: serves every Service while others with similar names and addresses change", diagnosing, narrowing, check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			st := newStage(net)
@@ -46,34 +45,6 @@ var _ = ginkgo.Describe("generated histories", func() {
 			st.addNode(ctx)
 			st.runHistories(ctx, st.world().NodeEvents(net.Rand()))
 		})
-
-	for _, e := range histories.Examples {
-		options := []any{diagnosing, narrowing, check.Needs(e.Needs...), check.Claiming(e.Features...)}
-		if e.Idles() {
-			options = append(options, check.Long())
-		}
-		check.It(e.Requirement, e.Title, append(options, func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			if st.subject = e.Requirement; e.Provisions {
-				st.provision(ctx)
-				st.needRequestsHonored(ctx)
-			}
-			if e.ExhaustsPool() {
-				st.useSingleAddressPool()
-			}
-			if e.Machines {
-				deletesNode(net)
-			}
-			if slices.Contains(e.Needs, spec.OwnNodes) {
-				st.addNode(ctx)
-			}
-			if !st.supports(e.Requirement) {
-				st.runScenarios(ctx, nil, 1, 1, "") // which says why
-			}
-			st.runHistories(ctx, st.world().Written(&e))
-			check.Shown(e.Requirement)
-		})...)
-	}
 })
 
 func (st *stage) world() *histories.World {

@@ -10,50 +10,33 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("a backend", func() {
-	check.It(spec.ProxyHairpin, "lets a Service's only pod reach itself through the cluster IP",
-		func(ctx context.Context, net *check.Network) {
-			pod := net.Backends(ctx, "app", net.Node(1))[0]
-			svc := net.Expose(ctx, exposed("app"))
-			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredBy(pod), check.FromPod(pod))...)
-		})
+	declare(row{ID: "proxy-hairpin-4", Requirement: spec.ProxyHairpin,
+		Title: "lets a Service's only pod reach itself through the cluster IP", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A1))).Then(Backends(A1).To(ClusterIP).Gets(AnyOf(A1))),
+		}})
 
-	check.It(spec.ProxyHairpinDeclared, "lets a pod reach itself through every address of its Service", check.MayFail(spec.ProxyHairpin),
-		func(ctx context.Context, net *check.Network) {
-			pod := net.Backends(ctx, "app", net.Node(1))[0]
-			svc, addresses := exposeOutside(ctx, net, "app")
-			self, want := check.FromPod(pod), check.AnsweredBy(pod)
-			cases := append(check.About(spec.ProxyHairpin, toClusterIP(svc, want, self)...), toNodePorts(net, svc, want, self)...)
-			for _, a := range addresses {
-				cases = append(cases, eachWay(exposedAt(a), want, self)...)
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-hairpin-1", Requirement: spec.ProxyHairpinDeclared, Options: options{check.MayFail(spec.ProxyHairpin)},
+		Title: "lets a pod reach itself through every address of its Service", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A1), Exposed)).Then(
+				Backends(A1).To(ClusterIP).Gets(AnyOf(A1)).About(spec.ProxyHairpin),
+				Backends(A1).To(EveryNodePort).Alternating().And(Backends(A1).To(ExternalIP, LoadBalancerIP)).Gets(AnyOf(A1))),
+		}})
 
-	check.It(spec.ProxyEndpointWithoutNodeRemote, "lets a pod reach itself through its Service when its endpoint has no nodeName",
-		func(ctx context.Context, net *check.Network) {
-			pod := net.Backends(ctx, "app", net.Node(1))[0]
-			svc := net.Expose(ctx, exposed("app", withoutSelector()))
-			slice := net.Slice(svc, pod)
-			slice.Endpoints[0].NodeName = nil
-			net.CreateSlice(ctx, slice)
-			want := check.AnsweredBy(pod)
-			// The other client shows that the Service is served.
-			net.Expect(ctx, "the Service is created", append(toClusterIP(svc, want, net.ClientPod(ctx, net.Node(1))), check.Essential(toClusterIP(svc, want, check.FromPod(pod))...)...)...)
-		})
+	declare(row{ID: "proxy-hairpin-3", Requirement: spec.ProxyEndpointWithoutNodeRemote,
+		Title: "lets a pod reach itself through its Service when its endpoint has no nodeName", Steps: Steps{
+			When("the Service is created", Service("app", Endpoints(A1.WithoutNodeName()))).Then(
+				Pods(1).To(ClusterIP).Gets(AnyOf(A1)), // the Service is served
+				Backends(A1).To(ClusterIP).Gets(AnyOf(A1)).Essential()),
+		}})
 
-	check.It(spec.ProxyHairpin, "lets a pod reach itself and the other endpoints through its Service's cluster IP",
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
-			var cases []check.Case
-			for _, pod := range pods {
-				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), check.FromPod(pod))...)
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-hairpin-2", Requirement: spec.ProxyHairpin,
+		Title: "lets a pod reach itself and the other endpoints through its Service's cluster IP", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1))).Then(Backends(A0, B0, A1).To(ClusterIP).Port(0).Gets(EachOf(A0, B0, A1))),
+		}})
 
 	// This holds whatever hairpin declares, so the probes do not go through Expect, which would leave them out.
 	check.It(spec.ProxyClusterIPReachable, "lets a pod reach the other endpoint of its own Service, whether or not it can reach itself",

@@ -11,11 +11,11 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // healthAt is the health check of the Service at the i-th node, as a load balancer asks for it.
@@ -98,29 +98,20 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			net.Expect(ctx, "the only endpoint becomes unready", cases(0)...)
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "reports each Service's own local endpoints on its healthCheckNodePort",
-		func(ctx context.Context, net *check.Network) {
-			net.Backends(ctx, "one", net.Node(0))
-			net.Backends(ctx, "two", net.Node(1))
-			one := net.Expose(ctx, exposed("one", balanced(), externalLocal))
-			two := net.Expose(ctx, exposed("two", balanced(), externalLocal))
-			net.Expect(ctx, "the Services are created",
-				healthAt(net, 0, one, health(1)), healthAt(net, 1, one, health(0)), healthAt(net, 0, two, health(0)), healthAt(net, 1, two, health(1)))
-		})
+	local, first, second := All(TypeLoadBalancer, ExternalLocal), Outside(0).To(HealthCheck), Outside(1).To(HealthCheck)
+	declare(row{ID: "proxy-health-check-local-endpoints-3", Requirement: spec.ProxyHealthCheckLocalEndpoints,
+		Title: "reports each Service's own local endpoints on its healthCheckNodePort", Steps: Steps{
+			When("the Services are created", Service("one", local, Selects(A0)), Service("two", local, Selects(A1))).Then(
+				first.Of("one").Gets(Healthy), second.Of("one").Gets(Unhealthy), first.Of("two").Gets(Unhealthy), second.Of("two").Gets(Healthy)),
+		}})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports", check.Needs(spec.ThreeNodes),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", withoutSelector(), balanced(), externalLocal,
-				check.WithPorts(check.Port("first", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("second", corev1.ProtocolTCP, 81, check.BackendPort))))
-			for i, name := range []string{"first", "second"} {
-				slice := net.Slice(svc, pods[i])
-				slice.Ports = []discoveryv1.EndpointPort{{Name: &name, Port: new(int32(check.BackendPort)), Protocol: new(corev1.ProtocolTCP)}}
-				net.CreateSlice(ctx, slice)
-			}
-			net.Expect(ctx, "each port is backed by a pod on a different node",
-				healthAt(net, 0, svc, health(1)), healthAt(net, 1, svc, health(1)), healthAt(net, 2, svc, health(0)))
-		})
+	a, b := TCP("first", 80, 8080), TCP("second", 81, 8080)
+	declare(row{ID: "proxy-health-check-local-endpoints-4", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: options{check.Needs(spec.ThreeNodes)},
+		Title: "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports", Steps: Steps{
+			When("each port is backed by a pod on a different node",
+				Service("app", local, Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(A0)), Slice("app", 2, Ports(b), Endpoints(A1))).Then(
+				Outside(0, 1).To(HealthCheck).Gets(Healthy), Outside(2).To(HealthCheck).Gets(Unhealthy)),
+		}})
 
 	check.It(spec.ProxyHealthCheckResponse, "reports the local endpoint count in the JSON body and weight header on healthCheckNodePort",
 		func(ctx context.Context, net *check.Network) {

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // lopsided starts two backends on the first node and one on the second, none on the third.
@@ -39,47 +40,29 @@ func clientPods(ctx context.Context, net *check.Network) []candidate.Client {
 }
 
 var _ = ginkgo.Describe("internalTrafficPolicy Cluster", func() {
-	check.It(spec.ProxyInternalClusterAllEndpoints, "spreads cluster IP traffic evenly over all endpoints with internalTrafficPolicy Cluster",
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc := net.Expose(ctx, exposed("app"))
-			to := check.ServiceAddress(svc, exposedPort)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				[]check.Case{
-					{From: clients[0], To: to, Want: check.Evenly(all...)},
-					{From: clients[2], To: to, Want: check.Evenly(all...)},
-					{From: check.Host(net.Node(1)), To: to, Want: check.Evenly(all...)},
-				},
-				clusterIPCalls(svc, check.AnsweredByEach(all...), clients[1], clients[2], check.Host(net.Node(2)), check.Host(net.Node(0))))...)
-		})
+	declare(row{ID: "proxy-internal-cluster-all-endpoints-1", Requirement: spec.ProxyInternalClusterAllEndpoints,
+		Title: "spreads cluster IP traffic evenly over all endpoints with internalTrafficPolicy Cluster", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1))).Then(
+				From(Pods(0, 2), Hosts(1)).To(ClusterIP).Port(0).Gets(Evenly(A0, B0, A1)),
+				From(Pods(1, 2), Hosts(2, 0)).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
+		}})
 })
 
 var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
-	check.It(spec.ProxyInternalLocalNodeEndpoints, "sends cluster IP traffic only to node-local endpoints with internalTrafficPolicy Local",
-		func(ctx context.Context, net *check.Network) {
-			first, second, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc := net.Expose(ctx, exposed("app", internalLocal))
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0], clients[0], check.Host(net.Node(0)), check.Host(net.Node(0))),
-				clusterIPCalls(svc, onlyBy(len(all), second...), clients[1], clients[1], check.Host(net.Node(1)), check.Host(net.Node(1))))...)
-		})
+	declare(row{ID: "proxy-internal-local-node-endpoints-1", Requirement: spec.ProxyInternalLocalNodeEndpoints,
+		Title: "sends cluster IP traffic only to node-local endpoints with internalTrafficPolicy Local", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), InternalLocal)).Then(
+				From(Pods(0), Hosts(0)).To(ClusterIP).Gets(EachOf(A0, B0)),
+				From(Pods(1), Hosts(1)).To(ClusterIP).Gets(AnyOf(A1))),
+		}})
 
-	check.It(spec.ProxyInternalLocalNodeEndpoints, "applies an update of internalTrafficPolicy from Cluster to Local and back", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			first, second, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc := net.Expose(ctx, exposed("app"))
-			everywhere := clusterIPCalls(svc, check.AnsweredByEach(all...), clients[:2]...)
-			net.Expect(ctx, "the Service is created", everywhere...)
-			net.Change(ctx, svc.Name, `{"spec":{"internalTrafficPolicy":"Local"}}`)
-			net.Expect(ctx, "internalTrafficPolicy becomes Local", append(
-				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0]),
-				clusterIPCalls(svc, onlyBy(len(all), second...), clients[1])...)...)
-			net.Change(ctx, svc.Name, `{"spec":{"internalTrafficPolicy":"Cluster"}}`)
-			net.Expect(ctx, "internalTrafficPolicy becomes Cluster", everywhere...)
-		})
+	declare(row{ID: "proxy-internal-local-node-endpoints-2", Requirement: spec.ProxyInternalLocalNodeEndpoints, Options: options{check.KeepsTimeline()},
+		Title: "applies an update of internalTrafficPolicy from Cluster to Local and back", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1))).Then(Pods(0, 1).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
+			When("internalTrafficPolicy becomes Local", Service("app", InternalLocal)).Then(
+				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), Pods(1).To(ClusterIP).Port(0).Gets(AnyOf(A1))),
+			When("internalTrafficPolicy becomes Cluster", Service("app", InternalCluster)).Then(Pods(0, 1).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
+		}})
 
 	check.It(spec.ProxyInternalLocalDrops, "serves no cluster IP traffic on a node without local endpoints with internalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
@@ -98,26 +81,17 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0])...)...)
 		})
 
-	check.It(spec.ProxyInternalPolicyScope, "does not apply internalTrafficPolicy Local to node ports, external IPs and load balancer IPs",
-		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc, addresses := exposeOutside(ctx, net, "app", internalLocal)
-			each := check.AnsweredByEach(all...)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0]), // the policy is in force
-				check.Essential(append(arrivals(net, 0, svc, addresses, each), arrivals(net, 2, svc, addresses, each)...)...))...)
-		})
+	declare(row{ID: "proxy-internal-policy-scope-1", Requirement: spec.ProxyInternalPolicyScope,
+		Title: "does not apply internalTrafficPolicy Local to node ports, external IPs and load balancer IPs", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, InternalLocal)).Then(
+				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), // the policy is in force
+				Outside(0, 2).To(ExternalAddresses).Gets(EachOf(A0, B0, A1)).Essential()),
+		}})
 
-	check.It(spec.ProxyInternalLocalFromCluster, "does not apply internalTrafficPolicy Local to a pod's traffic to node ports, external IPs and load balancer IPs", check.MayFail(spec.ProxyInternalLocalNodeEndpoints),
-		func(ctx context.Context, net *check.Network) {
-			first, _, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc, addresses := exposeOutside(ctx, net, "app", internalLocal)
-			each := check.AnsweredByEach(all...)
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				check.About(spec.ProxyInternalLocalNodeEndpoints, clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0])...), // the policy is in force
-				calls(clients[2], addresses, each),
-				[]check.Case{{From: clients[2], To: onNode(net, 0, svc), Want: each}})...)
-		})
+	declare(row{ID: "proxy-internal-local-from-cluster-1", Requirement: spec.ProxyInternalLocalFromCluster, Options: options{check.MayFail(spec.ProxyInternalLocalNodeEndpoints)},
+		Title: "does not apply internalTrafficPolicy Local to a pod's traffic to node ports, external IPs and load balancer IPs", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, InternalLocal)).Then(
+				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)).About(spec.ProxyInternalLocalNodeEndpoints), // the policy is in force
+				Pods(2).To(ExternalIP, LoadBalancerIP).And(Pods(2).To(NodePortOn(0)).Port(0)).Gets(EachOf(A0, B0, A1))),
+		}})
 })

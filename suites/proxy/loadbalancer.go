@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // throughEach are calls to the addresses by clients outside of the cluster through each of the first three nodes: TCP and UDP in turn.
@@ -25,28 +26,16 @@ func throughEach(net *check.Network, addresses []netip.Addr, want check.Want) []
 }
 
 var _ = ginkgo.Describe("a load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerReachable, "routes traffic for each load balancer IP to the Service's endpoints from every node", check.Needs(spec.RoutedClient),
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			svc := net.Expose(ctx, exposed("app", balanced()))
-			addresses := []netip.Addr{net.ExternalAddress(), net.ExternalAddress()}
-			announce(ctx, net, svc, addresses...)
-			net.Expect(ctx, "load balancer ingress addresses are set", throughEach(net, addresses, check.AnsweredByEach(all...))...)
-		})
+	declare(row{ID: "proxy-loadbalancer-reachable-1", Requirement: spec.ProxyLoadBalancerReachable, Options: options{check.Needs(spec.RoutedClient)},
+		Title: "routes traffic for each load balancer IP to the Service's endpoints from every node", Steps: Steps{
+			When("load balancer ingress addresses are set", Service("app", Selects(A0, B0, A1), Ingress(0, 1))).Then(
+				Outside().To(LoadBalancerIP).Alternating().Gets(EachOf(A0, B0, A1))),
+		}})
 
-	check.It(spec.ProxyLoadBalancerClientAddressAltered, "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster", check.Needs(spec.RoutedClient),
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			svc := net.Expose(ctx, exposed("app", balanced()))
-			a := []netip.Addr{net.ExternalAddress()}
-			announce(ctx, net, svc, a...)
-			var cases []check.Case
-			for i := range 3 {
-				from := check.Outside(net.Node(i))
-				cases = append(cases, calls(from, a, check.AllOf(check.AnsweredByEach(all...), check.NotSeenFrom(ownAddress(ctx, net, from, all[0]))))...)
-			}
-			net.Expect(ctx, "a load balancer IP is set", cases...)
-		})
+	declare(row{ID: "proxy-loadbalancer-client-address-altered-1", Requirement: spec.ProxyLoadBalancerClientAddressAltered, Options: options{check.Needs(spec.RoutedClient)},
+		Title: "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster", Steps: Steps{
+			When("a load balancer IP is set", Service("app", Selects(A0, B0, A1), Ingress(0))).Then(Outside().To(LoadBalancerIP).Gets(EachOf(A0, B0, A1).Masqueraded())),
+		}})
 
 	check.It(spec.ProxyLoadBalancerMixedProtocols, "serves TCP and UDP on the same port number of a load balancer IP",
 		func(ctx context.Context, net *check.Network) {
@@ -79,20 +68,10 @@ func notBy(pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("ipMode", func() {
-	check.It(spec.ProxyLoadBalancerFromCluster, "routes traffic from pods and nodes for a load balancer IP to the Service's endpoints",
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc := net.Expose(ctx, exposed("app", balanced()))
-			a := []netip.Addr{net.ExternalAddress()}
-			announce(ctx, net, svc, a...)
-			each := check.AnsweredByEach(all...)
-			var cases []check.Case
-			for i := range clients {
-				cases = append(append(cases, calls(clients[i], a, each)...), calls(check.Host(net.Node(i)), a, each)...)
-			}
-			net.Expect(ctx, "a load balancer IP is set", cases...)
-		})
+	declare(row{ID: "proxy-loadbalancer-from-cluster-1", Requirement: spec.ProxyLoadBalancerFromCluster,
+		Title: "routes traffic from pods and nodes for a load balancer IP to the Service's endpoints", Steps: Steps{
+			When("a load balancer IP is set", Service("app", Selects(A0, B0, A1), Ingress(0))).Then(inCluster.To(LoadBalancerIP).Gets(EachOf(A0, B0, A1))),
+		}})
 
 	check.It(spec.ProxyLoadBalancerIPModeProxy, "does not intercept traffic to a load balancer IP with ipMode Proxy",
 		func(ctx context.Context, net *check.Network) {
@@ -112,23 +91,12 @@ var _ = ginkgo.Describe("ipMode", func() {
 				arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerIPModeProxy, "applies an update of a load balancer IP's ipMode from VIP to Proxy and back", check.Needs(spec.RoutedClient), check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP),
-		func(ctx context.Context, net *check.Network) {
-			_, _, all := lopsided(ctx, net, "app")
-			client := net.ClientPod(ctx, net.Node(2))
-			svc := net.Expose(ctx, exposed("app", balanced()))
-			a := []netip.Addr{net.ExternalAddress()}
-			outside := func(want check.Want) []check.Case {
-				return append(calls(check.Outside(net.Node(0)), a, want), calls(check.Outside(net.Node(2)), a, want)...)
-			}
-			served := outside(check.AnsweredByEach(all...))
-			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeVIP, a...)
-			check.Deciding(func() { net.Expect(ctx, "a load balancer IP with ipMode VIP is set", served...) }, spec.ProxyLoadBalancerIPModeVIP)
-			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeProxy, a...)
-			check.Deciding(func() {
-				net.Expect(ctx, "ipMode becomes Proxy", append(check.Essential(outside(notBy(all...))...), calls(client, a, notBy(all...))...)...)
-			}, spec.ProxyLoadBalancerIPModeProxy)
-			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeVIP, a...)
-			check.Deciding(func() { net.Expect(ctx, "ipMode becomes VIP", served...) }, spec.ProxyLoadBalancerIPModeVIP)
-		})
+	traffic, vip := Outside(0, 2).To(LoadBalancerIP).Gets(EachOf(A0, B0, A1)), IPMode(corev1.LoadBalancerIPModeVIP)
+	declare(row{ID: "proxy-loadbalancer-ip-mode-proxy-2", Requirement: spec.ProxyLoadBalancerIPModeProxy, Options: options{check.Needs(spec.RoutedClient), check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP)},
+		Title: "applies an update of a load balancer IP's ipMode from VIP to Proxy and back", Steps: Steps{
+			When("a load balancer IP with ipMode VIP is set", Service("app", Selects(A0, B0, A1), Ingress(0), vip)).Then(traffic).Deciding(spec.ProxyLoadBalancerIPModeVIP),
+			When("ipMode becomes Proxy", Service("app", IPMode(corev1.LoadBalancerIPModeProxy))).Then(
+				traffic.Essential().And(Pods(2).To(LoadBalancerIP)).Gets(NoneOf(A0, B0, A1))).Deciding(spec.ProxyLoadBalancerIPModeProxy),
+			When("ipMode becomes VIP", Service("app", vip)).Then(traffic).Deciding(spec.ProxyLoadBalancerIPModeVIP),
+		}})
 })

@@ -2,8 +2,6 @@ package proxy
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -11,33 +9,20 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("a node port", func() {
-	check.It(spec.ProxyNodePortReachable, "routes node port traffic from external clients, pods and nodes to the Service's endpoints",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				toNodePorts(net, svc, check.AnsweredByEach(pods...), outsiders(net)...),
-				toNodePorts(net, svc, check.AnsweredBy(pods...), slices.Concat(clients, hosts(net))...))...)
-		})
+	declare(row{ID: "proxy-nodeport-reachable-1", Requirement: spec.ProxyNodePortReachable,
+		Title: "routes node port traffic from external clients, pods and nodes to the Service's endpoints", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(
+				Outside().To(EveryNodePort).Alternating().Gets(EachOf(A0, A1)), inCluster.To(EveryNodePort).Alternating().Gets(AnyOf(A0, A1))),
+		}})
 
-	check.It(spec.ProxyNodePortReachable, "routes each node port to the targetPort of its own Service port",
-		func(ctx context.Context, net *check.Network) {
-			targets := []int{check.BackendPort, 9090, 9091, 9092}
-			pods := listening(ctx, net, "app", targets, net.Node(0), net.Node(1))
-			var ports []corev1.ServicePort
-			for i, t := range targets {
-				ports = append(ports, check.Port(fmt.Sprintf("p%d", i), inTurn(i), int32(80+i), t))
-			}
-			svc := net.Expose(ctx, check.Service("app", onNodePorts(), check.WithPorts(ports...)))
-			var cases []check.Case
-			for i, t := range targets {
-				cases = append(cases, check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, i), Protocol: inTurn(i), Want: onPort(t, pods...)})
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-nodeport-reachable-2", Requirement: spec.ProxyNodePortReachable,
+		Title: "routes each node port to the targetPort of its own Service port", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, fourPorts)).Then(Outside(2).To(NodePort).Gets(AnyOf(A0, A1).OnTargetPort())),
+		}})
 
 	check.It(spec.ProxyNodePortEveryNode, "serves a node port on every node, including nodes without endpoints",
 		func(ctx context.Context, net *check.Network) {
@@ -51,21 +36,12 @@ var _ = ginkgo.Describe("a node port", func() {
 			net.Expect(ctx, "the Service is created", cases...)
 		})
 
-	check.It(spec.ProxyNodePortSameEndpoints, "routes a node port and the cluster IP to the same endpoints as these change",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := exposeSelectorless(ctx, net, "app", onNodePorts())
-			slice := net.CreateSlice(ctx, net.Slice(svc, pods[:2]...))
-			same := func(listed ...candidate.Pod) []check.Case {
-				want := exactlyBy(3, listed...)
-				return append(
-					clusterIPCalls(svc, want, clients[0], clients[2]), toNodePorts(net, svc, want, check.Outside(net.Node(0)), check.Outside(net.Node(2)))...)
-			}
-			net.Expect(ctx, "the Service is created", same(pods[:2]...)...)
-			slice.Endpoints = net.Slice(svc, pods[1:]...).Endpoints
-			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "an endpoint is replaced", same(pods[1:]...)...)
-		})
+	traffic := Pods(0, 2).To(ClusterIP).And(Outside(0, 2).To(EveryNodePort)).Alternating()
+	declare(row{ID: "proxy-nodeport-same-endpoints-1", Requirement: spec.ProxyNodePortSameEndpoints,
+		Title: "routes a node port and the cluster IP to the same endpoints as these change", Steps: Steps{
+			When("the Service is created", Service("app", TypeNodePort, Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))),
+			When("an endpoint is replaced", Service("app", Endpoints(A1, A2))).Then(traffic.Gets(EachOf(A1, A2))),
+		}})
 
 	check.It(spec.ProxyNodePortLoopbackDeclared, "serves node ports on the loopback address, or does not, as declared",
 		func(ctx context.Context, net *check.Network) {
@@ -96,10 +72,8 @@ var _ = ginkgo.Describe("a node port", func() {
 			}
 		})
 
-	check.It(spec.ProxyNodePortClusterIP, "serves the cluster IP of a NodePort Service",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			net.Expect(ctx, "the Service is created", clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)...)
-		})
+	declare(row{ID: "proxy-nodeport-clusterip-1", Requirement: spec.ProxyNodePortClusterIP,
+		Title: "serves the cluster IP of a NodePort Service", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(inCluster.To(ClusterIP).Alternating().Gets(EachOf(A0, A1))),
+		}})
 })

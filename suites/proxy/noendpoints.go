@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // everyPath are calls to the cluster IP from pods and nodes. They are also calls to node ports, the external IP and the load-balancer address
@@ -24,24 +25,16 @@ func everyPath(net *check.Network, svc *corev1.Service, addresses []netip.Addr, 
 }
 
 var _ = ginkgo.Describe("a Service without endpoints", func() {
-	check.It(spec.ProxyNoEndpointsRefused, "refuses connections on every address of a Service while it has no endpoints",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
-			refused := everyPath(net, svc, addresses, clients, check.ConnectionRefused())
-			answered := everyPath(net, svc, addresses, clients, check.AnsweredBy(pods...))
-			net.Expect(ctx, "a Service without endpoints is created", refused...)
-			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
-			net.Expect(ctx, "its first endpoint is added", answered...)
-			slice.Endpoints = nil
-			slice = net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "its only endpoint is removed", refused...)
-			slice.Endpoints = net.Slice(svc, pods...).Endpoints
-			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "an endpoint is added again", answered...)
-			net.DeleteSlice(ctx, slice)
-			net.Expect(ctx, "its only EndpointSlice is deleted", refused...)
-		})
+	traffic := inCluster.To(ClusterIP).And( // see everyPath
+		From(Outside(0), Pods(2)).To(ExternalIP, LoadBalancerIP), From(Outside(1), Pods(2), Hosts(0)).To(EveryNodePort).Alternating())
+	declare(row{ID: "proxy-no-endpoints-refused-1", Requirement: spec.ProxyNoEndpointsRefused,
+		Title: "refuses connections on every address of a Service while it has no endpoints", Steps: Steps{
+			When("a Service without endpoints is created", Service("app", Exposed)).Then(traffic.Gets(Refused)),
+			When("its first endpoint is added", Service("app", Endpoints(A1))).Then(traffic.Gets(AnyOf(A1))),
+			When("its only endpoint is removed", Service("app", Endpoints())).Then(traffic.Gets(Refused)),
+			When("an endpoint is added again", Service("app", Endpoints(A1))).Then(traffic.Gets(AnyOf(A1))),
+			When("its only EndpointSlice is deleted", DeleteSlice("app", 0)).Then(traffic.Gets(Refused)),
+		}})
 
 	check.It(spec.ProxyNoEndpointsRefused, "refuses connections on every address of a Service while its only endpoint is unready",
 		func(ctx context.Context, net *check.Network) {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // listening starts a pod on each of the nodes that answers TCP and UDP on each of the port numbers.
@@ -24,10 +24,7 @@ func listening(ctx context.Context, net *check.Network, app string, numbers []in
 // listeningOn is listening with pods like the one that is given. They are named by their label.
 func listeningOn(ctx context.Context, net *check.Network, like candidate.Pod, numbers []int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
-	var ports []candidate.PodPort
-	for _, n := range numbers {
-		ports = append(ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: n}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: n})
-	}
+	ports := tcpAndUDP(numbers...)
 	pods := make([]candidate.Pod, len(nodes))
 	check.Concurrently(len(nodes), func(i int) {
 		pod := like
@@ -35,6 +32,13 @@ func listeningOn(ctx context.Context, net *check.Network, like candidate.Pod, nu
 		pods[i] = net.Start(ctx, pod)
 	})
 	return pods
+}
+
+func tcpAndUDP(numbers ...int) (ports []candidate.PodPort) {
+	for _, n := range numbers {
+		ports = append(ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: n}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: n})
+	}
+	return ports
 }
 
 // onPort demands an answer of one of the pods on the port.
@@ -84,28 +88,11 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "Services with one port are created", cases...)
 		})
 
-	check.It(spec.ProxyCapturesProtocol, "routes TCP and UDP ports with the same number to their own targetPort",
-		func(ctx context.Context, net *check.Network) {
-			pods := listening(ctx, net, "app", []int{check.BackendPort, 9090}, net.Node(0), net.Node(1))
-			clients := clientPods(ctx, net)
-			external := net.ExternalAddress()
-			svc := net.Expose(ctx, check.Service("app", onNodePorts(), onExternalIPs(external), check.WithPorts(
-				check.Port("tcp", corev1.ProtocolTCP, 53, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, 53, 9090))))
-			targets := []int{check.BackendPort, 9090}
-			var cases []check.Case
-			for k := range 2 {
-				call := func(from candidate.Client, to netip.AddrPort) {
-					cases = append(cases, check.Case{From: from, To: to, Protocol: inTurn(k), Want: onPort(targets[k], pods...)})
-				}
-				for _, c := range append(slices.Clone(clients), check.Host(net.Node(2))) {
-					call(c, check.ServiceAddress(svc, 53))
-				}
-				call(check.Outside(net.Node(0)), onNodePort(net, 0, svc, k))
-				call(check.Outside(net.Node(2)), onNodePort(net, 2, svc, k))
-				call(check.Outside(net.Node(2)), netip.AddrPortFrom(external, 53))
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-captures-protocol-1", Requirement: spec.ProxyCapturesProtocol,
+		Title: "routes TCP and UDP ports with the same number to their own targetPort", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, ExternalIPs(0), Ports(TCP("tcp", 53, 8080), UDP("udp", 53, 9090)))).Then(
+				From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0, 2).To(NodePort), Outside(2).To(ExternalIP)).Gets(AnyOf(A0, A1).OnTargetPort())),
+		}})
 
 	check.It(spec.ProxyCapturesPort, "applies an update of a Service port's protocol from TCP to UDP and back", check.Claiming(spec.FeatureUDP),
 		func(ctx context.Context, net *check.Network) {
@@ -130,55 +117,19 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			}
 		})
 
-	check.It(spec.ProxyPortsIndependent, "routes each port of a multi-port Service to its own targetPort",
-		func(ctx context.Context, net *check.Network) {
-			targets := []int{check.BackendPort, 9090, 9091, 9092}
-			pods := listening(ctx, net, "app", targets, net.Node(0), net.Node(1))
-			clients := clientPods(ctx, net)
-			var ports []corev1.ServicePort
-			for i, t := range targets {
-				ports = append(ports, check.Port(fmt.Sprintf("p%d", i), inTurn(i), int32(80+i), t))
-			}
-			svc := net.Expose(ctx, check.Service("app", check.WithPorts(ports...)))
-			var cases []check.Case
-			for i, t := range targets {
-				for _, c := range append(slices.Clone(clients), check.Host(net.Node(2))) {
-					cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, int32(80+i)), Protocol: inTurn(i), Want: onPort(t, pods...)})
-				}
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	declare(row{ID: "proxy-ports-independent-1", Requirement: spec.ProxyPortsIndependent,
+		Title: "routes each port of a multi-port Service to its own targetPort", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), fourPorts)).Then(From(Pods(), Hosts(2)).To(ClusterIP).Gets(AnyOf(A0, A1).OnTargetPort())),
+		}})
 
-	check.It(spec.ProxyTargetPortNumber, "routes to the new targetPort and stops serving removed ports when a Service's ports change", check.Also(spec.ProxyCapturesPort),
-		func(ctx context.Context, net *check.Network) {
-			targets := []int{check.BackendPort, 9090, 9091, 9092}
-			pods := listening(ctx, net, "app", targets, net.Node(0), net.Node(1))
-			clients := clientPods(ctx, net)
-			var ports []corev1.ServicePort
-			var before []check.Case
-			for i, t := range targets {
-				ports = append(ports, check.Port(fmt.Sprintf("p%d", i), inTurn(i), int32(80+i), t))
-			}
-			svc := net.Expose(ctx, check.Service("app", onNodePorts(), check.WithPorts(ports...)))
-			for i, t := range targets {
-				before = append(before, check.Case{From: clients[0], To: check.ServiceAddress(svc, int32(80+i)), Protocol: inTurn(i), Want: onPort(t, pods...)})
-			}
-			check.Deciding(func() { net.Expect(ctx, "the Service is created", before...) }, spec.ProxyTargetPortNumber)
-			// Two ports less, and another target for one of those that stay.
-			svc = net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":[{"name":"p0","port":80,"targetPort":9092,"nodePort":%d},`+
-				`{"name":"p1","protocol":"UDP","port":81,"targetPort":9090,"nodePort":%d}]}}`, svc.Spec.Ports[0].NodePort, svc.Spec.Ports[1].NodePort))
-			check.Deciding(func() {
-				net.Expect(ctx, "two ports are removed and one gets a different targetPort",
-					check.Case{From: clients[0], To: check.ServiceAddress(svc, 80), Want: onPort(9092, pods...)},
-					check.Case{From: clients[0], To: check.ServiceAddress(svc, 81), Protocol: corev1.ProtocolUDP, Want: onPort(9090, pods...)},
-					check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, 0), Want: onPort(9092, pods...)})
-			}, spec.ProxyTargetPortNumber)
-			check.Deciding(func() {
-				net.Expect(ctx, "two ports are removed",
-					check.Case{From: clients[0], To: check.ServiceAddress(svc, 82), Want: check.NotBy(pods...), Shots: 1},
-					check.Case{From: clients[2], To: check.ServiceAddress(svc, 83), Protocol: corev1.ProtocolUDP, Want: check.NotBy(pods...), Shots: 1})
-			}, spec.ProxyCapturesPort)
-		})
+	declare(row{ID: "proxy-target-port-number-1", Requirement: spec.ProxyTargetPortNumber, Options: options{check.Also(spec.ProxyCapturesPort)},
+		Title: "routes to the new targetPort and stops serving removed ports when a Service's ports change", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, fourPorts)).Then(
+				Pods(0).To(ClusterIP).Gets(AnyOf(A0, A1).OnTargetPort())).Deciding(spec.ProxyTargetPortNumber),
+			When("two ports are removed and one gets a different targetPort", Service("app", Ports(TCP("p0", 80, 9092), UDP("p1", 81, 9090)))).Then(
+				Pods(0).To(ClusterIP).And(Outside(2).To(NodePort).Port(0)).Gets(AnyOf(A0, A1).OnTargetPort()),
+				Pods(0).To(ClusterIP).Port(2).And(Pods(2).To(ClusterIP).Port(3)).Former().Gets(NoneOf(A0, A1)).About(spec.ProxyCapturesPort)).Deciding(spec.ProxyTargetPortNumber),
+		}})
 
 	check.It(spec.ProxyTargetPortNumber, "routes to a numeric targetPort, or to the Service's port number when targetPort is unset",
 		func(ctx context.Context, net *check.Network) {
@@ -198,23 +149,13 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "targetPort is changed", changed...)
 		})
 
-	check.It(spec.ProxyAppProtocolForwarded, "forwards a Service port regardless of its appProtocol",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			var ports []corev1.ServicePort
-			for i, protocol := range []string{"http", "https", "kubernetes.io/h2c", "kubernetes.io/ws", "conformance.example.com/unknown", "no-such-protocol"} {
-				p := check.Port(fmt.Sprintf("p%d", i), corev1.ProtocolTCP, int32(80+i), check.BackendPort)
-				p.AppProtocol = &protocol
-				ports = append(ports, p)
-			}
-			svc := net.Expose(ctx, check.Service("app", onNodePorts(), check.WithPorts(ports...)))
-			var cases []check.Case
-			for i, p := range ports {
-				for _, c := range []candidate.Client{clients[0], clients[2], check.Host(net.Node(0))} {
-					cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, p.Port), Want: check.AnsweredBy(pods...)})
-				}
-				cases = append(cases, check.Case{From: check.Outside(net.Node(2)), To: onNodePort(net, 2, svc, i), Want: check.AnsweredBy(pods...)})
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	var ports []scenario.Port
+	for i, name := range []string{"http", "https", "kubernetes.io/h2c", "kubernetes.io/ws", "conformance.example.com/unknown", "no-such-protocol"} {
+		ports = append(ports, scenario.Port{Name: fmt.Sprint("p", i), Protocol: corev1.ProtocolTCP, Number: int32(80 + i), AppProtocol: name})
+	}
+	declare(row{ID: "proxy-app-protocol-forwarded-1", Requirement: spec.ProxyAppProtocolForwarded,
+		Title: "forwards a Service port regardless of its appProtocol", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, Ports(ports...))).Then(
+				From(Pods(0, 2), Hosts(0)).To(ClusterIP).And(Outside(2).To(NodePort)).Gets(AnyOf(A0, A1))),
+		}})
 })

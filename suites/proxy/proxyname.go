@@ -2,13 +2,13 @@ package proxy
 
 import (
 	"context"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // withLabel gives the Service a label.
@@ -17,23 +17,15 @@ func withLabel(label, value string) check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("the label service-proxy-name", func() {
-	check.It(spec.ProxyServiceProxyName, "does not proxy a Service while it has the service-proxy-name label", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			inside := append(clients, check.Host(net.Node(0)))
-			svc, addresses := exposeOutside(ctx, net, "app", withLabel(check.LabelProxyName, "another-proxy"))
-			served := slices.Concat(
-				clusterIPCalls(svc, check.AnsweredByEach(pods...), inside...), toNodePorts(net, svc, check.AnsweredBy(pods...), outsiders(net)...),
-				toOutside(addresses, check.AnsweredBy(pods...), outsiders(net)...))
-			ignored := once(slices.Concat(
-				toClusterIP(svc, check.NotBy(pods...), inside...), toNodePorts(net, svc, check.NotBy(pods...), outsiders(net)...),
-				toOutside(addresses, check.NotBy(pods...), outsiders(net)...)))
-			net.Expect(ctx, "a Service with the label is created, and then another", append(ignored, caughtUp(ctx, net, pods[0], inside...)...)...)
-			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":null}}}`)
-			net.Expect(ctx, "the label is removed", served...)
-			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":"another-proxy"}}}`)
-			net.Expect(ctx, "the label is set", append(ignored, caughtUp(ctx, net, pods[0], inside...)...)...)
-		})
+	inside := From(Pods(), Hosts(0))
+	ignored := inside.To(ClusterIP).And(fromOutside).Gets(NoneOf(A0, A1))
+	declare(row{ID: "proxy-service-proxy-name-1", Requirement: spec.ProxyServiceProxyName, Options: options{check.Long()},
+		Title: "does not proxy a Service while it has the service-proxy-name label", Steps: Steps{
+			When("a Service with the label is created, and then another", Service("app", Selects(A0, A1), Exposed, OtherProxy(true))).Then(ignored).SeenBy(inside),
+			When("the label is removed", Service("app", OtherProxy(false))).Then(
+				inside.To(ClusterIP).Alternating().Gets(EachOf(A0, A1)), fromOutside.Gets(AnyOf(A0, A1))),
+			When("the label is set", Service("app", OtherProxy(true))).Then(ignored).SeenBy(inside),
+		}})
 })
 
 var _ = ginkgo.Describe("the label headless", func() {

@@ -1,39 +1,24 @@
 package proxy
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/onsi/ginkgo/v2"
-	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("an endpoint that was terminating", func() {
-	check.It(spec.ProxyEndpointComesBack, "resumes sending traffic to a terminating endpoint that becomes ready again", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
-			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
-			paths := func(want check.Want) []check.Case {
-				return everyAddress(net, svc, addresses, want, append(clients, check.Host(net.Node(2))), outsiders(net))
-			}
-			terminate := func(yes bool) {
-				ginkgo.GinkgoHelper()
-				no := !yes
-				slice.Endpoints[0].Conditions = discoveryv1.EndpointConditions{Ready: &no, Serving: new(true), Terminating: &yes}
-				slice = net.UpdateSlice(ctx, slice)
-			}
-			net.Expect(ctx, "the Service is created", paths(check.AnsweredByEach(pods...))...)
-			for range 2 { // the second time the proxy has seen it before
-				terminate(true)
-				net.Expect(ctx, "one of two endpoints starts terminating", paths(onlyBy(2, pods[1]))...)
-				terminate(false)
-				net.Expect(ctx, "the endpoint is ready again at the same address", paths(check.AnsweredByEach(pods...))...)
-			}
-		})
+	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(fromOutside)
+	leaves := When("one of two endpoints starts terminating", Service("app", Endpoints(A0.Draining(), A1))).Then(traffic.Gets(AnyOf(A1)))
+	returns := When("the endpoint is ready again at the same address", Service("app", Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1)))
+	declare(row{ID: "proxy-endpoint-comes-back-1", Requirement: spec.ProxyEndpointComesBack, Options: options{check.Long()},
+		Title: "resumes sending traffic to a terminating endpoint that becomes ready again", Steps: Steps{
+			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))),
+			leaves, returns, leaves, returns, // the second time, the proxy has seen it before
+		}})
 })
 
 // twins is how many Services list an endpoint twice. A proxy that takes one of the two by chance is wrong on one of three nodes with a probability of
@@ -41,26 +26,14 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 const twins = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {
-	check.It(spec.ProxyEndpointReadyInOneSlice, "sends traffic to an endpoint that is ready in one EndpointSlice and not ready in another", check.Disruptive("it publishes contradictory endpoints"),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			var cases []check.Case
-			for i := range twins {
-				name := fmt.Sprintf("twins-%d", i)
-				svc := exposeSelectorless(ctx, net, name)
-				ready, unready := net.Slice(svc, pods...), net.Slice(svc, pods[0])
-				unready.Endpoints[0].Conditions = discoveryv1.EndpointConditions{Ready: new(false), Serving: new(false)}
-				ready.Name, unready.Name = name+"-a", name+"-b"
-				order := []*discoveryv1.EndpointSlice{ready, unready}
-				if i%2 == 1 { // by name and by time
-					ready.Name, unready.Name = unready.Name, ready.Name
-					order = []*discoveryv1.EndpointSlice{unready, ready}
-				}
-				for _, slice := range order {
-					net.CreateSlice(ctx, slice)
-				}
-				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)
-			}
-			net.Expect(ctx, "EndpointSlices list the same address as both ready and not ready", append(cases, caughtUp(ctx, net, pods[1], clients...)...)...)
-		})
+	names, changes, lists := make([]string, twins), make([]Change, twins), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
+	for i := range twins { // in either order, by name and by time
+		names[i] = fmt.Sprint("twins-", i)
+		changes[i] = AtOnce(Service(names[i], lists[i%2]), Slice(names[i], 1, lists[1-i%2]))
+	}
+	declare(row{ID: "proxy-endpoint-ready-in-one-slice-1", Requirement: spec.ProxyEndpointReadyInOneSlice, Options: options{check.Disruptive("it publishes contradictory endpoints")},
+		Title: "sends traffic to an endpoint that is ready in one EndpointSlice and not ready in another", Steps: Steps{
+			When("EndpointSlices list the same address as both ready and not ready", changes...).Then(
+				Pods().To(ClusterIP).Alternating().Of(names...).Gets(EachOf(A0, A1))).SeenBy(Pods()),
+		}})
 })

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // keeping is the finalizer that some checks hold a Service with.
@@ -37,20 +38,13 @@ func deleteAfterPolicyChange(ctx context.Context, net *check.Network, pods []can
 }
 
 var _ = ginkgo.Describe("a Service", func() {
-	check.It(spec.ProxyServiceAdded, "serves a new Service whether its EndpointSlice is created before or after it",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			all := append(clients, hosts(net)...)
-			early := exposed("early", withoutSelector())
-			early.Namespace = net.Namespace()
-			net.CreateSlice(ctx, net.Slice(early, pods[0]))
-			first, second, third := net.Expose(ctx, early), exposeSelectorless(ctx, net, "late"), net.Expose(ctx, exposed("app"))
-			net.CreateSlice(ctx, net.Slice(second, pods[1]))
-			net.Expect(ctx, "Services are created", slices.Concat(
-				toClusterIP(first, check.AnsweredBy(pods[0]), all...),
-				toClusterIP(second, check.AnsweredBy(pods[1]), all...),
-				toClusterIP(third, check.AnsweredBy(pods...), all...))...)
-		})
+	traffic := inCluster.To(ClusterIP)
+	declare(row{ID: "proxy-service-added-1", Requirement: spec.ProxyServiceAdded,
+		Title: "serves a new Service whether its EndpointSlice is created before or after it", Steps: Steps{
+			When("an EndpointSlice is created", Slice("early", 0, Endpoints(A0))),
+			When("Services are created", Service("early"), Service("late", Endpoints(A1)), Service("app", Selects(A0, A1))).Then(
+				traffic.Of("early").Gets(AnyOf(A0)), traffic.Of("late").Gets(AnyOf(A1)), traffic.Of("app").Gets(AnyOf(A0, A1))),
+		}})
 
 	check.It(spec.ProxyServiceRemoved, "stops serving every address of a deleted Service",
 		func(ctx context.Context, net *check.Network) {

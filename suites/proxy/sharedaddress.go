@@ -11,6 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // secondPort is that of the other Service of an address that two Services have.
@@ -23,28 +25,15 @@ func beside(name string, options ...check.ServiceOption) *corev1.Service {
 }
 
 var _ = ginkgo.Describe("two Services on different ports of one load-balancer address", func() {
-	check.It(spec.ProxyLoadBalancerAddressShared, "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", check.Needs(spec.RoutedClient), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			one := net.Backends(ctx, "one", net.Node(0), net.Node(1))
-			two := net.Backends(ctx, "two", net.Node(0), net.Node(1))
-			clients, own := neighbours(ctx, net, net.Node(0), one[0])
-			shared := net.ExternalAddress()
-			first := net.Expose(ctx, exposed("one", balanced(), sourceRanges(alone(own[0]))))
-			second := net.Expose(ctx, beside("two", balanced(), externalLocal))
-			announce(ctx, net, first, shared)
-			announce(ctx, net, second, shared)
-			at := func(port uint16, want check.Want, from ...candidate.Client) []check.Case {
-				return eachWay(netip.AddrPortFrom(shared, port), want, from...)
-			}
-			net.Expect(ctx, "one Service has loadBalancerSourceRanges, and the other has externalTrafficPolicy Local", slices.Concat(
-				at(exposedPort, check.AnsweredByEach(one...), clients[0]),
-				once(at(exposedPort, turnedAway(), clients[1])),
-				at(secondPort, onlyBy(2, two[0]), clients[:]...))...)
-			net.Unexpose(ctx, first.Name)
-			net.Expect(ctx, "the Service with loadBalancerSourceRanges is deleted", append(
-				at(secondPort, onlyBy(2, two[0]), clients[:]...),
-				once(at(exposedPort, check.NotBy(slices.Concat(one, two)...), clients[:]...))...)...)
-		})
+	both := From(Outside(0), OtherOutside(0)).To(LoadBalancerIP)
+	declare(row{ID: "proxy-loadbalancer-address-shared-1", Requirement: spec.ProxyLoadBalancerAddressShared, Options: options{check.Needs(spec.RoutedClient), check.Long()},
+		Title: "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", Steps: Steps{
+			When("one Service has loadBalancerSourceRanges, and the other has externalTrafficPolicy Local",
+				Service("one", Selects(A0, A1), Ingress(0), SourceRanges(scenario.FirstExternal)), Service("two", Selects(B0, B1), Ingress(0), PortNumber(81), ExternalLocal)).Then(
+				Outside(0).To(LoadBalancerIP).Gets(EachOf(A0, A1)), OtherOutside(0).To(LoadBalancerIP).Gets(NoAnswer), both.Of("two").Gets(AnyOf(B0))),
+			When("the Service with loadBalancerSourceRanges is deleted", Delete("one")).Then(
+				both.Of("two").Gets(AnyOf(B0)), both.Of("one").Former().Gets(NoneOf(A0, A1, B0, B1))),
+		}})
 })
 
 // otherFamilyThan is an address for documentation, of the family that the other address is not of. Nobody sends there.

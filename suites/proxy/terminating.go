@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // condition is a state that an endpoint can be in.
@@ -255,28 +256,14 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "all pods are terminating", cases...)
 		})
 
-	check.It(spec.ProxyConditionUnset, "treats an endpoint's unset serving condition as true and unset terminating condition as false",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-			var cases []check.Case
-			for _, c := range []struct {
-				name       string
-				conditions discoveryv1.EndpointConditions
-				want       check.Want
-			}{
-				{"serving-unset", discoveryv1.EndpointConditions{Ready: new(false), Terminating: new(true)}, check.AnsweredBy(pods...)},
-				{"serving-false", discoveryv1.EndpointConditions{Ready: new(false), Serving: new(false), Terminating: new(true)}, check.Unanswered()},
-				{"terminating-unset", discoveryv1.EndpointConditions{Ready: new(false)}, check.Unanswered()},
-			} {
-				svc := net.Expose(ctx, exposed(c.name, withoutSelector()))
-				slice := net.Slice(svc, pods...)
-				slice.Endpoints[0].Conditions = c.conditions
-				net.CreateSlice(ctx, slice)
-				cases = append(cases, toClusterIP(svc, c.want, clients...)...)
-			}
-			cases = append(cases, caughtUp(ctx, net, pods[0], clients...)...)
-			net.Expect(ctx, "Services are created whose endpoints set only some of their conditions", cases...)
-		})
+	declare(row{ID: "proxy-condition-unset-1", Requirement: spec.ProxyConditionUnset,
+		Title: "treats an endpoint's unset serving condition as true and unset terminating condition as false", Steps: Steps{
+			When("Services are created whose endpoints set only some of their conditions",
+				Service("serving-unset", Endpoints(A0.Conditions(new(false), nil, new(true)))),
+				Service("serving-false", Endpoints(A0.Conditions(new(false), new(false), new(true)))),
+				Service("terminating-unset", Endpoints(A0.Conditions(new(false), nil, nil)))).Then(
+				Pods().To(ClusterIP).Of("serving-unset").Gets(AnyOf(A0)), Pods().To(ClusterIP).Of("serving-false", "terminating-unset").Gets(NoAnswer)).SeenBy(Pods()),
+		}})
 
 	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to the only pod of a Service while it terminates", func(ctx context.Context, net *check.Network) {
 		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))

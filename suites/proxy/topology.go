@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // zones are two nodes in different zones, a pod of one Service on each, and a pod on each to send from.
@@ -22,15 +23,28 @@ type zones struct {
 	clients  [2]candidate.Client
 }
 
-func newZones(ctx context.Context, net *check.Network) *zones {
+// inOtherZone returns the index of a node that is in another zone than the first.
+func inOtherZone(net *check.Network) int {
 	ginkgo.GinkgoHelper()
-	z := &zones{}
 	all := net.Nodes()
 	other := slices.IndexFunc(all, func(n candidate.Node) bool { return n.Zone != all[0].Zone })
 	if all[0].Zone == "" || other < 0 || all[other].Zone == "" {
 		check.LeaveUnjudged(check.ByZones, "the nodes are not in two zones (label topology.kubernetes.io/zone): %v", all)
 	}
-	z.indices = [2]int{0, other}
+	return other
+}
+
+// withHintsEnabled replaces trafficDistribution with the annotation, for a release that lacks the field.
+func withHintsEnabled(net *check.Network, svc *corev1.Service) *corev1.Service {
+	if svc.Spec.TrafficDistribution != nil && !net.OfVersion(">=1.31") {
+		svc.Spec.TrafficDistribution, svc.Annotations = nil, map[string]string{corev1.AnnotationTopologyMode: "Auto"}
+	}
+	return svc
+}
+
+func newZones(ctx context.Context, net *check.Network) *zones {
+	ginkgo.GinkgoHelper()
+	z, all := &zones{indices: [2]int{0, inOtherZone(net)}}, net.Nodes()
 	for k, i := range z.indices {
 		z.names[k], z.nodes[k] = all[i].Zone, all[i].Name
 		z.clients[k] = net.ClientPod(ctx, all[i].Name)
@@ -40,17 +54,10 @@ func newZones(ctx context.Context, net *check.Network) *zones {
 }
 
 // hinted exposes a Service on node ports whose endpoints are given. It asks for the distribution that makes hints of
-// such a kind, since a proxy may leave hints of a Service alone that asks for none. Before trafficDistribution was
-// there, the annotation did.
+// such a kind, since a proxy may leave hints of a Service alone that asks for none.
 func hinted(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, exposed(name, withoutSelector(), onNodePorts(), check.With(func(s *corev1.Service) {
-		if net.OfVersion(">=1.31") {
-			s.Spec.TrafficDistribution = &distribution
-		} else {
-			s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"}
-		}
-	})))
+	svc := net.Expose(ctx, withHintsEnabled(net, exposed(name, withoutSelector(), onNodePorts(), distributing(distribution))))
 	slice := net.Slice(svc)
 	slice.Endpoints = endpoints
 	return svc, net.CreateSlice(ctx, slice)
@@ -67,38 +74,26 @@ func at(net *check.Network, pod candidate.Pod) discoveryv1.Endpoint {
 	return e
 }
 
-// toZone is an endpoint with a hint for a zone; toNode is one with a hint for a node.
+// toZone is an endpoint with a hint for a zone.
 func toZone(net *check.Network, pod candidate.Pod, zone string) discoveryv1.Endpoint {
 	e := at(net, pod)
 	e.Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: zone}}}
 	return e
 }
 
-func toNode(net *check.Network, pod candidate.Pod, node string) discoveryv1.Endpoint {
-	e := at(net, pod)
-	e.Hints = &discoveryv1.EndpointHints{ForNodes: []discoveryv1.ForNode{{Name: node}}}
-	return e
-}
-
-// reach are calls from both nodes, of pods to the cluster IP and of outsiders to the node port.
-func (z *zones) reach(net *check.Network, svc *corev1.Service, first, second check.Want) []check.Case {
-	return slices.Concat(
-		clusterIPCalls(svc, first, z.clients[0]), arrivals(net, z.indices[0], svc, nil, first),
-		clusterIPCalls(svc, second, z.clients[1]), arrivals(net, z.indices[1], svc, nil, second))
-}
-
 var _ = ginkgo.Describe("topology hints", func() {
-	check.It(spec.ProxyTopologyHintsUsed, "sends traffic only to endpoints whose hints name the node's zone",
-		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
-			a, b := z.backends[0], z.backends[1]
-			svc, slice := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, z.names[0]), toZone(net, b, z.names[1]))
-			net.Expect(ctx, "endpoints have hints for their own zones", z.reach(net, svc, onlyBy(2, a), onlyBy(2, b))...)
-			// It is the hint that counts, not where the endpoint is.
-			slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, z.names[1]), toZone(net, b, z.names[0])}
-			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "endpoints have hints for each other's zone", z.reach(net, svc, onlyBy(2, b), onlyBy(2, a))...)
-		})
+	// A proxy may ignore the hints of a Service that did not ask for that kind.
+	byZone, byNode := All(TypeNodePort, PreferClose), All(TypeNodePort, PreferSameNode)
+	via := func(nodes ...int) Traffic {
+		return Pods(nodes...).To(ClusterIP).Port(0).And(Outside(nodes...).To(NodePort))
+	}
+	straight, crossed := via(0).Gets(AnyOf(A0)).And(via(1).Gets(AnyOf(A1))), via(0).Gets(AnyOf(A1)).And(via(1).Gets(AnyOf(A0)))
+
+	declare(row{ID: "proxy-topology-hints-used-1", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
+		Title: "sends traffic only to endpoints whose hints name the node's zone", Steps: Steps{
+			When("endpoints have hints for their own zones", Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(1)))).Then(straight),
+			When("endpoints have hints for each other's zone", Service("app", Endpoints(A0.ForZone(1), A1.ForZone(0)))).Then(crossed),
+		}})
 
 	check.It(spec.ProxyTopologyHintsUsed, "applies zone hints when the node's zone label was set before the proxy started", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
@@ -122,78 +117,38 @@ var _ = ginkgo.Describe("topology hints", func() {
 			}
 		})
 
-	check.It(spec.ProxyTopologyHintsUsed, "applies zone hints when only an unready endpoint has no hint",
-		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
-			a, b := z.backends[0], z.backends[1]
-			more := net.Backends(ctx, "more", z.nodes[0])[0]
-			unready, no := at(net, more), false
-			unready.Conditions = discoveryv1.EndpointConditions{Ready: &no, Serving: &no}
-			svc, _ := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, z.names[0]), toZone(net, b, z.names[1]), unready)
-			net.Expect(ctx, "the Service is created", z.reach(net, svc, onlyBy(3, a), onlyBy(3, b))...)
-		})
+	declare(row{ID: "proxy-topology-hints-used-3", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
+		Title: "applies zone hints when only an unready endpoint has no hint", Steps: Steps{
+			When("the Service is created", Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(1), B0.Unready()))).Then(straight),
+		}})
 
-	check.It(spec.ProxyTopologyHintsUsed, "sends traffic only to endpoints whose hints name the node", check.Versions(">=1.34"),
-		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
-			a, b := z.backends[0], z.backends[1]
-			svc, slice := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode, toNode(net, a, z.nodes[0]), toNode(net, b, z.nodes[1]))
-			net.Expect(ctx, "endpoints have hints for their own nodes", z.reach(net, svc, onlyBy(2, a), onlyBy(2, b))...)
-			slice.Endpoints = []discoveryv1.Endpoint{toNode(net, a, z.nodes[1]), toNode(net, b, z.nodes[0])}
-			net.UpdateSlice(ctx, slice)
-			net.Expect(ctx, "endpoints have hints for each other's node", z.reach(net, svc, onlyBy(2, b), onlyBy(2, a))...)
-		})
+	declare(row{ID: "proxy-topology-hints-used-4", Requirement: spec.ProxyTopologyHintsUsed, Options: options{check.Versions(">=1.34")}, TwoZones: true,
+		Title: "sends traffic only to endpoints whose hints name the node", Steps: Steps{
+			When("endpoints have hints for their own nodes", Service("app", byNode, Endpoints(A0.ForNode(0), A1.ForNode(1)))).Then(straight),
+			When("endpoints have hints for each other's node", Service("app", Endpoints(A0.ForNode(1), A1.ForNode(0)))).Then(crossed),
+		}})
 
-	check.It(spec.ProxyTopologyHintsIncomplete, "ignores zone hints while a ready endpoint has no hint", check.Also(spec.ProxyTopologyHintsUsed),
-		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
-			a, b := z.backends[0], z.backends[1]
-			svc, slice := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, z.names[0]), at(net, b))
-			both := check.AnsweredByEach(a, b)
-			check.Deciding(func() {
-				net.Expect(ctx, "only the first of two endpoints has a hint", z.reach(net, svc, both, both)...)
-			}, spec.ProxyTopologyHintsIncomplete)
-			slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, z.names[0]), toZone(net, b, z.names[1])}
-			slice = net.UpdateSlice(ctx, slice)
-			check.Deciding(func() {
-				net.Expect(ctx, "the second endpoint gets a hint too", z.reach(net, svc, onlyBy(2, a), onlyBy(2, b))...)
-			}, spec.ProxyTopologyHintsUsed)
-			slice.Endpoints[0].Hints = nil
-			net.UpdateSlice(ctx, slice)
-			check.Deciding(func() {
-				net.Expect(ctx, "the first endpoint loses its hint", z.reach(net, svc, both, both)...)
-			}, spec.ProxyTopologyHintsIncomplete)
-		})
+	declare(row{ID: "proxy-topology-hints-incomplete-1", Requirement: spec.ProxyTopologyHintsIncomplete, Options: options{check.Also(spec.ProxyTopologyHintsUsed)}, TwoZones: true,
+		Title: "ignores zone hints while a ready endpoint has no hint", Steps: Steps{
+			When("only the first of two endpoints has a hint", Service("app", byZone, Endpoints(A0.ForZone(0), A1))).Then(
+				via(0, 1).Gets(EachOf(A0, A1))).Deciding(spec.ProxyTopologyHintsIncomplete),
+			When("the second endpoint gets a hint too", Service("app", Endpoints(A0.ForZone(0), A1.ForZone(1)))).Then(straight).Deciding(spec.ProxyTopologyHintsUsed),
+			When("the first endpoint loses its hint", Service("app", Endpoints(A0, A1.ForZone(1)))).Then(
+				via(0, 1).Gets(EachOf(A0, A1))).Deciding(spec.ProxyTopologyHintsIncomplete),
+		}})
 
-	check.It(spec.ProxyTopologyHintsIncomplete, "ignores zone hints when no endpoint has a hint for the node's zone",
-		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
-			a, b := z.backends[0], z.backends[1]
-			svc, _ := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, z.names[0]), toZone(net, b, z.names[0]))
-			elsewhere, _ := hinted(ctx, net, "elsewhere", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, "elsewhere"), toZone(net, b, z.names[1]))
-			both := check.AnsweredByEach(a, b)
-			net.Expect(ctx, "the Services are created", slices.Concat(
-				clusterIPCalls(svc, both, z.clients[1]), arrivals(net, z.indices[1], svc, nil, both),
-				clusterIPCalls(elsewhere, both, z.clients[0]), arrivals(net, z.indices[0], elsewhere, nil, both))...)
-		})
+	declare(row{ID: "proxy-topology-hints-incomplete-2", Requirement: spec.ProxyTopologyHintsIncomplete, TwoZones: true,
+		Title: "ignores zone hints when no endpoint has a hint for the node's zone", Steps: Steps{
+			When("the Services are created",
+				Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(0))), Service("elsewhere", byZone, Endpoints(A0.ForZone(Elsewhere), A1.ForZone(1)))).Then(
+				via(1).Of("app").And(via(0).Of("elsewhere")).Gets(EachOf(A0, A1))),
+		}})
 
-	check.It(spec.ProxyTopologyHintsIncomplete, "ignores node hints when none names the node or a ready endpoint has no hint", check.Versions(">=1.34"),
-		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
-			a, b := z.backends[0], z.backends[1]
-			// The client is on a node that holds no endpoint. A proxy that goes by where endpoints are would prefer one
-			// on its node, which is another requirement.
-			i := slices.IndexFunc(net.Nodes(), func(n candidate.Node) bool { return !slices.Contains(z.nodes[:], n.Name) })
-			if i < 0 {
-				check.LeaveUnjudged(check.ByZones, "the check needs a third node")
-			}
-			here := net.Node(i)
-			client := net.ClientPod(ctx, here)
-			svc, _ := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode, toNode(net, a, "elsewhere"), toNode(net, b, "elsewhere"))
-			part, _ := hinted(ctx, net, "part", corev1.ServiceTrafficDistributionPreferSameNode, toNode(net, a, here), at(net, b))
-			both := check.AnsweredByEach(a, b)
-			net.Expect(ctx, "the Services are created", slices.Concat(
-				clusterIPCalls(svc, both, client), arrivals(net, i, svc, nil, both),
-				clusterIPCalls(part, both, client), arrivals(net, i, part, nil, both))...)
-		})
+	// The client's node has no endpoint. A proxy that goes by location would prefer one there, which is another requirement.
+	declare(row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
+		Title: "ignores node hints when none names the node or a ready endpoint has no hint", Steps: Steps{
+			When("the Services are created",
+				Service("app", byNode, Endpoints(A0.ForNode(Elsewhere), A1.ForNode(Elsewhere))), Service("part", byNode, Endpoints(A0.ForNode(2), A1))).Then(
+				via(2).Of("app", "part").Gets(EachOf(A0, A1))),
+		}})
 })

@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"net/netip"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // hostBackend starts a backend in the host network of a node, on a number that it returns.
@@ -39,57 +39,28 @@ func programsAnswer(net *check.Network, programs []candidate.Pod, number int, cl
 	return cases
 }
 
-// everyWay are calls of every client to every address of a Service that exposeOutside has made: pods and hosts of three nodes to all of them, clients outside
-// to those for them. Only the cluster IP is the subject of the check; each other address decides its own requirement.
-func everyWay(net *check.Network, svc *corev1.Service, addresses []netip.Addr, want check.Want, clients []candidate.Client) []check.Case {
-	inside := append(slices.Clone(clients), hosts(net)...)
-	cases := toClusterIP(svc, want, inside...)
-	for _, c := range append(inside, outsiders(net)...) {
-		for i := range 3 {
-			for k := range 2 {
-				cases = append(cases, check.Case{From: c, To: onNodePort(net, i, svc, k), Protocol: inTurn(k), Want: want, Decides: spec.ProxyNodePortReachable})
-			}
-		}
-	}
-	return slices.Concat(cases,
-		reachable(addresses, spec.ProxyLoadBalancerFromCluster, want, inside...), reachable(addresses, spec.ProxyLoadBalancerReachable, want, outsiders(net)...))
-}
-
-// reachable are calls to the addresses of exposeOutside that decide whether the external IP is reachable, and the given
-// requirement for the load balancer IP.
-func reachable(addresses []netip.Addr, balancer spec.ID, want check.Want, clients ...candidate.Client) []check.Case {
-	return append(check.About(spec.ProxyExternalIPReachable, toOutside(addresses[:1], want, clients...)...), check.About(balancer, toOutside(addresses[1:], want, clients...)...)...)
-}
-
 var _ = ginkgo.Describe("every client", func() {
-	check.It(spec.ProxyEveryWay, "routes pods, nodes and external clients to a pod through every Service address", check.Long(), func(ctx context.Context, net *check.Network) {
-		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-		svc, addresses := exposeOutside(ctx, net, "app")
-		net.Expect(ctx, "a Service with one endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(pods...), clients)...)
-	})
+	// Only the cluster IP is the subject of these checks. Each other address decides its own requirement.
+	everyone := From(inCluster, Outside())
+	traffic := inCluster.To(ClusterIP).And(
+		everyone.To(EveryNodePort).About(spec.ProxyNodePortReachable), everyone.To(ExternalIP).About(spec.ProxyExternalIPReachable),
+		inCluster.To(LoadBalancerIP).About(spec.ProxyLoadBalancerFromCluster), Outside().To(LoadBalancerIP).About(spec.ProxyLoadBalancerReachable))
 
-	check.It(spec.ProxyEveryWay, "routes pods, nodes and external clients to a hostNetwork pod through every Service address", check.Long(), func(ctx context.Context, net *check.Network) {
-		program, number := hostBackend(ctx, net, "program", net.Node(1))
-		clients := clientPods(ctx, net)
-		addressed := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number), check.Port("udp", corev1.ProtocolUDP, exposedPort, number))
-		svc, addresses := exposeOutside(ctx, net, "program", addressed)
-		net.Expect(ctx, "a Service with a host-network endpoint is created", everyWay(net, svc, addresses, check.AnsweredBy(program), clients)...)
-	})
+	declare(row{ID: "proxy-every-way-1", Requirement: spec.ProxyEveryWay, Options: options{check.Long()},
+		Title: "routes pods, nodes and external clients to a pod through every Service address", Steps: Steps{
+			When("a Service with one endpoint is created", Service("app", Selects(A0), Exposed)).Then(traffic.Gets(AnyOf(A0))),
+		}})
 
-	check.It(spec.ProxyEveryWayLocal, "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", check.MayFail(spec.ProxyExternalLocalFromCluster), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
-			want := check.AnsweredBy(pods...)
-			inside := append(slices.Clone(clients), hosts(net)...)
-			cases := slices.Concat(toClusterIP(svc, want, inside...),
-				check.About(spec.ProxyExternalLocalFromCluster, toOutside(addresses, want, inside...)...),
-				reachable(addresses, spec.ProxyLoadBalancerReachable, want, check.Outside(net.Node(0))))
-			for _, c := range append(inside, outsiders(net)...) {
-				for k := range 2 {
-					cases = append(cases, check.Case{From: c, To: onNodePort(net, 0, svc, k), Protocol: inTurn(k), Want: want})
-				}
-			}
-			net.Expect(ctx, "a Service with externalTrafficPolicy Local and one endpoint is created", cases...)
-		})
+	declare(row{ID: "proxy-every-way-2", Requirement: spec.ProxyEveryWay, Options: options{check.Long()},
+		Title: "routes pods, nodes and external clients to a hostNetwork pod through every Service address", Steps: Steps{
+			When("a Service with a host-network endpoint is created", Service("program", Selects(H1), Exposed)).Then(traffic.Gets(AnyOf(H1))),
+		}})
+
+	declare(row{ID: "proxy-every-way-local-1", Requirement: spec.ProxyEveryWayLocal, Options: options{check.MayFail(spec.ProxyExternalLocalFromCluster), check.Long()},
+		Title: "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", Steps: Steps{
+			When("a Service with externalTrafficPolicy Local and one endpoint is created", Service("app", Selects(A0), Exposed, ExternalLocal)).Then(
+				inCluster.To(ClusterIP).And(inCluster.To(ExternalIP, LoadBalancerIP).About(spec.ProxyExternalLocalFromCluster),
+					Outside(0).To(ExternalIP).About(spec.ProxyExternalIPReachable), Outside(0).To(LoadBalancerIP).About(spec.ProxyLoadBalancerReachable),
+					everyone.To(NodePortOn(0))).Gets(AnyOf(A0))),
+		}})
 })

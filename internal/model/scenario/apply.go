@@ -63,7 +63,7 @@ func (p *Placement) Stored() map[int]*corev1.Service { return p.stored }
 func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
 	p.former = maps.Clone(p.stored)
 	previous := p.state
-	if rejected, err = p.move(p.scenario.States[index], func(r request) error { return p.send(ctx, r) }); err != nil {
+	if rejected, err = p.move(p.scenario.States[index], func(r Write) error { return p.send(ctx, r) }); err != nil {
 		return nil, err
 	}
 	for _, was := range previous.Services {
@@ -72,6 +72,20 @@ func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*api
 		}
 	}
 	return rejected, nil
+}
+
+// ApplyWith is Apply for a caller that sends the requests itself. write returns a Service as it is stored, and nil for anything else.
+func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
+	p.former = maps.Clone(p.stored)
+	_, _ = p.move(p.scenario.States[index], func(w Write) error { // only this function can fail
+		stored := write(w)
+		if sent, ok := w.Object.(*corev1.Service); ok && w.Remove {
+			delete(p.stored, w.id)
+		} else if ok {
+			p.store(w.id, sent, stored)
+		}
+		return nil
+	})
 }
 
 // awaitIngress returns a Service once it has the load balancer that it is due.
@@ -102,7 +116,7 @@ func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error)
 
 // Remove deletes all objects.
 func (p *Placement) Remove(ctx context.Context) error {
-	_, err := p.move(State{}, func(r request) error { return p.send(ctx, r) })
+	_, err := p.move(State{}, func(r Write) error { return p.send(ctx, r) })
 	return err
 }
 
@@ -115,7 +129,7 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 		}
 		before, after := e.events(s, i)
 		commands = append(commands, comments(before)...)
-		_, _ = p.move(state, func(r request) error { // only this function can fail
+		_, _ = p.move(state, func(r Write) error { // only this function can fail
 			if from := p.inherits(r); from != nil {
 				commands = append(commands, "# add the clusterIPs and the nodePorts that the deleted Service "+p.name(*from)+" had")
 			}
@@ -153,8 +167,8 @@ func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, remove
 		for _, text := range before {
 			event(text)
 		}
-		_, _ = twin.move(state, func(r request) error { // only this function can fail
-			write(r.object, r.remove)
+		_, _ = twin.move(state, func(r Write) error { // only this function can fail
+			write(r.Object, r.Remove)
 			return nil
 		})
 		for _, text := range after {
@@ -167,16 +181,16 @@ func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, remove
 // ServiceName returns the name of the Service with an ID.
 func (p *Placement) ServiceName(id int) string { return p.name(id) }
 
-// request creates an object, unless it has a patch or remove is set.
-type request struct {
+// Write creates an object, unless it has a Patch or Remove is set.
+type Write struct {
 	id     int
-	object metav1.Object
-	patch  []byte
-	status bool // the patch is for the status subresource
-	remove bool
+	Object metav1.Object
+	Patch  []byte
+	Status bool // the patch is for the status subresource
+	Remove bool
 }
 
-func (p *Placement) move(state State, do func(request) error) (map[int]*apierrors.StatusError, error) {
+func (p *Placement) move(state State, do func(Write) error) (map[int]*apierrors.StatusError, error) {
 	replaced := func(id int) bool {
 		was, is := p.state.Service(id), state.Service(id)
 		return was != nil && is != nil && was.Incarnation != is.Incarnation
@@ -246,10 +260,10 @@ func (p *Placement) move(state State, do func(request) error) (map[int]*apierror
 	return rejected, nil
 }
 
-func removeStale[T metav1.Object](written map[int]T, stale func(id int) bool, do func(request) error) error {
+func removeStale[T metav1.Object](written map[int]T, stale func(id int) bool, do func(Write) error) error {
 	for _, id := range slices.Sorted(maps.Keys(written)) {
 		if stale(id) {
-			if err := do(request{id: id, object: written[id], remove: true}); err != nil {
+			if err := do(Write{id: id, Object: written[id], Remove: true}); err != nil {
 				return err
 			}
 			delete(written, id)
@@ -267,7 +281,7 @@ func updatable(old, next *corev1.Service) bool {
 }
 
 // putService writes the spec, then the status. The server clears the status of a Service that stops being a LoadBalancer.
-func (p *Placement) putService(id int, svc *corev1.Service, do func(request) error) error {
+func (p *Placement) putService(id int, svc *corev1.Service, do func(Write) error) error {
 	first := svc.DeepCopy()
 	first.Status = corev1.ServiceStatus{}
 	if old := p.services[id]; old != nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
@@ -282,12 +296,12 @@ func (p *Placement) putService(id int, svc *corev1.Service, do func(request) err
 }
 
 // put creates or patches an object, unless it is unchanged.
-func put[T metav1.Object](written map[int]T, id int, object T, status bool, do func(request) error) error {
-	r := request{id: id, object: object, status: status}
+func put[T metav1.Object](written map[int]T, id int, object T, status bool, do func(Write) error) error {
+	r := Write{id: id, Object: object, Status: status}
 	if old, exists := written[id]; exists {
 		before, _ := json.Marshal(old) // API objects always encode
 		after, _ := json.Marshal(object)
-		if r.patch, _ = jsonpatch.CreateMergePatch(before, after); string(r.patch) == "{}" {
+		if r.Patch, _ = jsonpatch.CreateMergePatch(before, after); string(r.Patch) == "{}" {
 			return nil
 		}
 	}
@@ -298,26 +312,26 @@ func put[T metav1.Object](written map[int]T, id int, object T, status bool, do f
 	return nil
 }
 
-func (p *Placement) send(ctx context.Context, r request) error {
-	if endpoints, ok := r.object.(*corev1.Endpoints); ok {
+func (p *Placement) send(ctx context.Context, r Write) error {
+	if endpoints, ok := r.Object.(*corev1.Endpoints); ok {
 		var err error
-		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.patch != nil {
+		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.Patch != nil {
 			_, err = candidate.Update(ctx, c, endpoints.DeepCopy())
 		} else {
 			_, err = send(ctx, c, endpoints, r)
 		}
 		return err
 	}
-	if slice, ok := r.object.(*discoveryv1.EndpointSlice); ok {
+	if slice, ok := r.Object.(*discoveryv1.EndpointSlice); ok {
 		var err error
-		if c := p.env.API.DiscoveryV1().EndpointSlices(p.env.Namespace); r.patch != nil {
+		if c := p.env.API.DiscoveryV1().EndpointSlices(p.env.Namespace); r.Patch != nil {
 			_, err = candidate.Update(ctx, c, slice.DeepCopy()) // the published RBAC role has no patch verb for them
 		} else {
 			_, err = send(ctx, c, slice, r)
 		}
 		return err
 	}
-	services, object := p.env.API.CoreV1().Services(p.env.Namespace), r.object.(*corev1.Service)
+	services, object := p.env.API.CoreV1().Services(p.env.Namespace), r.Object.(*corev1.Service)
 	if from := p.inherits(r); from != nil && p.former[*from] != nil {
 		object = withAddressesOf(p.former[*from], object)
 	}
@@ -332,23 +346,26 @@ func (p *Placement) send(ctx context.Context, r request) error {
 	switch {
 	case err != nil:
 		return err
-	case r.remove:
+	case r.Remove:
 		delete(p.stored, r.id)
 		return nil
 	}
-	svc = p.awaitIngress(r.id, svc)
-	// Probes name a port by its index, and a server need not keep the order.
-	sent := func(port corev1.ServicePort) int {
-		return slices.IndexFunc(object.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })
-	}
-	slices.SortStableFunc(svc.Spec.Ports, func(a, b corev1.ServicePort) int { return sent(a) - sent(b) })
-	p.stored[r.id] = svc
+	p.store(r.id, object, p.awaitIngress(r.id, svc))
 	return nil
 }
 
+// store keeps the ports in the order in which they were sent, because probes name a port by its index.
+func (p *Placement) store(id int, sent, stored *corev1.Service) {
+	index := func(port corev1.ServicePort) int {
+		return slices.IndexFunc(sent.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })
+	}
+	slices.SortStableFunc(stored.Spec.Ports, func(a, b corev1.ServicePort) int { return index(a) - index(b) })
+	p.stored[id] = stored
+}
+
 // inherits returns the Inherits of the Service that a request creates, or nil.
-func (p *Placement) inherits(r request) *int {
-	if _, ok := r.object.(*corev1.Service); !ok || r.remove || r.patch != nil {
+func (p *Placement) inherits(r Write) *int {
+	if _, ok := r.Object.(*corev1.Service); !ok || r.Remove || r.Patch != nil {
 		return nil
 	}
 	return p.state.Service(r.id).Inherits
@@ -373,34 +390,34 @@ type client[T any] interface {
 	Delete(context.Context, string, metav1.DeleteOptions) error
 }
 
-func send[T metav1.Object](ctx context.Context, c client[T], object T, r request) (stored T, err error) {
+func send[T metav1.Object](ctx context.Context, c client[T], object T, r Write) (stored T, err error) {
 	switch {
-	case r.remove:
+	case r.Remove:
 		return stored, candidate.Delete(ctx, c, object.GetName(), metav1.DeleteOptions{})
-	case r.patch == nil:
+	case r.Patch == nil:
 		return candidate.Create(ctx, c, object)
 	}
 	var subresources []string
-	if r.status {
+	if r.Status {
 		subresources = []string{"status"}
 	}
 	err = candidate.Insist(ctx, func(bool) error {
-		stored, err = c.Patch(ctx, object.GetName(), types.MergePatchType, r.patch, metav1.PatchOptions{}, subresources...)
+		stored, err = c.Patch(ctx, object.GetName(), types.MergePatchType, r.Patch, metav1.PatchOptions{}, subresources...)
 		return err
 	})
 	return stored, err
 }
 
-func (r request) command() string {
-	target := fmt.Sprintf("%s -n %s %s", strings.ToLower(reflect.TypeOf(r.object).Elem().Name()), r.object.GetNamespace(), r.object.GetName())
+func (r Write) command() string {
+	target := fmt.Sprintf("%s -n %s %s", strings.ToLower(reflect.TypeOf(r.Object).Elem().Name()), r.Object.GetNamespace(), r.Object.GetName())
 	switch {
-	case r.remove:
+	case r.Remove:
 		return "kubectl delete " + target
-	case r.status:
+	case r.Status:
 		target += " --subresource=status"
-	case r.patch == nil:
-		manifest, _ := json.Marshal(r.object)
+	case r.Patch == nil:
+		manifest, _ := json.Marshal(r.Object)
 		return "kubectl create -f - <<<" + shellescape.Quote(strings.Replace(string(manifest), `,"status":{"loadBalancer":{}}`, "", 1))
 	}
-	return fmt.Sprintf("kubectl patch %s --type=merge -p %s", target, shellescape.Quote(string(r.patch)))
+	return fmt.Sprintf("kubectl patch %s --type=merge -p %s", target, shellescape.Quote(string(r.Patch)))
 }

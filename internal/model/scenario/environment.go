@@ -14,6 +14,8 @@ import (
 type Environment struct {
 	API       apiclient.Interface
 	Namespace string
+	// ServiceName and SliceName, if set, name the objects of the only scenario by their IDs.
+	ServiceName, SliceName func(id int) string
 	// IPv6First swaps the families 4 and 6, so that a scenario written for IPv4 uses the cluster's primary family.
 	IPv6First bool
 	Nodes     [Nodes]candidate.Node

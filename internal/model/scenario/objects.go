@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // unimplemented is a load balancer class and a proxy name that nothing implements.
@@ -24,6 +26,9 @@ const firstPort = 1000
 
 // name returns the name of a Service in the current state, or else in the first state that has it.
 func (p *Placement) name(id int) string {
+	if p.env.ServiceName != nil {
+		return p.env.ServiceName(id)
+	}
 	v := &Service{}
 	for _, state := range slices.Concat([]State{p.state}, p.scenario.States) {
 		if found := state.Service(id); found != nil {
@@ -80,7 +85,7 @@ func (p *Placement) service(v *Service) *corev1.Service {
 		svc.Annotations = map[string]string{"example.com/team": "web"}
 		svc.Labels = labels.Merge(svc.Labels, svc.Annotations)
 	}
-	spec.Selector = v.Selector.labels()
+	spec.Selector = v.Selector.Labels()
 	if v.InternalLocal {
 		spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 	}
@@ -124,7 +129,7 @@ func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 		Port:       cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*defaultPorts+index)),
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
 	}
-	if v.Selector == HostNetwork {
+	if v.Selector.inHostNetwork() {
 		if out.TargetPort = intstr.FromInt32(p.env.HostPort); port.Number == BackendPort {
 			out.Port = p.env.HostPort
 		}
@@ -228,6 +233,9 @@ func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
 		AddressType: discoveryv1.AddressType(family),
 		Endpoints:   []discoveryv1.Endpoint{},
 	}
+	if p.env.SliceName != nil {
+		slice.Name = p.env.SliceName(l.ID)
+	}
 	for _, port := range l.Ports {
 		if l.inHostNetwork() {
 			port.Number = p.env.HostPort
@@ -273,14 +281,14 @@ func (p *Placement) hints(e *Endpoint) *discoveryv1.EndpointHints {
 	if len(e.Zones)+len(e.Nodes) == 0 {
 		return nil
 	}
-	hints := &discoveryv1.EndpointHints{}
+	hints, nodes := &discoveryv1.EndpointHints{}, append(p.env.Nodes[:], candidate.Node{Name: "elsewhere", Zone: "elsewhere"})
 	for _, n := range e.Zones {
-		if zone := (discoveryv1.ForZone{Name: p.env.Nodes[n].Zone}); !slices.Contains(hints.ForZones, zone) {
+		if zone := (discoveryv1.ForZone{Name: nodes[n].Zone}); !slices.Contains(hints.ForZones, zone) {
 			hints.ForZones = append(hints.ForZones, zone)
 		}
 	}
 	for _, n := range e.Nodes {
-		hints.ForNodes = append(hints.ForNodes, discoveryv1.ForNode{Name: p.env.Nodes[n].Name})
+		hints.ForNodes = append(hints.ForNodes, discoveryv1.ForNode{Name: nodes[n].Name})
 	}
 	return hints
 }

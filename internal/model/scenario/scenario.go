@@ -175,15 +175,34 @@ const (
 // UnreadyBackend is the last backend that selectors match. Its Pod is not ready.
 const UnreadyBackend = 4
 
+// Group returns the selector app=label, for a scenario that has backends of its own. These have that label, and are all ready.
+func Group(label string, backends ...int) Selector {
+	return Selector(fmt.Sprint(label, "=", backends))
+}
+
+// Unready reports whether the Pod of a backend that the selector matches is not ready.
+func (s Selector) Unready(backend int) bool {
+	return backend == UnreadyBackend && !strings.Contains(string(s), "=")
+}
+
+func (s Selector) inHostNetwork() bool { return s.Selects(Backends) || s.Selects(Backends+1) }
+
 // Selects reports whether the selector matches a backend.
 func (s Selector) Selects(backend int) bool {
+	if _, backends, isGroup := strings.Cut(string(s), "="); isGroup {
+		return strings.ContainsRune(backends, rune('0'+backend))
+	}
 	if backend >= Backends {
 		return s == HostNetwork
 	}
 	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend) || s == OnePod && backend == 0)
 }
 
-func (s Selector) labels() map[string]string {
+// Labels returns the selector as a Service has it.
+func (s Selector) Labels() map[string]string {
+	if label, _, isGroup := strings.Cut(string(s), "="); isGroup {
+		return map[string]string{"app": label}
+	}
 	switch s {
 	case "":
 		return nil
@@ -205,7 +224,7 @@ func halfOf(backend int) Selector {
 // Labels returns the labels that a backend needs for selectors to match it.
 func Labels(backend int) map[string]string {
 	if backend >= Backends {
-		return HostNetwork.labels()
+		return HostNetwork.Labels()
 	}
 	if backend > UnreadyBackend {
 		return map[string]string{"number": fmt.Sprint(backend)}
@@ -256,7 +275,7 @@ func (l *Slice) inHostNetwork() bool {
 
 // InHostNetwork reports whether the backends of a Service use the host network.
 func (s *State) InHostNetwork(v *Service) bool {
-	return v.Selector == HostNetwork || slices.ContainsFunc(s.Slices, func(l Slice) bool { return l.Service == v.ID && l.inHostNetwork() })
+	return v.Selector.inHostNetwork() || slices.ContainsFunc(s.Slices, func(l Slice) bool { return l.Service == v.ID && l.inHostNetwork() })
 }
 
 // PodsOf returns the backends that the EndpointSlices of the Service with an ID list.
@@ -293,6 +312,9 @@ type Endpoint struct {
 	Zones []int `json:"zones,omitempty"`
 	Nodes []int `json:"nodes,omitempty"`
 }
+
+// Elsewhere stands in a hint for a zone or a node that does not exist.
+const Elsewhere = Nodes
 
 // NodeName says what an endpoint has as its nodeName.
 type NodeName string

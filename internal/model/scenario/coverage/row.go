@@ -244,17 +244,3 @@ func PlainIn(families string, late bool) scenario.Scenario {
 	}
 	return s
 }
-
-// Written returns the scenarios of rows in the syntax of plan.txt, as far as they are supported.
-func Written(supported func(needs []spec.ID) bool, rows ...string) (scenarios []scenario.Scenario, err error) {
-	for _, line := range rows {
-		r, err := parseRow(line)
-		if err != nil {
-			return nil, err
-		}
-		if s, ok := r.Scenario(supported); ok && supported(r.Needs()) {
-			scenarios = append(scenarios, s)
-		}
-	}
-	return scenarios, nil
-}

@@ -23,7 +23,7 @@ var WireChecks = []WireCheck{
 	{"generated: keeps a connection after a segment from behind the window on every path", []candidate.Wire{candidate.SegmentBehind}, nil},
 	{"generated: keeps a pod's connection after a segment from ahead of the window", []candidate.Wire{candidate.SegmentAhead}, nil},
 	{"forwards fragmented UDP datagrams intact in both directions on every Service address", []candidate.Wire{candidate.Fragments}, nil},
-	{"forwards an external client's UDP datagram intact when its fragments arrive out of order", []candidate.Wire{candidate.ReversedFragments}, routed},
+	{"forwards an external client's UDP datagram intact when its fragments arrive out of order", []candidate.Wire{candidate.ReversedFragments}, []spec.Capability{spec.RoutedClient}},
 	{"forwards a 1 MiB TCP stream intact in both directions on every Service address", []candidate.Wire{candidate.Stream}, nil},
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 const seeds = 20
@@ -31,9 +32,6 @@ func TestEveryStepIsValidAndProbesEveryService(t *testing.T) {
 	for seed := range uint64(seeds) {
 		w := world(seed%4 != 0, seed%3 != 0)
 		all = slices.Concat(all, w.Colliding(seeded(seed)), w.NodeEvents(seeded(seed)))
-	}
-	for i := range Examples {
-		all = append(all, world(true, true).Written(&Examples[i])...)
 	}
 	for _, s := range all {
 		data, _ := json.Marshal(s)
@@ -119,29 +117,29 @@ func TestRacesHave96HandOvers(t *testing.T) {
 }
 
 func TestNarrowNamesWhatTheFailureNeeds(t *testing.T) {
-	two := atOnce(put(0, nodePorts(1), pods(0)), put(1, pods(1)))
+	two := AtOnce(put(0, RequestsNodePorts(1), pods(0)), put(1, pods(1)))
 	onNode := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToClusterIP, Family: 4}
 	nodePort := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToNodePort, At: scenario.ChangingNode, Family: 4}
 	for name, c := range map[string]struct {
-		steps        []step
+		steps        []Change
 		probe        scenario.Probe
 		minimal      bool
 		broken, want spec.ID
 	}{
-		"another Service changes":  {[]step{two, remove(1)}, onNode, false, spec.ProxyClusterIPReachable, spec.ProxyServicesIndependent},
-		"recreated beside another": {[]step{two, atOnce(remove(1), replace(0))}, onNode, true, spec.ProxyServiceRecreated, spec.ProxyServicesIndependent},
-		"its own change":           {[]step{two, put(0, pods(2))}, onNode, false, spec.ProxyEndpointRemoved, spec.ProxyEndpointRemoved},
-		"its first endpoint":       {[]step{put(0), put(0, pods(2))}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyEndpointAdded},
-		"one port number":          {[]step{two}, onNode, true, spec.ProxyEndpointRemoved, spec.ProxyEqualPortsSeparate},
-		"a second address":         {[]step{two, gainAddress}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
-		"an earlier event, needed": {[]step{two, gainAddress, nothing}, nodePort, true, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
-		"an earlier event, maybe":  {[]step{two, gainAddress, nothing}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortReachable},
-		"a join":                   {[]step{atOnce(two, leave), join}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode},
-		"a restart":                {[]step{two, restart}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyGapFollowed},
-		"a zone":                   {[]step{put(0, hinted, pods(0, 1)), changeZone}, onNode, true, spec.ProxyTopologyHintsUsed, spec.ProxyNodeZoneFollowed},
+		"another Service changes":  {[]Change{two, remove(1)}, onNode, false, spec.ProxyClusterIPReachable, spec.ProxyServicesIndependent},
+		"recreated beside another": {[]Change{two, AtOnce(remove(1), replace(0))}, onNode, true, spec.ProxyServiceRecreated, spec.ProxyServicesIndependent},
+		"its own change":           {[]Change{two, put(0, pods(2))}, onNode, false, spec.ProxyEndpointRemoved, spec.ProxyEndpointRemoved},
+		"its first endpoint":       {[]Change{put(0), put(0, pods(2))}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyEndpointAdded},
+		"one port number":          {[]Change{two}, onNode, true, spec.ProxyEndpointRemoved, spec.ProxyEqualPortsSeparate},
+		"a second address":         {[]Change{two, NodeGainsAddress}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
+		"an earlier event, needed": {[]Change{two, NodeGainsAddress, nothing}, nodePort, true, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
+		"an earlier event, maybe":  {[]Change{two, NodeGainsAddress, nothing}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortReachable},
+		"a join":                   {[]Change{AtOnce(two, NodeLeaves), NodeJoins}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode},
+		"a restart":                {[]Change{two, ProxyRestarts}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyGapFollowed},
+		"a zone":                   {[]Change{put(0, hinted), NodeChangesZone}, onNode, true, spec.ProxyTopologyHintsUsed, spec.ProxyNodeZoneFollowed},
 	} {
 		b := world(true, true).history(c.steps...)
-		b.state().Probes = []scenario.Probe{c.probe}
+		b.State().Probes = []scenario.Probe{c.probe}
 		if got := Narrow(b.Scenario, c.broken, "", c.minimal); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // World is what a cluster lets histories do.
@@ -17,7 +18,14 @@ type World struct {
 	Machines bool
 }
 
-func (w *World) history(steps ...step) *builder { return (&builder{World: w}).then(steps...) }
+// Probed returns a scenario with traffic from every node to every kind of address but one.
+func (w *World) Probed(b Builder, except scenario.To) scenario.Scenario {
+	s := (&builder{Lifecycle: w.Lifecycle, Builder: b}).probed(0, everyNode...)
+	for i := range s.States {
+		s.States[i].Probes = slices.DeleteFunc(s.States[i].Probes, func(p scenario.Probe) bool { return p.To == except })
+	}
+	return s
+}
 
 var (
 	everyNode = []int{0, 1, 2}

@@ -6,6 +6,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // raceSteps is the number of steps of a history of Races. Each has two hand-overs.
@@ -15,16 +16,14 @@ const raceSteps = 6
 // In each step, one of the new Services also has the name of a deleted one.
 func (w *World) Races() (all []scenario.Scenario) {
 	for variant := range coverage.GroupSize {
-		at := func(address, round int) setting {
-			return func(d *draft) {
-				d.Address, d.pods = address, []int{(address + round) % scenario.Nodes}
-				only(corev1.ProtocolTCP)(d) // each UDP port that goes costs a proxy a cleanup of its flows
-			}
+		at := func(address, round int) Setting {
+			// Each UDP port that goes costs a proxy a cleanup of its flows.
+			return All(RequestsClusterIP(address), pods((address+round)%scenario.Nodes), OnlyProtocol(corev1.ProtocolTCP))
 		}
-		b := w.history(atOnce(put(0, at(1, 0)), put(1, at(2, 0))))
+		b := w.history(AtOnce(put(0, at(1, 0)), put(1, at(2, 0))))
 		for round := 1; round <= raceSteps; round++ {
 			id := func(offset int) int { return (round + offset) % scenario.MaxServices }
-			b.then(atOnce(remove(id(-1)), replace(id(0), at(1, round)), put(id(1), at(2, round))))
+			b.then(AtOnce(remove(id(-1)), replace(id(0), at(1, round)), put(id(1), at(2, round))))
 		}
 		s := b.probed(variant, everyNode...)
 		for _, state := range s.States {

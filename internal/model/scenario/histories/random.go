@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // flavor is how the Services of a random history are exposed.
@@ -30,37 +31,41 @@ type generator struct {
 }
 
 // move returns a step for two different Services of a state.
-type move func(g *generator, s *scenario.State, a, b *scenario.Service) step
+type move func(g *generator, s *scenario.State, a, b *scenario.Service) Change
 
 var moves = []move{
-	func(g *generator, _ *scenario.State, a, _ *scenario.Service) step { return put(a.ID, g.otherBackends) },
-	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) step { return put(a.ID, otherPort(a)) },
-	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) step { return remove(a.ID) },
+	func(g *generator, _ *scenario.State, a, _ *scenario.Service) Change {
+		return put(a.ID, g.otherBackends)
+	},
+	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) Change { return put(a.ID, otherPort(a)) },
+	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) Change { return remove(a.ID) },
 	// The name passes to another Service.
-	func(g *generator, _ *scenario.State, a, _ *scenario.Service) step {
+	func(g *generator, _ *scenario.State, a, _ *scenario.Service) Change {
 		return replace(a.ID, g.otherBackends)
 	},
 	// All addresses pass to another Service.
-	func(g *generator, _ *scenario.State, a, b *scenario.Service) step {
-		return atOnce(remove(a.ID), replace(b.ID, g.addressesOf(a)))
+	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
+		return AtOnce(remove(a.ID), replace(b.ID, g.addressesOf(a)))
 	},
-	func(g *generator, _ *scenario.State, a, b *scenario.Service) step {
-		return atOnce(replace(a.ID, g.addressesOf(b)), replace(b.ID, g.addressesOf(a)))
+	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
+		return AtOnce(replace(a.ID, g.addressesOf(b)), replace(b.ID, g.addressesOf(a)))
 	},
 	// Updates move the node ports, or the external address.
-	func(g *generator, s *scenario.State, a, b *scenario.Service) step {
-		return atOnce(put(a.ID, g.nodePorts(g.unused(s, 1, nodePortSets, nodePortOf))), put(b.ID, g.nodePorts(nodePortOf(a))))
+	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
+		return AtOnce(put(a.ID, g.nodePorts(g.unused(s, 1, NodePortSets, nodePortOf))), put(b.ID, g.nodePorts(nodePortOf(a))))
 	},
-	func(g *generator, s *scenario.State, a, b *scenario.Service) step {
-		return atOnce(put(a.ID, g.outside(g.unused(s, 0, scenario.Externals-1, outsideOf))), put(b.ID, g.outside(outsideOf(a)), port(a.Ports[0].Number)))
+	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
+		return AtOnce(put(a.ID, g.outside(g.unused(s, 0, scenario.Externals-1, outsideOf))), put(b.ID, g.outside(outsideOf(a)), PortNumber(a.Ports[0].Number)))
 	},
 	// Two Services share an external address.
-	func(g *generator, _ *scenario.State, a, b *scenario.Service) step {
+	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
 		return put(b.ID, g.outside(outsideOf(a)), otherPort(a))
 	},
 }
 
-func otherPort(v *scenario.Service) setting { return port(firstPort + secondPort - v.Ports[0].Number) }
+func otherPort(v *scenario.Service) Setting {
+	return PortNumber(DefaultPort + secondPort - v.Ports[0].Number)
+}
 
 func addressOf(v *scenario.Service) int  { return v.Address }
 func nodePortOf(v *scenario.Service) int { return v.Ports[0].NodePort }
@@ -84,50 +89,47 @@ func (g *generator) unused(s *scenario.State, first, last int, of func(*scenario
 	}
 }
 
-func (g *generator) nodePorts(number int) setting {
-	return func(d *draft) {
+func (g *generator) nodePorts(number int) Setting {
+	return func(d *Draft) {
 		if g.flavor != withSelectors {
-			nodePorts(number)(d)
+			RequestsNodePorts(number)(d)
 		}
 	}
 }
 
-func (g *generator) outside(number int) setting {
-	return map[flavor]setting{withExternalIPs: externalIP(number), withIngress: ingress(number), withSelectors: func(*draft) {}}[g.flavor]
+func (g *generator) outside(number int) Setting {
+	return map[flavor]Setting{withExternalIPs: ExternalIPs(number), withIngress: Ingress(number), withSelectors: func(*Draft) {}}[g.flavor]
 }
 
-func (g *generator) addressesOf(v *scenario.Service) setting {
-	settings := []setting{clusterIP(v.Address), g.nodePorts(nodePortOf(v)), g.outside(outsideOf(v)), port(v.Ports[0].Number)}
-	return func(d *draft) {
-		for _, set := range settings {
-			set(d)
-		}
-	}
+func (g *generator) addressesOf(v *scenario.Service) Setting {
+	return All(RequestsClusterIP(v.Address), g.nodePorts(nodePortOf(v)), g.outside(outsideOf(v)), PortNumber(v.Ports[0].Number))
 }
 
 // otherBackends changes the backends of a Service. There are so few that Services often share some.
-func (g *generator) otherBackends(d *draft) {
+func (g *generator) otherBackends(d *Draft) {
 	if g.flavor == withSelectors && g.Supports(spec.ProxySelectorAllLabels) {
 		others := slices.DeleteFunc([]scenario.Selector{scenario.OnePod, scenario.FrontHalf, scenario.BackHalf}, func(s scenario.Selector) bool { return s == d.Selector })
 		d.Selector = others[g.IntN(len(others))]
 		return
 	}
-	others := slices.DeleteFunc(slices.Clone(g.backends), func(pods []int) bool { return slices.Equal(pods, d.pods) })
-	d.pods = others[g.IntN(len(others))]
+	others := slices.DeleteFunc(slices.Clone(g.backends), func(pods []int) bool {
+		return slices.EqualFunc(pods, d.Endpoints, func(pod int, e scenario.Endpoint) bool { return pod == e.Pod })
+	})
+	pods(others[g.IntN(len(others))]...)(d)
 }
 
 // createMissing creates the Services that do not exist, with addresses that no other has.
-func (g *generator) createMissing(b *builder) {
+func (g *generator) createMissing(b *Builder) {
 	for id := range scenario.MaxServices {
-		if s := b.state(); s.Service(id) == nil {
-			put(id, g.otherBackends, clusterIP(g.unused(s, 1, scenario.MaxServices, addressOf)), g.nodePorts(g.unused(s, 1, nodePortSets, nodePortOf)),
+		if s := b.State(); s.Service(id) == nil {
+			put(id, g.otherBackends, RequestsClusterIP(g.unused(s, 1, scenario.MaxServices, addressOf)), g.nodePorts(g.unused(s, 1, NodePortSets, nodePortOf)),
 				g.outside(g.unused(s, 0, scenario.Externals-1, outsideOf)))(b)
 		}
 	}
 }
 
 // advance adds a state with an event of the node and the next move that can be made. Services that the last move deleted come back.
-func (g *generator) advance(b *builder, event step) {
+func (g *generator) advance(b *builder, event Change) {
 	before := b.States
 	for {
 		if len(g.deck) == 0 {
@@ -138,14 +140,14 @@ func (g *generator) advance(b *builder, event step) {
 		g.deck = g.deck[1:]
 		for _, pair := range g.Perm(scenario.MaxServices * scenario.MaxServices) {
 			b.States = slices.Clip(before)
-			was := b.state()
+			was := b.State()
 			first, second := was.Service(pair/scenario.MaxServices), was.Service(pair%scenario.MaxServices)
 			if first == nil || second == nil || first == second {
 				continue
 			}
-			b.then(atOnce(event, g.createMissing))
-			unmoved := scenario.Clone(*b.state())
-			if next(g, &unmoved, first, second)(b); !unmoved.SameObjects(b.state()) && writable(was, b.state()) {
+			b.then(AtOnce(event, g.createMissing))
+			unmoved := scenario.Clone(*b.State())
+			if next(g, &unmoved, first, second)(&b.Builder); !unmoved.SameObjects(b.State()) && writable(was, b.State()) {
 				return
 			}
 		}
@@ -170,7 +172,7 @@ func writable(was, is *scenario.State) bool {
 }
 
 // random returns a history with a move and one of the events in each step.
-func (g *generator) random(f flavor, events []step) *builder {
+func (g *generator) random(f flavor, events []Change) *builder {
 	g.flavor = f
 	b := g.history(g.createMissing)
 	for _, event := range events {
@@ -197,18 +199,18 @@ func (b *builder) withoutReleased() {
 	}
 }
 
-func nothing(*builder) {}
+func nothing(*Builder) {}
 
 // Colliding returns histories of Services with similar names and addresses. All but the first are random.
 func (w *World) Colliding(random *rand.Rand) []scenario.Scenario {
 	// The name and the cluster IP of Service 0 are prefixes of those of the others.
 	prefixes := w.history(
-		atOnce(put(0, clusterIP(1), pods(0, 1)), put(1, clusterIP(2), pods(1)), put(2, clusterIP(3), pods(2))),
-		put(0, pods(2)), put(1, pods(0, 2)), put(0, port(secondPort)), remove(2), remove(0))
+		AtOnce(put(0, RequestsClusterIP(1), pods(0, 1)), put(1, RequestsClusterIP(2), pods(1)), put(2, RequestsClusterIP(3), pods(2))),
+		put(0, pods(2)), put(1, pods(0, 2)), put(0, PortNumber(secondPort)), remove(2), remove(0))
 	all := []scenario.Scenario{prefixes.probed(0, 0)}
 	g := generator{World: w, Rand: random, backends: [][]int{{0}, {1}, {2}, {0, 1}, {1, 2}}}
 	for i, f := range []flavor{withExternalIPs, withIngress, withSelectors, flavor(random.IntN(2))} {
-		all = append(all, g.random(f, slices.Repeat([]step{nothing}, len(prefixes.States)-1)).probed(i, (i+1)%scenario.Nodes))
+		all = append(all, g.random(f, slices.Repeat([]Change{nothing}, len(prefixes.States)-1)).probed(i, (i+1)%scenario.Nodes))
 	}
 	return all
 }
@@ -216,12 +218,12 @@ func (w *World) Colliding(random *rand.Rand) []scenario.Scenario {
 // NodeEvents returns random histories that share a random order of events on the scenario.ChangingNode.
 func (w *World) NodeEvents(random *rand.Rand) []scenario.Scenario {
 	zones := w.Supports(spec.ProxyNodeZoneFollowed, spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone)
-	episodes := [][]step{{restart}}
+	episodes := [][]Change{{ProxyRestarts}}
 	if zones {
-		episodes = append(episodes, []step{changeZone, changeZone})
+		episodes = append(episodes, []Change{NodeChangesZone, NodeChangesZone})
 	}
 	if w.Machines {
-		episodes = append(episodes, []step{leave, join}, []step{gainAddress, nothing, loseAddress}) // a proxy may notice an address late
+		episodes = append(episodes, []Change{NodeLeaves, NodeJoins}, []Change{NodeGainsAddress, nothing, NodeLosesAddress}) // a proxy may notice an address late
 	}
 	random.Shuffle(len(episodes), func(i, k int) { episodes[i], episodes[k] = episodes[k], episodes[i] })
 	events := append(slices.Concat(episodes...), nothing)
@@ -231,7 +233,7 @@ func (w *World) NodeEvents(random *rand.Rand) []scenario.Scenario {
 		g.random(withExternalIPs, events).probed(0, scenario.ChangingNode), g.random(withIngress, events).probed(1, scenario.ChangingNode, 0),
 	}
 	if zones {
-		all = append(all, w.history(put(0, hinted, pods(0, 1))).then(events...).probed(0, scenario.ChangingNode))
+		all = append(all, w.history(put(0, hinted)).then(events...).probed(0, scenario.ChangingNode))
 	}
 	return all
 }

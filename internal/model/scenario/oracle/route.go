@@ -119,9 +119,9 @@ func (r *route) collectSelected(port scenario.Port) {
 			continue
 		}
 		e := scenario.Endpoint{Pod: b, Ready: yes, Serving: yes, Terminating: no}
-		if b == scenario.UnreadyBackend && v.PublishNotReady {
+		if v.Selector.Unready(b) && v.PublishNotReady {
 			r.spread = spec.ProxyPublishNotReadyTraffic
-		} else if b == scenario.UnreadyBackend {
+		} else if v.Selector.Unready(b) {
 			e.Ready, e.Serving = no, no
 		}
 		if v.Distribution != "" {
@@ -238,7 +238,7 @@ func (r *route) keepHinted() bool {
 	}
 	sameNode := r.where(func(e *scenario.Endpoint) bool { return slices.Contains(e.Nodes, r.probe.Node) })
 	sameZone := r.where(func(e *scenario.Endpoint) bool {
-		return slices.ContainsFunc(e.Zones, func(n int) bool { return r.Zones[n] == r.Zones[r.probe.Node] })
+		return slices.ContainsFunc(e.Zones, func(n int) bool { return n != scenario.Elsewhere && r.Zones[n] == r.Zones[r.probe.Node] })
 	})
 	byNode, byZone := spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsUsed
 	if r.service.Selector != "" {

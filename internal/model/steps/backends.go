@@ -1,0 +1,56 @@
+package steps
+
+import "github.com/service-conformance/conformance/internal/model/scenario"
+
+// Backend is a pod. As an endpoint, it is ready unless a method says otherwise.
+type Backend scenario.Endpoint
+
+// The backends. The digit is the number of the node. H0 and H1 use the host network.
+var (
+	A0, A1, A2 = Numbered(0), Numbered(1), Numbered(2)
+	B0, B1, B2 = Numbered(3), Numbered(4), Numbered(5)
+	H0, H1     = Numbered(scenario.Backends), Numbered(scenario.Backends + 1)
+)
+
+// Numbered returns the backend that has a number in package scenario.
+func Numbered(pod int) Backend { return Backend{Pod: pod}.Conditions(new(true), new(true), new(false)) }
+
+// Conditions sets those of the endpoint. nil leaves one unset.
+func (b Backend) Conditions(ready, serving, terminating *bool) Backend {
+	b.Ready, b.Serving, b.Terminating = ready, serving, terminating
+	return b
+}
+
+// Unready makes the endpoint neither ready nor serving.
+func (b Backend) Unready() Backend { return b.Conditions(new(false), new(false), nil) }
+
+// Draining makes the endpoint terminating, but still serving.
+func (b Backend) Draining() Backend { return b.Conditions(new(false), new(true), new(true)) }
+
+// WithoutNodeName leaves the endpoint's nodeName unset.
+func (b Backend) WithoutNodeName() Backend {
+	b.Node = scenario.NoNode
+	return b
+}
+
+// Elsewhere stands in a hint for a zone or a node that the cluster does not have.
+const Elsewhere = scenario.Elsewhere
+
+// ForZone gives the endpoint a hint for the zone of a node.
+func (b Backend) ForZone(node int) Backend {
+	b.Zones = []int{node}
+	return b
+}
+
+// ForNode gives the endpoint a hint for a node.
+func (b Backend) ForNode(node int) Backend {
+	b.Nodes = []int{node}
+	return b
+}
+
+func numbers(backends []Backend) (pods []int) {
+	for _, b := range backends {
+		pods = append(pods, b.Pod)
+	}
+	return pods
+}

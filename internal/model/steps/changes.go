@@ -1,0 +1,149 @@
+package steps
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Builder has the states of a scenario so far.
+type Builder struct {
+	scenario.Scenario
+	// Supports reports whether the scenario can rely on the requirements.
+	Supports func(...spec.ID) bool
+	// Names has the name of each Service at its ID. Services are written in this order.
+	Names []string
+}
+
+// Change modifies the last state. All changes of a step are written at once, without waiting for a proxy.
+type Change func(*Builder)
+
+// DefaultPort is the number of the TCP port and of the UDP port that a new Service has.
+const DefaultPort = 80
+
+// MaxNames is the number of Services that one scenario can name. The ID of an EndpointSlice is its number times this, plus its Service's ID.
+const MaxNames = 16
+
+// State returns the last state.
+func (b *Builder) State() *scenario.State { return &b.States[len(b.States)-1] }
+
+// Add adds a state for each change.
+func (b *Builder) Add(changes ...Change) {
+	for _, change := range changes {
+		var next scenario.State
+		if len(b.States) > 0 {
+			next = scenario.Clone(*b.State())
+		}
+		next.Node.Restart, next.IdleSeconds, next.Probes = false, 0, nil
+		b.States = append(b.States, next)
+		change(b)
+	}
+}
+
+func (b *Builder) id(name string) int {
+	if !slices.Contains(b.Names, name) {
+		b.Names = append(slices.Clip(b.Names), name)
+	}
+	return slices.Index(b.Names, name)
+}
+
+// AtOnce combines changes.
+func AtOnce(changes ...Change) Change {
+	return func(b *Builder) {
+		for _, change := range changes {
+			change(b)
+		}
+	}
+}
+
+// Service updates a Service, or creates it with the ports "tcp" and "udp", without a selector and without endpoints.
+func Service(name string, settings ...Setting) Change {
+	return func(b *Builder) {
+		s, id := b.State(), b.id(name)
+		if s.Service(id) == nil {
+			s.Services = append(s.Services, b.newService(id))
+			slices.SortFunc(s.Services, func(a, b scenario.Service) int { return a.ID - b.ID })
+		}
+		d := Draft{Service: s.Service(id), builder: b}
+		if i := slices.IndexFunc(s.Slices, func(l scenario.Slice) bool { return l.ID == id }); i >= 0 {
+			d.Endpoints, d.listed = s.Slices[i].Endpoints, true
+		}
+		All(settings...)(&d)
+		if DeleteSlice(name, 0)(b); d.listed && d.Selector == "" {
+			b.addSlice(d.slice(0))
+		}
+	}
+}
+
+func (b *Builder) newService(id int) scenario.Service {
+	v := scenario.Service{ID: id, Families: "4", PrefixName: true, Ports: []scenario.Port{{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: DefaultPort}}}
+	if b.Supports(spec.ProxyUDPForwarded) {
+		v.Ports = append(v.Ports, scenario.Port{Name: "udp", Protocol: corev1.ProtocolUDP, Number: DefaultPort})
+	}
+	return v
+}
+
+// Recreate deletes a Service, and creates it again under the same name with changed settings.
+func Recreate(name string, settings ...Setting) Change {
+	return Service(name, All(settings...), func(d *Draft) { d.Incarnation++ })
+}
+
+// Delete deletes a Service. Its EndpointSlices stay, so that a proxy which misses the deletion still forwards.
+func Delete(name string) Change {
+	return func(b *Builder) {
+		b.State().Services = slices.DeleteFunc(b.State().Services, func(v scenario.Service) bool { return v.ID == b.id(name) })
+	}
+}
+
+// Slice creates or replaces the EndpointSlice of a Service that has a number. Number 0 is the one that Endpoints writes as a setting of
+// the Service. It takes the settings Endpoints, Ports and Families; the last two default to those of the Service.
+func Slice(service string, number int, settings ...Setting) Change {
+	return func(b *Builder) {
+		id := b.id(service)
+		d := Draft{Service: new(*cmp.Or(b.State().Service(id), new(b.newService(id)))), builder: b}
+		d.Ports = slices.Clone(d.Ports)
+		All(settings...)(&d)
+		DeleteSlice(service, number)(b)
+		b.addSlice(d.slice(number))
+	}
+}
+
+// DeleteSlice deletes the EndpointSlice of a Service that has a number.
+func DeleteSlice(service string, number int) Change {
+	return func(b *Builder) {
+		b.State().Slices = slices.DeleteFunc(b.State().Slices, func(l scenario.Slice) bool { return l.ID == number*MaxNames+b.id(service) })
+	}
+}
+
+func (b *Builder) addSlice(l scenario.Slice) {
+	s := b.State()
+	s.Slices = append(s.Slices, l)
+	slices.SortFunc(s.Slices, func(a, b scenario.Slice) int { return a.ID - b.ID })
+}
+
+func (d *Draft) slice(number int) scenario.Slice {
+	l := scenario.Slice{ID: number*MaxNames + d.ID, Service: d.ID, Family: d.IPFamilies()[0], Endpoints: d.Endpoints}
+	for _, p := range d.Ports {
+		if p.Name != idlePort.Name {
+			l.Ports = append(l.Ports, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: cmp.Or(p.Target, scenario.BackendPort)})
+		}
+	}
+	return l
+}
+
+// The events of scenario.ChangingNode.
+var (
+	NodeJoins        Change = func(b *Builder) { b.State().Node.Absent = false }
+	NodeLeaves       Change = func(b *Builder) { b.State().Node.Absent = true }
+	ProxyRestarts    Change = func(b *Builder) { b.State().Node.Restart = true }
+	NodeChangesZone  Change = func(b *Builder) { b.State().Node.Moved = !b.State().Node.Moved }
+	NodeGainsAddress Change = func(b *Builder) { b.State().Node.SecondAddress = true }
+	NodeLosesAddress Change = func(b *Builder) { b.State().Node.SecondAddress = false }
+)
+
+// MinutesPass waits as long as the longest wait of any other check in a default run, so that the run gets no longer.
+func MinutesPass(b *Builder) { b.State().IdleSeconds = 200 }

@@ -1,0 +1,160 @@
+package steps
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+// Expectation is what a row says about some traffic.
+type Expectation struct {
+	Result
+	Requirement spec.ID
+	Essential   bool
+}
+
+// Result is what a client must observe. The zero value leaves that to the oracle.
+type Result struct {
+	Kind Kind
+	// Pods are the numbers of backends.
+	Pods []int
+	// Status is that of a health check.
+	Status int
+	// SourceKept and SourceChanged are about the client IP that the backend sees, and ChecksPort about the port that it answers on.
+	SourceKept, SourceChanged, ChecksPort bool
+}
+
+// Kind is a kind of Result, named after what makes it.
+type Kind string
+
+// The kinds of Result.
+const (
+	KindAnyOf    Kind = "AnyOf"
+	KindEachOf   Kind = "EachOf"
+	KindEvenly   Kind = "Evenly"
+	KindPinnedTo Kind = "PinnedTo"
+	KindNoneOf   Kind = "NoneOf"
+	KindNoAnswer Kind = "NoAnswer"
+	KindRefused  Kind = "Refused"
+	KindHealth   Kind = "Health"
+)
+
+// AnyOf means that every request is answered by one of these.
+func AnyOf(backends ...Backend) Result { return Result{Kind: KindAnyOf, Pods: numbers(backends)} }
+
+// EachOf is AnyOf, and each of them answers at least once.
+func EachOf(backends ...Backend) Result { return Result{Kind: KindEachOf, Pods: numbers(backends)} }
+
+// Evenly is AnyOf, and each of them gets about the same share.
+func Evenly(backends ...Backend) Result { return Result{Kind: KindEvenly, Pods: numbers(backends)} }
+
+// PinnedTo means that one of these answers all requests of a client.
+func PinnedTo(backends ...Backend) Result { return Result{Kind: KindPinnedTo, Pods: numbers(backends)} }
+
+// NoneOf means that none of these answers. Something else may, because a released address can pass to another Service.
+func NoneOf(backends ...Backend) Result { return Result{Kind: KindNoneOf, Pods: numbers(backends)} }
+
+// NoAnswer allows traffic to be dropped or refused. Healthy and Unhealthy are for HealthCheck.
+var (
+	NoAnswer  = Result{Kind: KindNoAnswer}
+	Refused   = Result{Kind: KindRefused}
+	Healthy   = Result{Kind: KindHealth, Status: http.StatusOK}
+	Unhealthy = Result{Kind: KindHealth, Status: http.StatusServiceUnavailable}
+)
+
+// WithSourceIP adds that the backend sees the client's IP.
+func (r Result) WithSourceIP() Result {
+	r.SourceKept = true
+	return r
+}
+
+// Masqueraded adds that the backend sees another IP than the client's.
+func (r Result) Masqueraded() Result {
+	r.SourceChanged = true
+	return r
+}
+
+// OnTargetPort adds that the backend answers on the targetPort.
+func (r Result) OnTargetPort() Result {
+	r.ChecksPort = true
+	return r
+}
+
+// Verify returns an error if a written result contradicts the oracle, so that each is a test of the other. It also returns how many results
+// the oracle confirms. It has no opinion on the rest.
+func (p *Plan) Verify() (confirmed int, err error) {
+	cluster := oracle.Cluster{Zones: [scenario.Nodes]string{"a", "b", "a"}}
+	for index, probes := range p.Probes {
+		for _, probe := range probes {
+			if probe.From == scenario.FromBackend {
+				probe.Node %= scenario.Nodes
+			}
+			if out, specified := cluster.Expect(p.Scenario, index, probe.Probe); specified && probe.Kind != "" {
+				if confirmed++; !probe.agreesWith(out.Behavior) {
+					return 0, fmt.Errorf("step %d: traffic %s expects %s, but the documented rules give %s", index+1, probe.Probe, probe.Result, resultOf(out.Behavior))
+				}
+			}
+		}
+	}
+	return confirmed, nil
+}
+
+func (r Result) agreesWith(b oracle.Behavior) bool {
+	var pods oracle.Set
+	for _, pod := range r.Pods {
+		pods |= 1 << pod
+	}
+	switch r.Kind {
+	case KindHealth:
+		return b.Health == r.Status
+	case KindNoneOf:
+		return b.Backends&pods == 0
+	case KindEachOf, KindEvenly:
+		if b.Affinity {
+			return false
+		}
+	case KindPinnedTo:
+		if !b.Affinity {
+			return false
+		}
+	}
+	return b.Backends == pods && !(r.SourceChanged && b.KeepsSource)
+}
+
+func resultOf(b oracle.Behavior) Result {
+	r := Result{Kind: KindAnyOf, Status: b.Health, SourceKept: b.KeepsSource}
+	for pod := range scenario.AllPods {
+		if b.Backends.Has(pod) {
+			r.Pods = append(r.Pods, pod)
+		}
+	}
+	if b.Affinity {
+		r.Kind = KindPinnedTo
+	} else if b.Backends == 0 {
+		r.Kind = KindNoAnswer
+	}
+	return r
+}
+
+// String returns the result as a row would write it.
+func (r Result) String() string {
+	if r.Status != 0 {
+		return fmt.Sprint("HTTP ", r.Status)
+	}
+	text, separator := string(r.Kind), "("
+	for _, pod := range r.Pods {
+		text, separator = fmt.Sprintf("%s%s%c%d", text, separator, "ABH"[pod/scenario.Nodes], pod%scenario.Nodes), ", "
+	}
+	if len(r.Pods) > 0 {
+		text += ")"
+	}
+	if r.SourceKept {
+		text += ".WithSourceIP()"
+	} else if r.SourceChanged {
+		text += ".Masqueraded()"
+	}
+	return text
+}

@@ -1,0 +1,215 @@
+package steps
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Setting changes a Service or its endpoints. One that Builder.Supports rejects has no effect.
+type Setting func(*Draft)
+
+// Draft is a Service while settings are applied.
+type Draft struct {
+	*scenario.Service
+	Endpoints []scenario.Endpoint
+	// listed says that it has an EndpointSlice.
+	listed  bool
+	builder *Builder
+}
+
+// All combines settings.
+func All(settings ...Setting) Setting {
+	return func(d *Draft) {
+		for _, set := range settings {
+			set(d)
+		}
+	}
+}
+
+func needing(id spec.ID, set Setting) Setting {
+	return func(d *Draft) {
+		if d.builder.Supports(id) {
+			set(d)
+		}
+	}
+}
+
+// Selects gives the Service a selector that matches exactly these pods. A pod has only one label, so the selectors of a row match either
+// the same pods or none in common. It needs a row with expectations.
+func Selects(backends ...Backend) Setting {
+	return func(d *Draft) {
+		label := d.builder.Names[d.ID]
+		for _, v := range d.builder.State().Services {
+			if v.Selector.Selects(backends[0].Pod) {
+				label = v.Selector.Labels()["app"]
+			}
+		}
+		d.Selector = scenario.Group(label, numbers(backends)...)
+	}
+}
+
+// Selector gives the Service one of the selectors of generated scenarios, for a row without expectations.
+func Selector(s scenario.Selector) Setting {
+	return needing(spec.ProxySelectorAllLabels, func(d *Draft) { d.Selector = s })
+}
+
+// Endpoints lists exactly these in a manually managed EndpointSlice.
+func Endpoints(backends ...Backend) Setting {
+	return func(d *Draft) {
+		d.Endpoints, d.listed = nil, true
+		for _, b := range backends {
+			d.Endpoints = append(d.Endpoints, scenario.Endpoint(b))
+		}
+	}
+}
+
+func ofType(t corev1.ServiceType) Setting { return func(d *Draft) { d.Kind, d.Type = "", t } }
+
+// Settings of one field each. Nothing implements the class of a TypeLoadBalancer, so its status has only what Ingress writes.
+var (
+	TypeClusterIP            = ofType("")
+	TypeNodePort             = needing(spec.ProxyNodePortReachable, ofType(corev1.ServiceTypeNodePort))
+	TypeLoadBalancer         = ofType(corev1.ServiceTypeLoadBalancer)
+	TypeExternalName Setting = func(d *Draft) { d.Kind, d.Target = scenario.ExternalName, "host.example.com" }
+
+	InternalLocal           = needing(spec.ProxyInternalLocalNodeEndpoints, func(d *Draft) { d.InternalLocal = true })
+	InternalCluster Setting = func(d *Draft) { d.InternalLocal = false }
+	ExternalLocal           = needing(spec.ProxyExternalLocalNodeEndpoints, func(d *Draft) { d.ExternalLocal = true })
+	ExternalCluster Setting = func(d *Draft) { d.ExternalLocal = false }
+
+	AffinityClientIP         = needing(spec.ProxyAffinityClientIP, func(d *Draft) { d.Affinity = true })
+	AffinityNone     Setting = func(d *Draft) { d.Affinity = false }
+
+	PreferClose             = needing(spec.ProxyTrafficDistributionSameZone, func(d *Draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferClose })
+	PreferSameNode          = needing(spec.ProxyTrafficDistributionSameNode, func(d *Draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode })
+	PublishNotReady         = needing(spec.ProxyPublishNotReadyTraffic, func(d *Draft) { d.PublishNotReady = true })
+	NoNodePorts     Setting = func(d *Draft) { d.NoBalancerPorts = true }
+)
+
+// Exposed gives the Service node ports, an external IP and, where the environment has them, a load balancer IP.
+var Exposed = All(TypeNodePort, ExternalIPs(0), Ingress(1))
+
+// OtherProxy sets or removes the label service.kubernetes.io/service-proxy-name.
+func OtherProxy(on bool) Setting { return func(d *Draft) { d.OtherProxy = on } }
+
+// Family is an IP family of the cluster.
+type Family int
+
+// The IP families.
+const (
+	Primary   Family = 4
+	Secondary Family = 6
+)
+
+// Families sets ipFamilies. The default is Primary.
+func Families(families ...Family) Setting {
+	return func(d *Draft) {
+		d.Families = ""
+		for _, f := range families {
+			d.Families += string(rune('0' + f))
+		}
+	}
+}
+
+// DualStack gives the Service both IP families.
+var DualStack = Families(Primary, Secondary)
+
+// TCP returns a Service port.
+func TCP(name string, number, target int32) scenario.Port {
+	return scenario.Port{Name: name, Protocol: corev1.ProtocolTCP, Number: number, Target: target}
+}
+
+// UDP returns a Service port.
+func UDP(name string, number, target int32) scenario.Port {
+	return scenario.Port{Name: name, Protocol: corev1.ProtocolUDP, Number: number, Target: target}
+}
+
+// Ports replaces the ports.
+func Ports(ports ...scenario.Port) Setting { return func(d *Draft) { d.Ports = slices.Clone(ports) } }
+
+// PortNumber sets the number of all ports. With 0, it is one that no other Service has.
+func PortNumber(number int32) Setting {
+	return func(d *Draft) {
+		for i := range d.Ports {
+			d.Ports[i].Number = number
+		}
+	}
+}
+
+var idlePort = TCP("idle", DefaultPort+2, 0)
+
+// IdlePortFirst inserts a port that has no endpoints.
+func IdlePortFirst(d *Draft) { d.Ports = slices.Insert(d.Ports, 0, idlePort) }
+
+// OnlyProtocol removes the ports of other protocols.
+func OnlyProtocol(protocol corev1.Protocol) Setting {
+	return func(d *Draft) {
+		d.Ports = slices.DeleteFunc(d.Ports, func(p scenario.Port) bool { return p.Protocol != protocol })
+	}
+}
+
+// ExternalIPs sets externalIPs. Equal numbers, from 0 to 3, stand for the same address here and in Ingress.
+func ExternalIPs(numbers ...int) Setting {
+	return needing(spec.ProxyExternalIPReachable, func(d *Draft) { d.External = numbers })
+}
+
+// Ingress makes a LoadBalancer Service whose status has these addresses.
+func Ingress(numbers ...int) Setting {
+	return needing(spec.ProxyLoadBalancerReachable, func(d *Draft) {
+		d.Type, d.Ingress = corev1.ServiceTypeLoadBalancer, nil
+		for _, number := range numbers {
+			d.Ingress = append(d.Ingress, scenario.Ingress{Address: number})
+		}
+	})
+}
+
+// IPMode sets that of each load balancer IP.
+func IPMode(mode corev1.LoadBalancerIPMode) Setting {
+	return func(d *Draft) {
+		for i := range d.Ingress {
+			d.Ingress[i].Mode = mode
+		}
+	}
+}
+
+// SourceRanges sets loadBalancerSourceRanges.
+func SourceRanges(sources ...scenario.Source) Setting {
+	return needing(spec.ProxyLoadBalancerSourceRanges, func(d *Draft) { d.Sources = sources })
+}
+
+// The remaining settings need a row without expectations.
+
+// RequestsClusterIP requests a cluster IP. Equal numbers, from 1 on, stand for the same one.
+func RequestsClusterIP(number int) Setting { return func(d *Draft) { d.Address = number } }
+
+// NodePortSets is the highest number that RequestsNodePorts takes. With one more than there are Services, one is always free.
+const NodePortSets = scenario.MaxServices + 1
+
+// RequestsNodePorts requests a node port for each port. Equal numbers stand for the same ones.
+func RequestsNodePorts(number int) Setting {
+	return needing(spec.ProxyNodePortReachable, func(d *Draft) {
+		d.Type = cmp.Or(d.Type, corev1.ServiceTypeNodePort)
+		for i := range d.Ports {
+			d.Ports[i].NodePort = number + i*NodePortSets
+		}
+	})
+}
+
+// Provisioned leaves the load balancer to the implementation. Not all of them serve UDP, or two Services on one port number.
+var Provisioned = All(TypeLoadBalancer, OnlyProtocol(corev1.ProtocolTCP), PortNumber(0), func(d *Draft) { d.Provisioned = true })
+
+// RequestsAddressOf sets loadBalancerIP to the address that another Service got first.
+func RequestsAddressOf(service string) Setting {
+	return func(d *Draft) { d.Requests = new(d.builder.id(service)) }
+}
+
+// SingleAddressPool takes the load balancer IP from a pool that has only one.
+func SingleAddressPool(d *Draft) { d.SingleAddressPool = true }
+
+// Pending says whether the Service may still lack its load balancer.
+func Pending(on bool) Setting { return func(d *Draft) { d.Pending = on } }

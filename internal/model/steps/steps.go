@@ -1,0 +1,129 @@
+// Package steps is the notation in which scenarios are written by hand. A step changes Services and EndpointSlices, and then sends traffic:
+//
+//	When("the Service is created", Service("app", Selects(A0, A1), InternalLocal)).Then(
+//		Pods(0).To(ClusterIP).Gets(AnyOf(A0)))
+//
+// It is meant to be imported with a dot.
+package steps
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Step is a change and the traffic that tests it.
+type Step struct {
+	// Text says what happens, for the report.
+	Text string
+	// Decides, if set, is the only one of the row's requirements that the step is about.
+	Decides spec.ID
+	// Synced are the clients whose nodes must have seen the change.
+	Synced Clients
+
+	change  Change
+	traffic Traffic
+}
+
+// Steps happen one after the other.
+type Steps []Step
+
+// When returns a step without traffic.
+func When(text string, changes ...Change) Step { return Step{Text: text, change: AtOnce(changes...)} }
+
+// Then sets the traffic.
+func (s Step) Then(traffic ...Traffic) Step {
+	s.traffic = slices.Concat(traffic...)
+	return s
+}
+
+// Deciding sets Decides.
+func (s Step) Deciding(id spec.ID) Step {
+	s.Decides = id
+	return s
+}
+
+// SeenBy also waits until the clients reach a Service that is created after the change. A step needs it if its results would hold before
+// a proxy has seen the change.
+func (s Step) SeenBy(clients ...Clients) Step {
+	s.Synced = From(clients...)
+	return s
+}
+
+// HasTraffic reports whether any step chooses its traffic.
+func (steps Steps) HasTraffic() bool {
+	return slices.ContainsFunc(steps, func(s Step) bool { return len(s.traffic) > 0 })
+}
+
+// HasExpectations reports whether any step states a result.
+func (steps Steps) HasExpectations() bool {
+	return slices.ContainsFunc(steps, func(s Step) bool { return slices.ContainsFunc(s.traffic, func(p path) bool { return p.Kind != "" }) })
+}
+
+// Probe is one client's traffic to one address and port.
+type Probe struct {
+	scenario.Probe
+	Expectation
+	// Target is the targetPort.
+	Target int32
+}
+
+// Plan is a scenario with the probes of each state.
+type Plan struct {
+	Builder
+	Probes [][]Probe
+}
+
+// Build adds a state for each step to an empty builder.
+func (steps Steps) Build(b Builder) (*Plan, error) {
+	plan, expects := &Plan{Builder: b, Probes: make([][]Probe, len(steps))}, steps.HasExpectations()
+	for index, step := range steps {
+		if plan.Add(step.change); len(plan.Names) > MaxNames {
+			return nil, fmt.Errorf("step %d: a row can have at most %d Services", index+1, MaxNames)
+		}
+		for _, p := range step.traffic {
+			state, id := plan.State(), 0
+			if p.former {
+				state = &plan.States[max(0, index-1)]
+			}
+			if p.service != "" {
+				id = slices.Index(plan.Names, p.service)
+			}
+			switch {
+			case state.Service(id) == nil:
+				return nil, fmt.Errorf("step %d: traffic goes to a Service that does not exist; check its name, or use Former if the step deletes it", index+1)
+			case expects && p.Kind == "":
+				return nil, fmt.Errorf("step %d: some traffic has no result; call Gets on all traffic of a row, or on none", index+1)
+			}
+			for _, probe := range p.probes(state.Service(id)) {
+				plan.Probes[index], plan.State().Probes = append(plan.Probes[index], probe), append(plan.State().Probes, probe.Probe)
+			}
+		}
+	}
+	return plan, nil
+}
+
+// Pods returns the backends that the steps mention, by their number. Each has the labels that its selector needs, if it has one.
+func (p *Plan) Pods() map[int]map[string]string {
+	pods := map[int]map[string]string{}
+	for pod := range scenario.AllPods {
+		var labels map[string]string
+		mentioned := slices.ContainsFunc(slices.Concat(p.Probes...), func(q Probe) bool {
+			return slices.Contains(q.Pods, pod) || q.From == scenario.FromBackend && q.Node == pod
+		})
+		for _, state := range p.States {
+			for id := range p.Names {
+				mentioned = mentioned || slices.Contains(state.PodsOf(id), pod)
+				if v := state.Service(id); v != nil && v.Selector.Selects(pod) {
+					mentioned, labels = true, v.Selector.Labels()
+				}
+			}
+		}
+		if mentioned {
+			pods[pod] = labels
+		}
+	}
+	return pods
+}

@@ -1,0 +1,187 @@
+package steps
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// Client is a kind of client, and the node that it is on or whose address it uses as a gateway.
+type Client struct {
+	From scenario.From
+	// Node is the number of the backend for scenario.FromBackend.
+	Node int
+}
+
+// Clients send traffic.
+type Clients []Client
+
+var everyNode = []int{0, 1, 2}
+
+func on(from scenario.From, nodes []int) (clients Clients) {
+	if len(nodes) == 0 {
+		nodes = everyNode
+	}
+	for _, node := range nodes {
+		clients = append(clients, Client{from, node})
+	}
+	return clients
+}
+
+// Pods are client pods on the nodes with these numbers, or on all three.
+func Pods(nodes ...int) Clients { return on(scenario.FromPod, nodes) }
+
+// Hosts are processes in the host network of those nodes.
+func Hosts(nodes ...int) Clients { return on(scenario.FromHost, nodes) }
+
+// Outside is an external client whose traffic arrives at those nodes.
+func Outside(nodes ...int) Clients { return on(scenario.FromOutside, nodes) }
+
+// OtherOutside is Outside with another source IP.
+func OtherOutside(nodes ...int) Clients { return on(scenario.FromOutsideOther, nodes) }
+
+// Backends are backend pods as clients.
+func Backends(backends ...Backend) Clients { return on(scenario.FromBackend, numbers(backends)) }
+
+// From combines clients.
+func From(clients ...Clients) Clients { return slices.Concat(clients...) }
+
+// Destination is a list of addresses of a Service.
+type Destination []address
+
+type address struct {
+	to scenario.To
+	// at has the nodes of a node port, or positions in a list of IPs. It defaults to the client's node, or to the whole list.
+	at []int
+}
+
+// The destinations. NodePort and HealthCheck are on the client's own node. ExternalAddresses are all that Exposed adds.
+var (
+	ClusterIP         = Destination{{to: scenario.ToClusterIP}}
+	NodePort          = NodePortOn()
+	EveryNodePort     = NodePortOn(everyNode...)
+	ExternalIP        = Destination{{to: scenario.ToExternal}}
+	LoadBalancerIP    = Destination{{to: scenario.ToIngress}}
+	HealthCheck       = Destination{{to: scenario.ToHealth}}
+	ExternalAddresses = slices.Concat(NodePort, ExternalIP, LoadBalancerIP)
+)
+
+// NodePortOn is the node port on the nodes with these numbers.
+func NodePortOn(nodes ...int) Destination { return Destination{{scenario.ToNodePort, nodes}} }
+
+// Traffic is a list of paths from clients to a Service. Its methods return a changed copy.
+type Traffic []path
+
+type path struct {
+	Client
+	address
+	Expectation
+	service     string
+	ports       []int
+	family      Family
+	alternating bool
+	// position is that of the client in its list.
+	position int
+	former   bool
+}
+
+// To returns traffic from each client to each destination. It goes to the first Service of the row, on all its ports and in all its IP families.
+func (clients Clients) To(destinations ...Destination) (t Traffic) {
+	for i, c := range clients {
+		for _, a := range slices.Concat(destinations...) {
+			t = append(t, path{Client: c, address: a, position: i})
+		}
+	}
+	return t
+}
+
+func (t Traffic) with(change func(*path)) Traffic {
+	t = slices.Clone(t)
+	for i := range t {
+		change(&t[i])
+	}
+	return t
+}
+
+// And adds more traffic.
+func (t Traffic) And(more ...Traffic) Traffic { return slices.Concat(t, slices.Concat(more...)) }
+
+// Of sends the traffic to each of these Services.
+func (t Traffic) Of(services ...string) (all Traffic) {
+	for _, name := range services {
+		all = all.And(t.with(func(p *path) { p.service = name }))
+	}
+	return all
+}
+
+// Port limits the traffic to the ports at these positions. By default, 0 is TCP and 1 is UDP.
+func (t Traffic) Port(positions ...int) Traffic { return t.with(func(p *path) { p.ports = positions }) }
+
+// Alternating uses one port for each client and address, in turn. That halves the requests of a costly expectation.
+func (t Traffic) Alternating() Traffic { return t.with(func(p *path) { p.alternating = true }) }
+
+// In limits the traffic to an IP family.
+func (t Traffic) In(f Family) Traffic { return t.with(func(p *path) { p.family = f }) }
+
+// Former uses the addresses and ports that the Service had before this step.
+func (t Traffic) Former() Traffic { return t.with(func(p *path) { p.former = true }) }
+
+// Gets states the expected result.
+func (t Traffic) Gets(r Result) Traffic { return t.with(func(p *path) { p.Result = r }) }
+
+// About makes a failure count against this requirement, and not against the row's.
+func (t Traffic) About(id spec.ID) Traffic { return t.with(func(p *path) { p.Requirement = id }) }
+
+// Essential says that the row has no verdict if none of this traffic can be sent.
+func (t Traffic) Essential() Traffic { return t.with(func(p *path) { p.Expectation.Essential = true }) }
+
+// probes resolves a path against its Service.
+func (p *path) probes(v *scenario.Service) (probes []Probe) {
+	at := p.at
+	switch {
+	case len(at) > 0:
+	case p.to == scenario.ToExternal:
+		at = upTo(len(v.External))
+	case p.to == scenario.ToIngress:
+		at = upTo(len(v.Ingress))
+	case p.to == scenario.ToClusterIP:
+		at = upTo(1)
+	default:
+		at = []int{p.Node % scenario.Nodes}
+	}
+	for _, family := range v.IPFamilies() {
+		for k, where := range at {
+			for _, port := range p.portsOf(v, k) {
+				if cmp.Or(int(p.family), family) == family {
+					probes = append(probes, Probe{
+						Probe:       scenario.Probe{From: p.From, Node: p.Node, Service: v.ID, Port: port, To: p.to, At: where, Family: family, Former: p.former},
+						Expectation: p.Expectation, Target: cmp.Or(v.Ports[port].Target, scenario.BackendPort),
+					})
+				}
+			}
+		}
+	}
+	return probes
+}
+
+// portsOf returns the positions of the ports for the address with an index.
+func (p *path) portsOf(v *scenario.Service, index int) []int {
+	switch {
+	case p.to == scenario.ToHealth:
+		return upTo(1)
+	case p.alternating:
+		return []int{(p.position + index) % len(v.Ports)}
+	case p.ports != nil:
+		return slices.DeleteFunc(slices.Clone(p.ports), func(port int) bool { return port >= len(v.Ports) }) // UDP may be unsupported
+	}
+	return upTo(len(v.Ports))
+}
+
+func upTo(n int) (all []int) {
+	for i := range n {
+		all = append(all, i)
+	}
+	return all
+}

@@ -1,0 +1,122 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+	"github.com/service-conformance/conformance/internal/model/steps"
+)
+
+// row is a traffic check as data. If its steps state their results, it tests exactly those. Otherwise it runs like a generated scenario:
+// the oracle computes the results, and a failure is shrunk.
+type row struct {
+	// ID is the requirement's ID and the next free number.
+	ID          string
+	Requirement spec.ID
+	Title       string
+	Options     options
+	Steps       steps.Steps
+	// Services is the order in which a step writes them. The default is the order of their first mention.
+	Services []string
+
+	// For a row that states its results: TwoZones puts nodes 0 and 1 in different zones, and Decoys run although no step mentions them.
+	TwoZones bool
+	Decoys   []steps.Backend
+
+	// Ignores is a kind of address that gets no traffic, in a row that does not choose its traffic.
+	Ignores scenario.To
+}
+
+type options []any
+
+func declare(r row) {
+	ginkgo.GinkgoHelper()
+	_, file, line, _ := runtime.Caller(1)
+	all := append(slices.Clip(r.Options), check.Option(func(d *check.Declaration) { d.Location = fmt.Sprintf("suites/proxy/%s:%d", filepath.Base(file), line) }))
+	run := r.runExpectations
+	if !r.Steps.HasTraffic() {
+		run, all = r.runHistory, append(all, diagnosing, narrowing)
+	} else if !r.Steps.HasExpectations() {
+		run, all = r.runSideBySide, append(all, diagnosing)
+	}
+	check.It(r.Requirement, r.Title, append(all, func(ctx context.Context, net *check.Network) {
+		name := spec.CheckName(r.Requirement, r.Title)
+		if id := spec.DefaultCheckNames().ID(name); id != name && id != r.ID {
+			check.Abort("the row has the ID %s, but fixtures/checknames.yaml makes it %s", r.ID, id)
+		}
+		run(ctx, net)
+	})...)
+}
+
+func (r *row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Plan {
+	plan, err := list.Build(steps.Builder{Supports: supports, Names: r.Services})
+	if err == nil {
+		_, err = plan.Verify()
+	}
+	if err != nil {
+		check.Abort("the row is wrong: %v", err)
+	}
+	return plan
+}
+
+// runSideBySide makes a scenario of each step, and leaves out those with a setting that is not supported.
+func (r *row) runSideBySide(ctx context.Context, net *check.Network) {
+	st := newStage(net)
+	st.subject = r.Requirement
+	var scenarios []scenario.Scenario
+	for _, step := range r.Steps {
+		whole := true
+		plan := r.build(steps.Steps{step}, func(ids ...spec.ID) bool {
+			whole = whole && (ids[0] == spec.ProxyUDPForwarded || st.supports(ids...))
+			return st.supports(ids...)
+		})
+		if s := plan.State(); whole && (!s.InHostNetwork(s.Service(0)) || st.supports(coverage.HostBackends)) {
+			scenarios = append(scenarios, plan.Scenario)
+		}
+	}
+	st.runScenarios(ctx, scenarios, len(r.Steps), len(r.Steps)-len(scenarios), "")
+}
+
+// runHistory sends traffic to every address of every Service after each step.
+func (r *row) runHistory(ctx context.Context, net *check.Network) {
+	st := newStage(net)
+	draft := r.build(r.Steps, func(...spec.ID) bool { return false }).States
+	if st.subject = r.Requirement; draft[0].Services[0].Provisioned {
+		st.provision(ctx)
+		st.needRequestsHonored(ctx)
+	}
+	if draft[0].Services[0].SingleAddressPool {
+		st.useSingleAddressPool()
+	}
+	if slices.ContainsFunc(draft, func(s scenario.State) bool { return s.Node.Absent }) {
+		deletesNode(net)
+	}
+	if slices.ContainsFunc(draft, func(s scenario.State) bool { return s.Node != scenario.Node{} }) {
+		st.addNode(ctx)
+	}
+	if !st.supports(r.Requirement) {
+		st.runScenarios(ctx, nil, 1, 1, "") // which says why
+	}
+	st.runHistories(ctx, []scenario.Scenario{st.world().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)})
+	check.Shown(r.Requirement)
+}
+
+var narrowing = check.MayFail(histories.Diagnosable...)
+
+// What several rows use.
+var (
+	inCluster = steps.From(steps.Pods(), steps.Hosts())
+	fourPorts = steps.Ports(steps.TCP("p0", 80, 8080), steps.UDP("p1", 81, 9090), steps.TCP("p2", 82, 9091), steps.UDP("p3", 83, 9092))
+	// fromOutside goes through each node to every address of an Exposed Service.
+	fromOutside = steps.Outside().To(steps.EveryNodePort).Alternating().And(steps.Outside().To(steps.ExternalIP, steps.LoadBalancerIP))
+)

@@ -1,0 +1,188 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/steps"
+)
+
+// rowRun runs a row that states its results.
+type rowRun struct {
+	net *check.Network
+	env scenario.Environment
+	// pods are the numbers of its backends.
+	pods []int
+}
+
+func (r *row) runExpectations(ctx context.Context, net *check.Network) {
+	plan := r.build(r.Steps, func(ids ...spec.ID) bool {
+		return ids[0] != spec.ProxyLoadBalancerReachable || net.Has(spec.LoadBalancer)
+	})
+	run := &rowRun{net: net, env: scenario.Environment{
+		Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol, Externals: net.Plane().ExternalAddresses(),
+		ServiceName: func(id int) string { return plan.Names[id] },
+		SliceName: func(id int) string {
+			return fmt.Sprintf("%s-slice-%d", plan.Names[id%steps.MaxNames], id/steps.MaxNames)
+		},
+	}}
+	run.start(ctx, r, plan)
+	placement := run.env.Place(0, plan.Scenario)
+	for index, step := range r.Steps {
+		placement.ApplyWith(index, func(w scenario.Write) *corev1.Service { return run.write(ctx, w) })
+		var cases []check.Case
+		for _, p := range plan.Probes[index] {
+			sent, exists := placement.Probe(p.Probe)
+			if !exists && (p.To != scenario.ToNodePort || !sent.To.Addr().IsValid()) { // Expect leaves out node ports that are not claimed
+				check.Abort("Service %s has no %s in the family %s", plan.Names[p.Service], p.To, run.env.Family(p.Family))
+			}
+			cases = append(cases, check.Case{
+				From: sent.From, To: sent.To, Protocol: sent.Protocol, Path: sent.Path, Want: run.want(&p, sent.From), Decides: p.Requirement, Essential: p.Essential,
+			})
+		}
+		if len(step.Synced) > 0 {
+			var clients []candidate.Client
+			for _, c := range step.Synced {
+				clients = append(clients, run.env.Client(c.From, c.Node))
+			}
+			cases = append(cases, caughtUp(ctx, net, run.env.Backends[run.pods[0]], clients...)...)
+		}
+		if step.Decides != "" {
+			check.Deciding(func() { net.Expect(ctx, step.Text, cases...) }, step.Decides)
+		} else if len(cases) > 0 {
+			net.Expect(ctx, step.Text, cases...)
+		}
+	}
+}
+
+// start chooses the nodes and starts the pods that the row uses, and no others.
+func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
+	net, env, labels := run.net, &run.env, plan.Pods()
+	for _, b := range r.Decoys {
+		labels[b.Pod] = nil
+	}
+	run.pods = slices.Sorted(maps.Keys(labels))
+	nodes, targets, senders := slices.Clone(run.pods), map[int]bool{check.BackendPort: true}, map[int]bool{}
+	for index, step := range r.Steps {
+		clients := slices.Clone(step.Synced)
+		for _, p := range plan.Probes[index] {
+			nodes, clients, targets[int(p.Target)] = append(nodes, p.At), append(clients, steps.Client{From: p.From, Node: p.Node}), true
+		}
+		for _, c := range clients {
+			nodes, senders[c.Node] = append(nodes, c.Node), senders[c.Node] || c.From == scenario.FromPod
+		}
+		for _, v := range plan.States[index].Services {
+			if len(v.External)+len(v.Ingress) > 0 && len(env.Externals) == 0 {
+				check.LeaveUnjudged(check.ByOutside, "no external IPs are available for testing")
+			}
+		}
+	}
+	shared := net.Plane().Nodes()
+	for i := range env.Nodes {
+		if env.Nodes[i] = shared[0]; slices.ContainsFunc(nodes, func(n int) bool { return n%scenario.Nodes == i }) {
+			env.Nodes[i] = shared[slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Name == net.Node(i) })]
+		}
+	}
+	if r.TwoZones {
+		if other := net.Nodes()[inOtherZone(net)]; other.Name != env.Nodes[1].Name {
+			env.Nodes[1], env.Nodes[2] = other, env.Nodes[1]
+		}
+	}
+	env.Backends = make([]candidate.Pod, scenario.AllPods)
+	for _, number := range run.pods {
+		app := cmp.Or(labels[number]["app"], "backend")
+		pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name(app)}, Node: env.Nodes[number%scenario.Nodes].Name, Labels: map[string]string{"app": app}, AnyName: true}
+		if pod.HostNetwork = number >= scenario.Backends; pod.HostNetwork {
+			env.HostPort = cmp.Or(env.HostPort, int32(net.HostPort()))
+			pod.Ports = tcpAndUDP(int(env.HostPort))
+		} else if len(targets) > 1 {
+			pod.Ports = tcpAndUDP(slices.Sorted(maps.Keys(targets))...)
+		}
+		env.Backends[number] = pod
+	}
+	started := make([]bool, scenario.Nodes+len(run.pods))
+	check.Concurrently(len(started), func(i int) {
+		if i >= scenario.Nodes {
+			pod := &env.Backends[run.pods[i-scenario.Nodes]]
+			*pod = net.Start(ctx, *pod)
+		} else if senders[i] {
+			env.ClientPods[i] = net.ClientPod(ctx, env.Nodes[i].Name)
+		}
+		started[i] = true
+	})
+	if slices.Contains(started, false) { // the goroutine has failed the check
+		check.Abort("backends or clients did not start")
+	}
+	env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {
+		return net.SourceIP(ctx, client, env.Backends[run.pods[0]], family)
+	}
+}
+
+// write goes through the Network, which leaves out what the implementation does not claim. The Service that it returns keeps
+// those addresses, so that the report can say which traffic was not sent.
+func (run *rowRun) write(ctx context.Context, w scenario.Write) (stored *corev1.Service) {
+	net := run.net
+	slice, isSlice := w.Object.(*discoveryv1.EndpointSlice)
+	svc, _ := w.Object.(*corev1.Service)
+	switch {
+	case isSlice && w.Remove:
+		net.DeleteSlice(ctx, slice)
+	case isSlice && w.Patch != nil:
+		net.UpdateSlice(ctx, slice.DeepCopy())
+	case isSlice:
+		net.CreateSlice(ctx, slice.DeepCopy())
+	case w.Remove:
+		net.Unexpose(ctx, svc.Name)
+	case w.Status:
+		stored = net.ChangeStatus(ctx, svc.Name, string(w.Patch))
+	case w.Patch != nil:
+		stored = net.Change(ctx, svc.Name, string(w.Patch))
+	default:
+		plain := svc.DeepCopy()
+		if slices.Equal(svc.Spec.IPFamilies, []corev1.IPFamily{net.PrimaryFamily()}) {
+			plain.Spec.IPFamilies, plain.Spec.IPFamilyPolicy = nil, nil
+		}
+		stored = net.Expose(ctx, withHintsEnabled(net, plain))
+	}
+	if stored != nil {
+		stored.Spec.ExternalIPs, stored.Status = svc.Spec.ExternalIPs, svc.Status
+	}
+	return stored
+}
+
+func (run *rowRun) want(p *steps.Probe, from candidate.Client) check.Want {
+	var pods []candidate.Pod
+	for _, number := range p.Pods {
+		pods = append(pods, run.env.Backends[number])
+	}
+	want := map[steps.Kind]func(...candidate.Pod) check.Want{
+		steps.KindAnyOf: check.AnsweredBy, steps.KindEachOf: check.AnsweredByEach, steps.KindEvenly: check.Evenly, steps.KindPinnedTo: check.AlwaysBySame, steps.KindNoneOf: notBy,
+		steps.KindNoAnswer: func(...candidate.Pod) check.Want { return turnedAway() },
+		steps.KindRefused:  func(...candidate.Pod) check.Want { return check.ConnectionRefused() },
+		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
+	}[p.Kind](pods...)
+	if !want.Silent && len(pods) > 0 && len(pods) < len(run.pods) { // enough requests to see a wrong backend
+		want.Shots = max(want.Shots, onlyBy(len(run.pods)).Shots)
+	}
+	switch family := run.env.Family(p.Family); {
+	case p.SourceKept:
+		want = check.AllOf(want, check.SeenFrom(run.env.AddressOf(from, family)))
+	case p.SourceChanged:
+		want = check.AllOf(want, check.NotSeenFrom(run.env.AddressOf(from, family)))
+	}
+	if p.ChecksPort {
+		want = check.AllOf(want, check.OnPort(int(p.Target)))
+	}
+	return want
+}
