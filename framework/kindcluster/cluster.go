@@ -64,6 +64,9 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	if o.APIOnly && !o.Lasting {
 		k.said.before(writingConfiguration, func() { k.yieldCPU(ctx) })
 	}
+	if o.plain() && !o.APIOnly { // the pods of a candidate have requests, and would starve the control plane in turn
+		k.said.before(writingConfiguration, func() { k.dropCPURequests(ctx) })
+	}
 	var mounts []v1alpha4.Mount
 	if o.Isolated && !o.Lasting { // a node does not restart once a mounted file is gone
 		var err error

@@ -66,6 +66,21 @@ func (k *Kind) yieldCPU(ctx context.Context) {
 	}
 }
 
+// equalCPUWeights makes kubeadm apply the patches that dropCPURequests writes. It ignores the other files of that directory.
+const equalCPUWeights = `kind: InitConfiguration
+patches: {directory: /kind}
+`
+
+// dropCPURequests gives the control plane the same CPU weight as kube-proxy and the test pods on its node. These are BestEffort, so
+// on a busy machine they would get a five-hundredth of the node's CPU time, and take a minute to follow a change.
+func (k *Kind) dropCPURequests(ctx context.Context) {
+	// The cluster also works without it.
+	_ = k.onAllNodes(ctx, `for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+	echo '[{"op": "add", "path": "/spec/containers/0/resources", "value": {}}]' >/kind/$pod+json.json
+done
+`)
+}
+
 // cheapControlPlane trades memory for the CPU time of garbage collection, and avoids RSA: every extra API server opens
 // dozens of TLS connections to etcd. kind applies it from Kubernetes 1.36 on, where it uses this version of kubeadm's API.
 const cheapControlPlane = `apiVersion: kubeadm.k8s.io/v1beta4
@@ -109,6 +124,9 @@ func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
 	}
 	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {
 		patches = append(patches, noLeaderElection)
+	}
+	if o.plain() && !o.APIOnly {
+		patches = append(patches, equalCPUWeights)
 	}
 	if o.plain() && o.APIOnly && !o.Lasting {
 		patches = append(patches, noEndpoints)
