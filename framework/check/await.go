@@ -73,7 +73,7 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 // awaitUnless sends the cases until they all hold or the time is up. In the second case, it also returns them as they were last sent.
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailure) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
-	n.shots.expecting(what, cases)
+	n.markStep(what, cases)
 	p := &polling{Network: n, cases: cases, within: within, scoutTimeout: firstPatience, doubtful: make([]bool, len(cases))}
 	for i := range cases {
 		if p.probes = append(p.probes, cases[i].probe()); within == 0 && !cases[i].Want.Silent {
@@ -207,7 +207,7 @@ func (p *polling) watchNodes(unmet []int, stillUnmet func([]int) []int) {
 		nodes[node] = true
 		return known
 	})
-	if p.lagging = nil; len(unmet) > 0 && len(unmet) < len(p.cases) && p.shots == nil { // a timeline shows when each path changed
+	if p.lagging = nil; len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline shows when each path changed
 		p.lagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }

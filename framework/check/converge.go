@@ -7,6 +7,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
+	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
@@ -24,7 +25,7 @@ func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	sleep := func(d time.Duration) {
 		Must(n.plane.Pass(ctx, d))
 		n.passed.Add(int64(d))
-		n.shots.passed(d, false)
+		n.recorder.Passed(d, false)
 	}
 	if n.virtual {
 		return &wait.Virtual{Advance: sleep}, func() {}
@@ -83,12 +84,12 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		assertions(&recordingGomega{g, &last})
 	}, limit)
 	if n != nil && n.expectsFailure(within) {
-		w.Known = func() bool { return last != nil && onlyKnownFailures(plainMessage(unmet), last.record(what)) }
+		w.Known = func() bool { return last != nil && onlyKnownFailures(gomegatext.Plain(unmet), last.record(what)) }
 	}
 	givenUp, meter := readsGivenUp.Load(), meterMemory()
 	w.Extend = func(time.Duration) (more time.Duration) {
 		if count := readsGivenUp.Load() - givenUp; count > 0 {
-			Abort("the API server failed to complete %d read requests during the wait; %s", count, plainMessage(unmet))
+			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
 		}
 		if n != nil {
 			more, n = n.controllersPace(ctx, paceBounds*limit), nil
@@ -110,7 +111,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		return "", nil
 	}
 	if short := meter.shortage(); short != "" && !onVirtualClock() {
-		Abort("%s; %s", short, plainMessage(unmet))
+		Abort("%s; %s", short, gomegatext.Plain(unmet))
 	}
 	if r.Limit < w.Limit {
 		limit = r.Limit

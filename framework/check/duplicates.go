@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -40,7 +41,7 @@ func (cp *ControlPlane) duplicates() (findings []Finding) {
 				Step: "created Services, and deleted none", Subject: what, Expected: verdict.Observation{Text: "allocated to one Service"},
 				Observed: verdict.Observation{Text: fmt.Sprintf("allocated to both %s and %s", other, svc.Name)}, Facts: bug.Facts{Observed: bug.Duplicate},
 			}
-			findings = append(findings, Finding{Requirement: id, Message: described(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
+			findings = append(findings, Finding{Requirement: id, Message: gomegatext.Describe(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
 		}
 	}
 	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.use(false).Namespaces}) != "" {

@@ -44,7 +44,7 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	counted := droppedAtFirst(outcomes, controls)
 	for i := range counted {
 		if counted[i].Result != outcomes[i].Result {
-			n.shots.lost(&probe, &outcomes[i])
+			n.recorder.Lost(&probe, &outcomes[i])
 		}
 	}
 	return counted

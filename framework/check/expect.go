@@ -141,7 +141,7 @@ func record(what string, took time.Duration) {
 func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	probes = n.sendable(probes)
-	record := n.shots.sending()
+	record := n.recorder.Sending()
 	outcomes := n.send(ctx, probes...)
 	record(probes, outcomes)
 	return outcomes

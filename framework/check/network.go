@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/consulted"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -55,7 +56,7 @@ type Network struct {
 	clusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
 	works         map[path]bool              // whether each path that the check has tried works
 	startups      map[string]startup         // by node
-	shots         *recorder                  // of a check with a timeline
+	recorder      *timeline.Recorder         // of a check with a timeline
 }
 
 // BackendPort is the port that backends answer on unless the check says otherwise.
@@ -77,7 +78,7 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Desc
 // changing says that the check begins a change.
 func (n *Network) changing() {
 	endSetUp()
-	n.shots.changing()
+	n.recorder.Changing()
 }
 
 // Plane is the data plane itself.
@@ -321,7 +322,7 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
 	Must(n.plane.Pass(ctx, d))
 	n.passed.Add(int64(d))
-	n.shots.passed(d, true)
+	n.recorder.Passed(d, true)
 	n.journal.add(entry{pause: d})
 }
 

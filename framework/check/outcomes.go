@@ -14,6 +14,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -22,7 +23,7 @@ const notReached = "the check made no assertion about it in this environment"
 
 // ending is how a check ended. It is the outcome of every requirement about which the ledger says nothing else.
 func (r *running) ending(report *ginkgo.SpecReport) Outcome {
-	message := plainMessage(report.Failure.Message)
+	message := gomegatext.Plain(report.Failure.Message)
 	unknown := func(format string, args ...any) Outcome {
 		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
 	}

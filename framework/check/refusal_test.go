@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/internal/result/gomegatext"
 )
 
 func TestOnlyAServerErrorAboutThePortRejectsANodePort(t *testing.T) {
@@ -27,5 +29,13 @@ func TestOnlyAServerErrorAboutThePortRejectsANodePort(t *testing.T) {
 	}
 	if got, _ := BeRefusedNodePort().Match(Response{Code: 500, Body: []byte("port")}); got {
 		t.Error("a 500 without a Status counts as a rejection")
+	}
+}
+
+func TestTheMessageOfOurOwnMatcherIsNotRewritten(t *testing.T) {
+	m, response := BeRefused(), Response{Code: 200}
+	_, _ = m.Match(response)
+	if got, want := gomegatext.Plain(m.FailureMessage(response)), BeRefused().FailureMessage(nil)+response.String(); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/timeline"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -106,8 +107,8 @@ type running struct {
 	unmetUses [][]string
 	// seen are the cases of an unmet demand.
 	seen []CaseSeen
-	// shots are kept of a check with a timeline.
-	shots *recorder
+	// recorder is set for a check with a timeline.
+	recorder *timeline.Recorder
 	// shortOfMemory says how short of memory the machine was while the body of a check of traffic ran; empty if it was not.
 	shortOfMemory string
 	// withheld is why a request of the check was blocked, and stop ends its context.
@@ -206,8 +207,8 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		net := newNetwork(cp, plane, what)
 		net.ownNodes = d.nodesOfItsOwn()
 		if d.timeline {
-			net.shots = newRecorder(net.virtual)
-			current.shots = net.shots
+			net.recorder = timeline.NewRecorder(net.virtual)
+			current.recorder = net.recorder
 		}
 		defer current.noteShortage(meterMemory())
 		body.(TrafficBody)(ctx, net)
@@ -360,8 +361,8 @@ func judge(report ginkgo.SpecReport) {
 	if r.Verdict != NotApplicable {
 		r.Omitted = current.omitted
 	}
-	if t, shots := current.shots.timeline(); t != nil && r.Verdict != NotApplicable && r.Verdict != NotJudged {
-		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.words(shots), Timeline: t})
+	if t, requests := current.recorder.Timeline(func(c candidate.Client) string { return clientsText([]candidate.Client{c}) }); t != nil && r.Verdict != NotApplicable && r.Verdict != NotJudged {
+		r.Evidence = append(r.Evidence, Evidence{Name: "traffic timeline", Value: t.Summary(requests), Timeline: t})
 	}
 	if setup.Requests > 0 && current.cp != nil {
 		r.Requests = current.cp.journal.commands(setup.Requests)

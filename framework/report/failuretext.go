@@ -76,6 +76,9 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 	if !strings.Contains(title, v.Check.ServiceCIDR) {
 		title = check.DisplayName(title, v.Check.ServiceCIDR)
 	}
+	if id := spec.DefaultCheckNames().ID(v.Check.Check); id != v.Check.Check {
+		title = id + ": " + title
+	}
 	add(detail{Label: "Check", Lines: []string{title + inParens(location)}})
 	lines = append(lines, "")
 	add(v.Facts...)

@@ -139,7 +139,7 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 		if len(d.ServiceCIDRs) > 0 {
 			on = "\n" + under + words.In(language, "explain-on") + " " + strings.Join(d.ServiceCIDRs, ", ")
 		}
-		field("explain-check", fmt.Sprintf("%s (%s)%s", d.Title, d.Location, on))
+		field("explain-check", fmt.Sprintf("%s: %s (%s)%s", spec.DefaultCheckNames().ID(d.Name), d.Title, d.Location, on))
 	}
 	for _, f := range r.BuildsOn {
 		field("explain-builds-on", fmt.Sprintf("%s: %s", f.ID, f.Because))

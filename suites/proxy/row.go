@@ -61,7 +61,7 @@ func declare(r row) {
 func (r *row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Plan {
 	plan, err := list.Build(steps.Builder{Supports: supports, Names: r.Services})
 	if err == nil {
-		_, err = plan.Verify()
+		err = plan.Verify()
 	}
 	if err != nil {
 		check.Abort("the row is wrong: %v", err)

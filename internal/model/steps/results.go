@@ -83,23 +83,20 @@ func (r Result) OnTargetPort() Result {
 	return r
 }
 
-// Verify returns an error if a written result contradicts the oracle, so that each is a test of the other. It also returns how many results
-// the oracle confirms. It has no opinion on the rest.
-func (p *Plan) Verify() (confirmed int, err error) {
+// Verify returns an error if a written result contradicts the oracle, so that each is a test of the other.
+func (p *Plan) Verify() error {
 	cluster := oracle.Cluster{Zones: [scenario.Nodes]string{"a", "b", "a"}}
 	for index, probes := range p.Probes {
 		for _, probe := range probes {
 			if probe.From == scenario.FromBackend {
 				probe.Node %= scenario.Nodes
 			}
-			if out, specified := cluster.Expect(p.Scenario, index, probe.Probe); specified && probe.Kind != "" {
-				if confirmed++; !probe.agreesWith(out.Behavior) {
-					return 0, fmt.Errorf("step %d: traffic %s expects %s, but the documented rules give %s", index+1, probe.Probe, probe.Result, resultOf(out.Behavior))
-				}
+			if out, specified := cluster.Expect(p.Scenario, index, probe.Probe); specified && probe.Kind != "" && !probe.agreesWith(out.Behavior) {
+				return fmt.Errorf("step %d: traffic %s expects %s, but the documented rules give %s", index+1, probe.Probe, probe.Result, resultOf(out.Behavior))
 			}
 		}
 	}
-	return confirmed, nil
+	return nil
 }
 
 func (r Result) agreesWith(b oracle.Behavior) bool {

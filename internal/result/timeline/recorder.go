@@ -1,4 +1,4 @@
-package check
+package timeline
 
 import (
 	"cmp"
@@ -14,51 +14,52 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// recorder keeps the shots of a check for its timeline. A nil one keeps nothing. It is safe for concurrent use.
-type recorder struct {
+// Recorder keeps the requests of a check for its timeline. A nil one keeps nothing. It is safe for concurrent use.
+type Recorder struct {
 	virtual bool
 
-	mu    sync.Mutex
-	clock time.Time // of a candidate with a virtual clock, as far as its shots and the time that passed tell; zero before the first shot
-	base  time.Time // of the first mark or shot
-	marks []markSeen
-	left  int // marks that are left out
-	lanes []*laneSeen
-	apart map[netip.AddrPort]bool
+	mu      sync.Mutex
+	clock   time.Time // of a candidate with a virtual clock, as far as its requests and the time that passed tell; zero before the first request
+	base    time.Time // of the first mark or request
+	marks   []recordedMark
+	left    int // marks that are left out
+	lanes   []*recordedLane
+	ignored map[netip.AddrPort]bool
 }
 
-// markSeen is a mark. It has no text as long as the check has begun to change something and has not said what.
-type markSeen struct {
+// recordedMark is a mark. It has no text as long as the check has begun to change something and has not said what.
+type recordedMark struct {
 	at   time.Time
 	what string
-	used bool // a shot has followed it
+	used bool // a request has followed it
 }
 
-type laneSeen struct {
+type recordedLane struct {
 	from       candidate.Client
 	to         netip.AddrPort
 	protocol   corev1.Protocol
 	connection string
 	path       string
-	shots      []shotSeen
+	requests   []request
 }
 
-func newRecorder(virtual bool) *recorder {
-	return &recorder{virtual: virtual, apart: map[netip.AddrPort]bool{}}
+// NewRecorder returns one for a real or a virtual clock.
+func NewRecorder(virtual bool) *Recorder {
+	return &Recorder{virtual: virtual, ignored: map[netip.AddrPort]bool{}}
 }
 
-// clockSlack is how far the clock of a prober may be off before its shots are moved to when they were asked for.
+// clockSlack is how far the clock of a prober may be off before its requests are moved to when they were asked for.
 const clockSlack = 50 * time.Millisecond
 
-func (r *recorder) now() time.Time {
+func (r *Recorder) now() time.Time {
 	if r.virtual {
 		return r.clock
 	}
 	return time.Now()
 }
 
-// changing says that the check begins to change something, which it names later.
-func (r *recorder) changing() {
+// Changing says that the check begins to change something, which it names later.
+func (r *Recorder) Changing() {
 	if r == nil {
 		return
 	}
@@ -69,27 +70,28 @@ func (r *recorder) changing() {
 	}
 }
 
-// expecting names what the check has changed, of which cases it now demands something. Those aside are left out; a demand of nothing else is none.
-func (r *recorder) expecting(what string, cases []Case) {
+// Expecting names what the check has changed.
+func (r *Recorder) Expecting(what string) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	aside := 0
-	for _, c := range cases {
-		if c.Aside {
-			aside++
-			r.apart[c.To] = true
-		}
-	}
-	if aside < len(cases) {
-		r.name(what)
-	}
+	r.name(what)
 }
 
-// passed says that time has passed, which is a mark if the check itself let it pass.
-func (r *recorder) passed(d time.Duration, mark bool) {
+// Ignore leaves out all traffic to an address.
+func (r *Recorder) Ignore(to netip.AddrPort) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ignored[to] = true
+}
+
+// Passed says that time has passed, which is a mark if the check itself let it pass.
+func (r *Recorder) Passed(d time.Duration, mark bool) {
 	if r == nil {
 		return
 	}
@@ -103,8 +105,8 @@ func (r *recorder) passed(d time.Duration, mark bool) {
 	}
 }
 
-// name names the mark that has no name yet; else it adds one, or joins the last one if no shot has followed that.
-func (r *recorder) name(what string) {
+// name names the mark that has no name yet; else it adds one, or joins the last one if no request has followed that.
+func (r *Recorder) name(what string) {
 	n := len(r.marks)
 	switch {
 	case n > 0 && r.marks[n-1].what == "":
@@ -116,18 +118,18 @@ func (r *recorder) name(what string) {
 	}
 }
 
-func (r *recorder) addMark(what string) {
-	if len(r.marks) == mostMarks {
+func (r *Recorder) addMark(what string) {
+	if len(r.marks) == maxMarks {
 		if what != "" {
 			r.left++
 		}
 		return
 	}
-	r.marks = append(r.marks, markSeen{at: r.now(), what: what})
+	r.marks = append(r.marks, recordedMark{at: r.now(), what: what})
 }
 
-// sending is called before probes are sent. What it returns records their outcomes.
-func (r *recorder) sending() func(probes []candidate.Probe, outcomes [][]candidate.Outcome) {
+// Sending is called before probes are sent. What it returns records their outcomes.
+func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candidate.Outcome) {
 	if r == nil {
 		return func([]candidate.Probe, [][]candidate.Outcome) {}
 	}
@@ -138,7 +140,7 @@ func (r *recorder) sending() func(probes []candidate.Probe, outcomes [][]candida
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for i := range probes {
-			if !r.apart[probes[i].To] && len(outcomes[i]) > 0 {
+			if !r.ignored[probes[i].To] && len(outcomes[i]) > 0 {
 				r.add(&probes[i], outcomes[i], asked, mark)
 			}
 		}
@@ -146,9 +148,9 @@ func (r *recorder) sending() func(probes []candidate.Probe, outcomes [][]candida
 }
 
 // add records the outcomes of a probe that was asked for at a time, after a mark. Where the clock is real, they belong to the mark that their own time follows.
-func (r *recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked time.Time, mark int) {
+func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked time.Time, mark int) {
 	if len(r.marks) == 0 {
-		r.marks = []markSeen{{at: asked, what: "the first requests are sent"}}
+		r.marks = []recordedMark{{at: asked, what: "the first requests are sent"}}
 	}
 	start, last := outcomes[0].Start, outcomes[len(outcomes)-1]
 	end := last.Start.Add(last.Duration)
@@ -176,14 +178,14 @@ func (r *recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 			k = max(0, r.marked(at))
 		}
 		r.marks[k].used = true
-		lane.shots = append(lane.shots, shotSeen{
-			start: max(0, at.Sub(r.base)), end: max(0, at.Add(o.Duration).Sub(r.base)), sent: o.Start.UnixNano(), mark: k, met: metBy(&o),
+		lane.requests = append(lane.requests, request{
+			start: max(0, at.Sub(r.base)), end: max(0, at.Add(o.Duration).Sub(r.base)), sent: o.Start.UnixNano(), mark: k, got: responseOf(&o),
 		})
 	}
 }
 
 // marked is the index of the last mark that is not after the time.
-func (r *recorder) marked(at time.Time) int {
+func (r *Recorder) marked(at time.Time) int {
 	k := len(r.marks) - 1
 	for k > 0 && r.marks[k].at.After(at) {
 		k--
@@ -191,9 +193,9 @@ func (r *recorder) marked(at time.Time) int {
 	return k
 }
 
-func (r *recorder) lane(p *candidate.Probe) *laneSeen {
-	l := laneSeen{from: p.From, to: p.To, protocol: p.Protocol, connection: p.Connection, path: p.Path}
-	i := slices.IndexFunc(r.lanes, func(o *laneSeen) bool {
+func (r *Recorder) lane(p *candidate.Probe) *recordedLane {
+	l := recordedLane{from: p.From, to: p.To, protocol: p.Protocol, connection: p.Connection, path: p.Path}
+	i := slices.IndexFunc(r.lanes, func(o *recordedLane) bool {
 		return o.from == l.from && o.to == l.to && o.protocol == l.protocol && o.connection == l.connection && o.path == l.path
 	})
 	if i >= 0 {
@@ -203,36 +205,36 @@ func (r *recorder) lane(p *candidate.Probe) *laneSeen {
 	return &l
 }
 
-// lost says of a shot that was recorded as answered that its first packet was dropped, and that this counts.
-func (r *recorder) lost(p *candidate.Probe, o *candidate.Outcome) {
+// Lost says of a request that was recorded as answered that its first packet was dropped, and that this counts.
+func (r *Recorder) Lost(p *candidate.Probe, o *candidate.Outcome) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.apart[p.To] {
+	if r.ignored[p.To] {
 		return
 	}
-	shots := r.lane(p).shots
-	if i := slices.IndexFunc(shots, func(s shotSeen) bool { return s.sent == o.Start.UnixNano() }); i >= 0 {
-		shots[i].met = metBy(&candidate.Outcome{Result: candidate.Dropped})
+	requests := r.lane(p).requests
+	if i := slices.IndexFunc(requests, func(s request) bool { return s.sent == o.Start.UnixNano() }); i >= 0 {
+		requests[i].got = responseOf(&candidate.Outcome{Result: candidate.Dropped})
 	}
 }
 
-func metBy(o *candidate.Outcome) encounter {
+func responseOf(o *candidate.Outcome) response {
 	switch {
 	case o.Result == candidate.Answered && o.Pod.Name != "":
-		return encounter{text: o.Pod.Name, answered: true}
+		return response{text: o.Pod.Name, answered: true}
 	case o.HTTP != nil:
-		return encounter{text: fmt.Sprintf("HTTP %d", o.HTTP.Code)}
-	case byStranger(*o):
-		return encounter{text: "a stranger"}
+		return response{text: fmt.Sprintf("HTTP %d", o.HTTP.Code)}
+	case o.Stranger || o.Result == candidate.Answered:
+		return response{text: "a stranger"}
 	}
-	return encounter{text: string(o.Result)}
+	return response{text: string(o.Result)}
 }
 
-// timeline is what was recorded, within bounds; nil if nothing was. shots counts all, also those of lanes that are left out.
-func (r *recorder) timeline() (t *Timeline, shots int) {
+// Timeline is what was recorded, within bounds; nil if nothing was. requests counts all, also those of lanes that are left out.
+func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline, requests int) {
 	if r == nil {
 		return nil, 0
 	}
@@ -250,17 +252,17 @@ func (r *recorder) timeline() (t *Timeline, shots int) {
 		place[i] = max(0, len(t.Marks)-1)
 	}
 	for _, l := range r.byClient() {
-		shots += len(l.shots)
-		for i := range l.shots {
-			l.shots[i].mark = place[l.shots[i].mark]
+		requests += len(l.requests)
+		for i := range l.requests {
+			l.requests[i].mark = place[l.requests[i].mark]
 		}
-		t.Lanes = append(t.Lanes, Lane{Client: clientsText([]candidate.Client{l.from}) + l.with(), To: fmt.Sprintf("%s/%s%s", l.to, l.protocol, l.path), Segments: segmentsOf(l.shots)})
+		t.Lanes = append(t.Lanes, Lane{Client: describe(l.from) + l.with(), To: fmt.Sprintf("%s/%s%s", l.to, l.protocol, l.path), Segments: segmentsOf(l.requests)})
 	}
 	t.Lanes, t.LanesLeftOut = boundLanes(t.Lanes)
-	return t, shots
+	return t, requests
 }
 
-func (l *laneSeen) with() string {
+func (l *recordedLane) with() string {
 	if l.connection == "" {
 		return ""
 	}
@@ -268,7 +270,7 @@ func (l *laneSeen) with() string {
 }
 
 // byClient are the lanes, those of one client together, in the order in which clients came first.
-func (r *recorder) byClient() []*laneSeen {
+func (r *Recorder) byClient() []*recordedLane {
 	came := map[candidate.Client]int{}
 	for i, l := range r.lanes {
 		if _, before := came[l.from]; !before {
@@ -276,7 +278,7 @@ func (r *recorder) byClient() []*laneSeen {
 		}
 	}
 	lanes := slices.Clone(r.lanes)
-	slices.SortStableFunc(lanes, func(a, b *laneSeen) int { return cmp.Compare(came[a.from], came[b.from]) })
+	slices.SortStableFunc(lanes, func(a, b *recordedLane) int { return cmp.Compare(came[a.from], came[b.from]) })
 	return lanes
 }
 
@@ -291,7 +293,7 @@ func boundLanes(lanes []Lane) (kept []Lane, left int) {
 	})
 	segments, keep := 0, make([]bool, len(lanes))
 	for n, i := range order {
-		if segments += len(lanes[i].Segments); n >= mostLanes || segments > mostSegments {
+		if segments += len(lanes[i].Segments); n >= maxLanes || segments > maxSegments {
 			break
 		}
 		keep[i] = true
@@ -304,7 +306,7 @@ func boundLanes(lanes []Lane) (kept []Lane, left int) {
 	return kept, len(lanes) - len(kept)
 }
 
-// turns is how often something else was met than before.
+// turns is how often something else was observed than before.
 func (l *Lane) turns() (n int) {
 	same := func(a, b map[string]int) bool {
 		return maps.EqualFunc(a, b, func(int, int) bool { return true })

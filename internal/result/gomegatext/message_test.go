@@ -1,4 +1,4 @@
-package check
+package gomegatext
 
 import (
 	"context"
@@ -13,11 +13,11 @@ import (
 
 func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 	var got string
-	g := gomega.NewGomega(func(message string, _ ...int) { got = plainMessage(message) })
+	g := gomega.NewGomega(func(message string, _ ...int) { got = Plain(message) })
 	five := int32(5)
 	for _, c := range []struct {
-		demand func()
-		want   string
+		expectation func()
+		want        string
 	}{
 		{func() { g.Expect(false).To(gomega.BeTrue(), "the watch goes on until %s", "DELETED") },
 			"expected that the watch goes on until DELETED\nobserved that this was false"},
@@ -39,16 +39,15 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 		{func() {
 			g.Eventually(context.Background(), func(g gomega.Gomega) { g.Expect(3).To(gomega.Equal(4), "the count") }).
 				WithTimeout(time.Millisecond).Should(gomega.Succeed(), "the Service is served within 30s")
-		}, "the Service is served within 30s (at check/message_test.go:40):\nthe count\nexpected 4\nobserved 3"},
+		}, "the Service is served within 30s (at gomegatext/message_test.go:40):\nthe count\nexpected 4\nobserved 3"},
 		{func() { g.Expect([]string{"a"}).To(gomega.ConsistOf("b", "c")) }, "expected [\"b\", \"c\"] in any order\nobserved [\"a\"]"},
-		{func() { g.Expect(Response{Code: 200}).To(BeRefused()) }, BeRefused().FailureMessage(nil) + Response{Code: 200}.String()},
 	} {
-		if c.demand(); got != c.want {
+		if c.expectation(); got != c.want {
 			t.Errorf("got\n%s\nwant\n%s", got, c.want)
 		}
 	}
 	for _, other := range []string{"", "Expected", "Expected\n    a", "Unexpected error:\n    x", "after: a change\nnot met within 30s"} {
-		if plain := plainMessage(other); plain != other {
+		if plain := Plain(other); plain != other {
 			t.Errorf("%q became %q", other, plain)
 		}
 	}
@@ -58,7 +57,7 @@ func FuzzPlainMessage(f *testing.F) {
 	f.Add("a\nExpected\n    <bool>: false\nto be true")
 	f.Add("Timed out after 1.2s.\nx\nThe function passed to Eventually failed at /a/b/c.go:1 with:\nExpected\n    <int>: 1\nto equal\n    <int>: 2")
 	f.Fuzz(func(t *testing.T, message string) {
-		if plain := plainMessage(message); plain == "" && message != "" && message != "\n" {
+		if plain := Plain(message); plain == "" && message != "" && message != "\n" {
 			t.Errorf("%q became empty", message)
 		}
 	})

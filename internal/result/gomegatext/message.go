@@ -1,4 +1,5 @@
-package check
+// Package gomegatext rewrites Gomega's failure messages. The symptoms of earlier baselines match the result, so its wording is frozen.
+package gomegatext
 
 import (
 	"cmp"
@@ -6,11 +7,11 @@ import (
 	"strings"
 )
 
-// plainMessage is a failure message of Gomega in the words of this suite: what was expected and what was observed,
-// without types, pointers and folders. The description of a demand for true or false says what is true or false. What
-// must be true is described as demanded ("the watch goes on"). What must be false is described as observed ("10.96.0.7
+// Plain is a failure message of Gomega in the words of this suite: what was expected and what was observed,
+// without types, pointers and folders. The description of an assertion of true or false says what is true or false. What
+// must be true is described as expected ("the watch goes on"). What must be false is described as observed ("10.96.0.7
 // was handed out twice"). What is in other words stays as it is.
-func plainMessage(message string) string {
+func Plain(message string) string {
 	message = retried.ReplaceAllString(message, "$1 (at $2):\n")
 	message = truncationNotice.ReplaceAllString(message, "")
 	message = fieldMismatch.ReplaceAllString(message, "field $1")
@@ -19,31 +20,31 @@ func plainMessage(message string) string {
 		said := strings.TrimSpace(strings.Join(lines[:i], "\n"))
 		switch l {
 		case "Expected":
-			observed, demand := indented(lines[i+1:])
-			if demand == "" {
+			observed, expectation := indented(lines[i+1:])
+			if expectation == "" {
 				return message
 			}
 			switch {
-			case demand == "to be true" && said != "":
+			case expectation == "to be true" && said != "":
 				return "expected that " + said + "\nobserved that this was false"
-			case demand == "to be false" && said != "":
+			case expectation == "to be false" && said != "":
 				return "expected that this does not happen\nobserved that " + said
 			}
-			if value, equal := strings.CutPrefix(demand, "to equal"); equal {
+			if value, equal := strings.CutPrefix(expectation, "to equal"); equal {
 				value, observed = differingFields(strings.TrimSpace(value), observed)
-				return described(said, value, observed)
+				return Describe(said, value, observed)
 			}
-			if m := consistsOf.FindStringSubmatch(demand); m != nil {
-				return described(said, compact(m[1])+" in any order", compact(observed))
+			if m := consistsOf.FindStringSubmatch(expectation); m != nil {
+				return Describe(said, compact(m[1])+" in any order", compact(observed))
 			}
-			return described(said, cmp.Or(plainDemands[demand], "it "+compact(demand)), compact(observed))
+			return Describe(said, cmp.Or(plainExpectations[expectation], "it "+compact(expectation)), compact(observed))
 		case "Unexpected error:":
-			text, demand := indented(lines[i+1:])
-			if demand != "occurred" {
+			text, expectation := indented(lines[i+1:])
+			if expectation != "occurred" {
 				return message
 			}
 			text, _, _ = strings.Cut(text, "\n{") // the error's own fields
-			return described(said, "no error", strings.TrimSpace(text))
+			return Describe(said, "no error", strings.TrimSpace(text))
 		}
 	}
 	return message
@@ -61,8 +62,8 @@ var consistsOf = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:missing|e
 // truncationNotice is Gomega's advice to programmers after a long value.
 var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
 
-// plainDemands name the expected value where Gomega describes it.
-var plainDemands = map[string]string{
+// plainExpectations name the expected value where Gomega describes it.
+var plainExpectations = map[string]string{
 	"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value",
 	"not to be zero-valued": "a value other than 0",
 }
@@ -125,8 +126,8 @@ func indented(lines []string) (value, rest string) {
 	return strip(lines[:n]), strings.TrimSpace(head + " " + tail)
 }
 
-// described puts what was expected and observed below the description of the demand.
-func described(said, expected, observed string) string {
+// Describe puts what was expected and observed below the description of the assertion.
+func Describe(said, expected, observed string) string {
 	if observed == "" {
 		observed = "nothing"
 	}

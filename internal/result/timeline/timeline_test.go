@@ -1,0 +1,245 @@
+package timeline
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// requestsLike are requests a millisecond ignored, each of which says what it got. A lower letter is a pod that answers, an
+// upper one is not, and "|" is a mark.
+func requestsLike(text string) (requests []request) {
+	mark := 0
+	for i, r := range text {
+		if r == '|' {
+			mark++
+			continue
+		}
+		at := time.Duration(i) * time.Millisecond
+		requests = append(requests, request{start: at, end: at + time.Millisecond, mark: mark, got: response{text: string(r), answered: r >= 'a'}})
+	}
+	return requests
+}
+
+// summary writes segments in short: "0:a4 1:a2,b2,X1".
+func summary(segments []Segment) string {
+	var texts []string
+	for _, s := range segments {
+		var counts []string
+		for _, kind := range []map[string]int{s.Answered, s.Otherwise} {
+			for name, n := range kind {
+				counts = append(counts, fmt.Sprint(name, n))
+			}
+		}
+		slices.Sort(counts)
+		texts = append(texts, fmt.Sprintf("%d:%s", s.After, strings.Join(counts, ",")))
+	}
+	return strings.Join(texts, " ")
+}
+
+func TestSegmentsJoinWhatClientsMetInARow(t *testing.T) {
+	mixed := strings.Repeat("acb", 12)
+	for name, c := range map[string]struct{ requests, want string }{
+		"a client that stays":                            {"aaaa|aaaa", "0:a4 1:a4"},
+		"a client that moves":                            {"aaaabbb", "0:a4 0:b3"},
+		"one request that went elsewhere":                {"aaaaXaaaa", "0:a4 0:X1 0:a4"},
+		"one request that another backend answered":      {"aaaabaaaa", "0:a4 0:b1 0:a4"},
+		"backends in turn":                               {mixed, "0:a12,b12,c12"},
+		"a backend that is no longer there":              {mixed + strings.Repeat("ab", 12), "0:a12,b11,c12 0:a12,b13"},
+		"a stretch that may look so by chance":           {mixed + "abab", "0:a14,b14,c12"},
+		"nobody answers for a while":                     {mixed + "RRRR" + mixed, "0:a12,b12,c12 0:R4 0:a12,b12,c12"},
+		"every other request is lost, for long":          {strings.Repeat("aX", 30), "0:X30,a30"},
+		"silence becomes a refusal":                      {"DDDRRR", "0:D3 0:R3"},
+		"an endpoint comes and another one goes":         {strings.Repeat("ab", 10) + "|" + strings.Repeat("bc", 10), "0:a10,b10 1:b10,c10"},
+		"nothing was sent":                               {"", ""},
+		"the next mark begins with what was before":      {"aaaa|abbbbbbbb", "0:a4 1:a1 1:b8"},
+		"few requests in turn look like one after other": {"aab", "0:a2 0:b1"},
+	} {
+		if got := summary(segmentsOf(requestsLike(c.requests))); got != c.want {
+			t.Errorf("%s: %s\ngot  %s\nwant %s", name, c.requests, got, c.want)
+		}
+	}
+}
+
+// Whatever is recorded, no request is lost or told twice, segments are in order, none spans a mark, and their number is bounded.
+func TestSegmentsTellEveryRequestOnce(t *testing.T) {
+	for seed := range uint64(2000) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		var text strings.Builder
+		kinds := "abcdXY|"[:1+random.IntN(7)]
+		for range random.IntN(300) {
+			text.WriteByte(kinds[random.IntN(len(kinds))])
+		}
+		requests := requestsLike(text.String())
+		rand.Shuffle(len(requests), func(i, j int) { requests[i], requests[j] = requests[j], requests[i] })
+		segments := segmentsOf(requests)
+		marks := 1 + strings.Count(text.String(), "|")
+		total := 0
+		for i := range segments {
+			total += segments[i].Shots()
+		}
+		timeline := Timeline{Marks: make([]Mark, marks), Lanes: []Lane{{Segments: segments}}}
+		if err := timeline.Sound(); err != nil && marks <= maxReadMarks && len(segments) <= maxReadSegments {
+			t.Fatalf("%s: %v in %+v", text.String(), err, segments)
+		}
+		if total != len(requests) || len(segments) > marks*(maxRuns+1) {
+			t.Fatalf("%s: %d requests of %d in %d segments", text.String(), total, len(requests), len(segments))
+		}
+	}
+}
+
+var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// answer is an outcome at a time after noon.
+func answer(pod string, after time.Duration) candidate.Outcome {
+	o := by(pod)
+	o.Start, o.Duration = noon.Add(after), time.Millisecond
+	return o
+}
+
+func probeOf(client candidate.Client) candidate.Probe {
+	return candidate.Probe{From: client, To: netip.MustParseAddrPort("10.96.0.7:80"), Protocol: corev1.ProtocolTCP}
+}
+
+func TestATimelineStaysWithinItsBounds(t *testing.T) {
+	r := NewRecorder(true)
+	r.Expecting("the Service is created")
+	clients := 3 * maxLanes
+	for i := range clients {
+		record := r.Sending()
+		outcomes := []candidate.Outcome{answer("a", 0)}
+		if i == clients-1 {
+			outcomes = append(outcomes, answer("b", time.Second)) // the last one moves
+		}
+		record([]candidate.Probe{probeOf(candidate.Client{Gateway: "node-1", Address: i})}, [][]candidate.Outcome{outcomes})
+	}
+	for i := range 2 * maxMarks {
+		r.Expecting(fmt.Sprint("change ", i))
+		r.Sending()([]candidate.Probe{probeOf(candidate.Client{Gateway: "node-1"})}, [][]candidate.Outcome{{answer("a", time.Minute)}})
+	}
+	timeline, requests := r.Timeline(gatewayAndAddress)
+	if err := timeline.Sound(); err != nil {
+		t.Fatal(err)
+	}
+	if len(timeline.Lanes) != maxLanes || timeline.LanesLeftOut != clients-maxLanes || len(timeline.Marks) != maxMarks || timeline.MarksLeftOut != 1+2*maxMarks-maxMarks {
+		t.Errorf("%d lanes and %d left out, %d marks and %d left out", len(timeline.Lanes), timeline.LanesLeftOut, len(timeline.Marks), timeline.MarksLeftOut)
+	}
+	if last := timeline.Lanes[maxLanes-1]; last.Client != fmt.Sprintf("node-1 %d", clients) || summary(last.Segments) != "0:a1 0:b1" {
+		t.Errorf("the client that moves is not the last one: %+v", last)
+	}
+	if want := 1 + clients + 2*maxMarks; requests != want {
+		t.Errorf("%d requests, want %d", requests, want)
+	}
+}
+
+// A change is marked when it begins, and named when the check says what is expected after it.
+func TestMarksStandWhereChangesBegin(t *testing.T) {
+	client := candidate.Client{Node: "node-0"}
+	send := func(r *Recorder, outcomes ...candidate.Outcome) {
+		r.Sending()([]candidate.Probe{probeOf(client)}, [][]candidate.Outcome{outcomes})
+	}
+	r := NewRecorder(true)
+	r.Changing() // before anything was sent: the mark that follows says it
+	r.Expecting("the Service is created")
+	send(r, answer("a", 0))
+	r.Ignore(netip.MustParseAddrPort("10.96.0.9:80"))
+	r.Sending()([]candidate.Probe{{From: client, To: netip.MustParseAddrPort("10.96.0.9:80")}}, [][]candidate.Outcome{{answer("marker", 0)}})
+	r.Passed(time.Second, false) // between two looks
+	r.Changing()
+	send(r, answer("a", time.Second))
+	r.Changing()
+	send(r, answer("b", time.Second))
+	r.Passed(time.Hour, true) // part of what is named next
+	r.Expecting("a pod is replaced")
+	send(r, answer("b", time.Hour+time.Second))
+	r.Passed(3*time.Hour, true)
+	r.Expecting("clients come back")
+	send(r, answer("c", 4*time.Hour+time.Second))
+	r.Changing()
+	send(r, answer("c", 4*time.Hour+2*time.Second)) // the check ends without a name for the change
+	timeline, _ := r.Timeline(gatewayAndAddress)
+	want := []Mark{{0, "the Service is created"}, {1.001, "a pod is replaced"}, {4*3600 + 1.001, "3h0m0s pass; clients come back"}}
+	if !slices.Equal(timeline.Marks, want) {
+		t.Errorf("marks %v, want %v", timeline.Marks, want)
+	}
+	if len(timeline.Lanes) != 1 || summary(timeline.Lanes[0].Segments) != "0:a1 1:a1 1:b2 2:c2" {
+		t.Errorf("lanes %+v", timeline.Lanes)
+	}
+}
+
+// On a real clock a request belongs to the mark that its own time follows, whenever its outcome comes. Only the durations
+// of a prober whose clock is wrong are used.
+func TestRequestsOfARealClock(t *testing.T) {
+	r := NewRecorder(false)
+	r.Expecting("the Service is created")
+	record := r.Sending()
+	began := time.Now()
+	early := by("a")
+	early.Start = began
+	r.Sending()([]candidate.Probe{probeOf(candidate.Client{Node: "node-1"})}, [][]candidate.Outcome{{early}})
+	for !time.Now().After(began) { // the mark is to be later than the request
+	}
+	r.Changing()
+	late := by("b")
+	late.Start = time.Now()
+	r.Expecting("a pod is replaced")
+	record([]candidate.Probe{probeOf(candidate.Client{Node: "node-0"})}, [][]candidate.Outcome{{early, late}})
+	wrong := by("c")
+	wrong.Start = time.Now().Add(-time.Hour)
+	r.Sending()([]candidate.Probe{probeOf(candidate.Client{Node: "node-2"})}, [][]candidate.Outcome{{wrong}})
+	timeline, _ := r.Timeline(gatewayAndAddress)
+	for i, want := range []string{"0:a1", "0:a1 1:b1", "1:c1"} {
+		if got := summary(timeline.Lanes[i].Segments); got != want {
+			t.Errorf("%s: got %s, want %s", timeline.Lanes[i].Client, got, want)
+		}
+	}
+}
+
+func TestARequestThatWasDroppedAtFirstIsToldSo(t *testing.T) {
+	r := NewRecorder(true)
+	p, o := probeOf(candidate.Client{Node: "node-0"}), []candidate.Outcome{answer("a", 0), answer("a", time.Second)}
+	r.Sending()([]candidate.Probe{p}, [][]candidate.Outcome{o})
+	r.Lost(&p, &o[1])
+	if timeline, _ := r.Timeline(gatewayAndAddress); summary(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first requests are sent" {
+		t.Errorf("%+v", timeline)
+	}
+}
+
+func TestUnsoundTimelinesAreFound(t *testing.T) {
+	sound := func() *Timeline {
+		s := []Segment{{From: 1, To: 2, Answered: map[string]int{"a": 1}}, {After: 1, From: 2, To: 3, Otherwise: map[string]int{"dropped": 2}}}
+		return &Timeline{Marks: []Mark{{0, "x"}, {2, "y"}}, Lanes: []Lane{{Client: "c", To: "t", Segments: s}}}
+	}
+	if err := sound().Sound(); err != nil {
+		t.Fatal(err)
+	}
+	for want, spoil := range map[string]func(*Timeline){
+		"exceeds the size limit":       func(x *Timeline) { x.Lanes = make([]Lane, maxReadLanes+1) },
+		"follows mark 6 of 2":          func(x *Timeline) { x.Lanes[0].Segments[1].After = 5 },
+		"follows mark 1 of 2":          func(x *Timeline) { slices.Reverse(x.Lanes[0].Segments) },
+		"segments of its timeline are": func(x *Timeline) { x.Lanes[0].Segments[0].To = 0 },
+		"has no requests":              func(x *Timeline) { x.Lanes[0].Segments[0].Answered["a"] = -1 },
+		"marks of its timeline":        func(x *Timeline) { x.Marks[0].At = 9 },
+		"negative count":               func(x *Timeline) { x.LanesLeftOut = -1 },
+	} {
+		x := sound()
+		spoil(x)
+		if err := x.Sound(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func by(pod string) candidate.Outcome {
+	return candidate.Outcome{Result: candidate.Answered, Pod: candidate.PodName{Name: pod}}
+}
+
+func gatewayAndAddress(c candidate.Client) string { return fmt.Sprint(c.Gateway, " ", c.Address+1) }
