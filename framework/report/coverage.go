@@ -104,7 +104,7 @@ func CoverageMarkdown(reports []Covered) string {
 	}
 	fmt.Fprintf(&out, "\n## Checks\n\n%s\n|---|%s\n", strings.Replace(head, "| |", "| check |", 1), strings.Repeat("---|", len(columns)))
 	for _, name := range names {
-		fmt.Fprintf(&out, "| %s |", MarkdownText(name))
+		fmt.Fprintf(&out, "| %s |", MarkdownText(idAndTitle(name)))
 		for _, cell := range cells[name] {
 			switch cell.is {
 			case wasJudged:

@@ -72,12 +72,9 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "proxy/row") { // shared code ended the check
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
-	title := spec.CheckTitle(v.Check.Check)
+	title := idAndTitle(v.Check.Check)
 	if !strings.Contains(title, v.Check.ServiceCIDR) {
 		title = check.DisplayName(title, v.Check.ServiceCIDR)
-	}
-	if id := spec.DefaultCheckNames().ID(v.Check.Check); id != v.Check.Check {
-		title = id + ": " + title
 	}
 	add(detail{Label: "Check", Lines: []string{title + inParens(location)}})
 	lines = append(lines, "")
@@ -285,4 +282,12 @@ func inParens(remark string) string {
 		return ""
 	}
 	return " (" + remark + ")"
+}
+
+// idAndTitle is how people see the check with a name.
+func idAndTitle(name string) string {
+	if id := spec.DefaultCheckNames().ID(name); id != name {
+		return id + ": " + spec.CheckTitle(name)
+	}
+	return name
 }

@@ -128,7 +128,11 @@ func (p *Plan) announce(run *report.Run) {
 		shard = ", shard " + p.Shard.String()
 	}
 	if !p.Part {
-		fmt.Fprintf(p.Out, "%s: %d checks, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, run.SuiteVersion, p.Seed, shard)
+		noun := "checks"
+		if p.Checks == 1 {
+			noun = "check"
+		}
+		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, shard)
 	}
 	if len(p.otherRanges) > 0 {
 		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherRanges))
