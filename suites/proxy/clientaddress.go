@@ -11,8 +11,8 @@ var _ = ginkgo.Describe("the address that a backend sees", func() {
 	declare(row{ID: "proxy-client-address-kept-1", Requirement: spec.ProxyClientAddressKept,
 		Title: "preserves the source IP of a pod that connects to a cluster IP", Steps: Steps{
 			When("Services are created", Service("near", Endpoints(A0)), Service("far", Endpoints(A1))).Then(
-				Pods(0, 2).To(ClusterIP).Of("near").Gets(AnyOf(A0).WithSourceIP()), // a pod that reaches itself may see another address
-				From(Pods(0, 2), Backends(A0)).To(ClusterIP).Of("far").Gets(AnyOf(A1).WithSourceIP())),
+				Backends(B0, B2).To(ClusterIP).Of("near").Gets(AnyOf(A0).WithSourceIP()), // a pod that reaches itself may see another address
+				Backends(B0, B2, A0).To(ClusterIP).Of("far").Gets(AnyOf(A1).WithSourceIP())),
 		}})
 
 	declare(row{ID: "proxy-nodeport-client-address-altered-1", Requirement: spec.ProxyNodePortClientAddressAltered,

@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 	traffic = Pods(0, 2).To(ClusterIP).Alternating()
 	declare(row{ID: "proxy-endpoint-duplicate-1", Requirement: spec.ProxyEndpointDuplicate,
 		Title: "gives no extra traffic to an endpoint that several EndpointSlices list", Steps: Steps{
-			When("nine EndpointSlices list the same endpoint, and one also lists a second endpoint", Service("app", Endpoints(A0, A1)), AtOnce(copies...)).Then(
+			When("nine EndpointSlices list the same endpoint, and one also lists a second endpoint", Service("app"), AtOnce(copies...), Slice("app", 9, Endpoints(A0, A1))).Then(
 				traffic.Gets(Evenly(A0, A1))).SeenBy(Pods(0, 2)),
 			When("seven of nine EndpointSlices that list an endpoint are deleted", deletions[1:]...).Then(traffic.Gets(Evenly(A0, A1))).SeenBy(Pods(0, 2)),
 		}})

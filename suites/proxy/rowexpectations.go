@@ -31,12 +31,13 @@ func (r *row) runExpectations(ctx context.Context, net *check.Network) {
 		return ids[0] != spec.ProxyLoadBalancerReachable || net.Has(spec.LoadBalancer)
 	})
 	run := &rowRun{net: net, env: scenario.Environment{
-		Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol, Externals: net.Plane().ExternalAddresses(),
+		Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		ServiceName: func(id int) string { return plan.Names[id] },
 		SliceName: func(id int) string {
 			return fmt.Sprintf("%s-slice-%d", plan.Names[id%steps.MaxNames], id/steps.MaxNames)
 		},
 	}}
+	run.reserveAddresses(plan)
 	run.start(ctx, r, plan)
 	placement := run.env.Place(0, plan.Scenario)
 	for index, step := range r.Steps {
@@ -66,13 +67,31 @@ func (r *row) runExpectations(ctx context.Context, net *check.Network) {
 	}
 }
 
+// reserveAddresses takes the row's external addresses from the Network, whose controls then use others.
+func (run *rowRun) reserveAddresses(plan *steps.Plan) {
+	reserved := map[int]int{}
+	for _, state := range plan.States {
+		for _, v := range state.Services {
+			numbers := append([]int{-1}, v.External...)
+			for _, in := range v.Ingress {
+				numbers = append(numbers, in.Address)
+			}
+			for _, family := range v.IPFamilies() {
+				for ; reserved[family] <= slices.Max(numbers); reserved[family]++ {
+					run.env.Externals = append(run.env.Externals, run.net.ExternalAddressOf(run.env.Family(family)))
+				}
+			}
+		}
+	}
+}
+
 // start chooses the nodes and starts the pods that the row uses, and no others.
 func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 	net, env, labels := run.net, &run.env, plan.Pods()
 	for _, b := range r.Decoys {
 		labels[b.Pod] = nil
 	}
-	run.pods = slices.Sorted(maps.Keys(labels))
+	run.pods = slices.SortedFunc(maps.Keys(labels), func(a, b int) int { return cmp.Or(a%scenario.Nodes-b%scenario.Nodes, a-b) })
 	nodes, targets, senders := slices.Clone(run.pods), map[int]bool{check.BackendPort: true}, map[int]bool{}
 	for index, step := range r.Steps {
 		clients := slices.Clone(step.Synced)
@@ -81,11 +100,6 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 		}
 		for _, c := range clients {
 			nodes, senders[c.Node] = append(nodes, c.Node), senders[c.Node] || c.From == scenario.FromPod
-		}
-		for _, v := range plan.States[index].Services {
-			if len(v.External)+len(v.Ingress) > 0 && len(env.Externals) == 0 {
-				check.LeaveUnjudged(check.ByOutside, "no external IPs are available for testing")
-			}
 		}
 	}
 	shared := net.Plane().Nodes()
@@ -100,8 +114,12 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 		}
 	}
 	env.Backends = make([]candidate.Pod, scenario.AllPods)
+	unselected := "app" // which a proxy might wrongly match with the name of a Service
+	if slices.ContainsFunc(run.pods, func(n int) bool { return labels[n] != nil }) {
+		unselected = "backend"
+	}
 	for _, number := range run.pods {
-		app := cmp.Or(labels[number]["app"], "backend")
+		app := cmp.Or(labels[number]["app"], unselected)
 		pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name(app)}, Node: env.Nodes[number%scenario.Nodes].Name, Labels: map[string]string{"app": app}, AnyName: true}
 		if pod.HostNetwork = number >= scenario.Backends; pod.HostNetwork {
 			env.HostPort = cmp.Or(env.HostPort, int32(net.HostPort()))
