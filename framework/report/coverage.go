@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -104,7 +105,7 @@ func CoverageMarkdown(reports []Covered) string {
 	}
 	fmt.Fprintf(&out, "\n## Checks\n\n%s\n|---|%s\n", strings.Replace(head, "| |", "| check |", 1), strings.Repeat("---|", len(columns)))
 	for _, name := range names {
-		fmt.Fprintf(&out, "| %s |", MarkdownText(idAndTitle(name)))
+		fmt.Fprintf(&out, "| %s |", MarkdownText(cmp.Or(idAndTitle(name), name)))
 		for _, cell := range cells[name] {
 			switch cell.is {
 			case wasJudged:

@@ -72,7 +72,7 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "proxy/row") { // shared code ended the check
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
-	title := idAndTitle(v.Check.Check)
+	title := cmp.Or(idAndTitle(v.Check.Check), spec.CheckTitle(v.Check.Check))
 	if !strings.Contains(title, v.Check.ServiceCIDR) {
 		title = check.DisplayName(title, v.Check.ServiceCIDR)
 	}
@@ -284,10 +284,10 @@ func inParens(remark string) string {
 	return " (" + remark + ")"
 }
 
-// idAndTitle is how people see the check with a name.
+// idAndTitle is how people see the check with a name. It is empty for a user's own check, which has no ID.
 func idAndTitle(name string) string {
 	if id := spec.DefaultCheckNames().ID(name); id != name {
 		return id + ": " + spec.CheckTitle(name)
 	}
-	return name
+	return ""
 }
