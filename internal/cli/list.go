@@ -100,7 +100,7 @@ func (f *runFlags) listSelected(out io.Writer, format string) error {
 		if d.Slow {
 			d.Title += " (slow)"
 		}
-		fmt.Fprintf(w, "%s\t%d\t%s\n", spec.DefaultCheckNames().Stable(d.Name), d.Runs, d.Title)
+		fmt.Fprintf(w, "%s\t%d\t%s\n", spec.DefaultCheckNames().ID(d.Name), d.Runs, d.Title)
 	}
 	fmt.Fprintf(w, "%d of %d checks\n", len(checks), len(p.Declarations))
 	return w.Flush()
