@@ -178,7 +178,7 @@ linters:
         scenario:
           list-mode: lax
           files: ["**/internal/model/scenario/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/util/wholefile]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/steps, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/util/wholefile]
           deny: *everything
         tiers:
           list-mode: lax

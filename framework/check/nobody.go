@@ -55,22 +55,20 @@ func freeBeside(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
 func (n *Network) refusedOnly(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	unreachable := func(o candidate.Outcome) bool { return o.Result == candidate.Unreachable }
-	for i := range outcomes {
-		c := cases[i]
-		if !c.Want.ConnectionRefused || !slices.ContainsFunc(outcomes[i], unreachable) {
-			continue
-		}
-		said := n.saidOfNobody(ctx, &c)
-		var marked []candidate.Outcome
-		for _, o := range outcomes[i] {
-			if unreachable(o) && errorOf(&o) == said {
-				o.Result = unheeded
+	var marked [][]candidate.Outcome
+	for i, seen := range outcomes {
+		if c := &cases[i]; c.Want.ConnectionRefused && slices.ContainsFunc(seen, unreachable) {
+			said := n.saidOfNobody(ctx, c)
+			seen = slices.Clone(seen)
+			for k, o := range seen {
+				if unreachable(o) && errorOf(&o) == said {
+					seen[k].Result = unheeded
+				}
 			}
-			marked = append(marked, o)
 		}
-		outcomes[i] = marked
+		marked = append(marked, seen)
 	}
-	return outcomes
+	return marked
 }
 
 // errorOf tells the ways of being unreachable apart. A proxy that rejects a connect call can use the same errno as the

@@ -15,15 +15,6 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// secondPort is that of the other Service of an address that two Services have.
-const secondPort = exposedPort + 1
-
-// beside is a Service like exposed, on secondPort.
-func beside(name string, options ...check.ServiceOption) *corev1.Service {
-	return check.Service(name, append([]check.ServiceOption{check.WithPorts(
-		check.Port("tcp", corev1.ProtocolTCP, secondPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, secondPort, check.BackendPort))}, options...)...)
-}
-
 var _ = ginkgo.Describe("two Services on different ports of one load-balancer address", func() {
 	both := From(Outside(0), OtherOutside(0)).To(LoadBalancerIP)
 	declare(row{ID: "proxy-loadbalancer-address-shared-1", Requirement: spec.ProxyLoadBalancerAddressShared, Options: options{check.Needs(spec.RoutedClient), check.Long()},

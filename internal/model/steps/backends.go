@@ -7,9 +7,14 @@ type Backend scenario.Endpoint
 
 // The backends. The digit is the number of the node. H0 and H1 use the host network.
 var (
-	A0, A1, A2 = Numbered(0), Numbered(1), Numbered(2)
-	B0, B1, B2 = Numbered(3), Numbered(4), Numbered(5)
-	H0, H1     = Numbered(scenario.Backends), Numbered(scenario.Backends + 1)
+	A0 = Numbered(0)
+	A1 = Numbered(1)
+	A2 = Numbered(2)
+	B0 = Numbered(3)
+	B1 = Numbered(4)
+	B2 = Numbered(5)
+	H0 = Numbered(scenario.Backends)
+	H1 = Numbered(scenario.Backends + 1)
 )
 
 // Numbered returns the backend that has a number in package scenario.
