@@ -119,6 +119,24 @@ func read(snapshot string) (api []*types.Package, err error) {
 	return api, nil
 }
 
+// followAliases puts each type that has moved to an internal package, and has left an alias, back in its released package.
+// apidiff would report the move, although programs still compile. This way it compares the type's fields and methods.
+func followAliases(released, current []*types.Package) {
+	for _, p := range current {
+		i := slices.IndexFunc(released, func(old *types.Package) bool { return old.Path() == p.Path() })
+		if i < 0 {
+			continue
+		}
+		for _, name := range p.Scope().Names() {
+			was, _ := released[i].Scope().Lookup(name).(*types.TypeName)
+			target, _ := types.Unalias(p.Scope().Lookup(name).Type()).(*types.Named)
+			if was != nil && !was.IsAlias() && target != nil && target.Obj().Pkg() != nil && strings.Contains(target.Obj().Pkg().Path(), "/internal/") {
+				*target.Obj() = *types.NewTypeName(token.NoPos, p, name, target)
+			}
+		}
+	}
+}
+
 func compare(dir, snapshot string) error {
 	released, err := read(snapshot)
 	if err != nil {
@@ -128,6 +146,7 @@ func compare(dir, snapshot string) error {
 	if err != nil {
 		return err
 	}
+	followAliases(released, current)
 	var breaks []string
 	for _, change := range apidiff.ModuleChanges(&apidiff.Module{Packages: released}, &apidiff.Module{Packages: current}).Changes {
 		if !change.Compatible {
