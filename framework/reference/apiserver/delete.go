@@ -112,7 +112,7 @@ var (
 
 	nothingHolds = rulebook.Rule(requestRules, "nothing-holds", deletable, spec.APIFinalizerHolds, spec.APIDeleteRemoves)
 
-	dryRunDeleted = rulebook.Rule(requestRules, "dry-run-deleted", func(_ *Server, e *entry) object { return e.view }, spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
+	dryRunDeleted = rulebook.Rule(requestRules, "dry-run-deleted", func(_ *Server, _ *entry, response object) object { return response }, spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
 
 	// What an object holds is free when nobody sees the object any more.
 	goneBeforeFreed = rulebook.Rule(requestRules, "gone-before-freed", func(s *Server, res *resource, e *entry) (object, error) {
@@ -150,13 +150,13 @@ func (s *Server) deleteEntry(res *resource, e *entry, options *metav1.DeleteOpti
 	markDeleted(res, marked, options.GracePeriodSeconds)
 	if nothingHolds.In(book).Do(marked) {
 		if dryRun {
-			return dryRunDeleted.In(book).Do(s, e), true, nil
+			return dryRunDeleted.In(book).Do(s, e, e.view), true, nil
 		}
 		view, err := goneBeforeFreed.In(book).Do(s, res, e)
 		return view, err == nil, err
 	}
 	if dryRun {
-		return s.view(res, marked), false, nil
+		return dryRunDeleted.In(book).Do(s, e, s.view(res, marked)), false, nil
 	}
 	if !sameDeletion(marked, e.stored) {
 		var err error

@@ -287,10 +287,10 @@ var dryRunFaults = []requestWrong{
 		spec.APIDryRunDelete, spec.APIDryRunSilent, spec.AllocDryRunDeleteKeepsAddress), func(b *requestBook) { dryRunDelete.In(b).Off() }},
 	{rulebook.Fault("dry-run-delete-frees", "A dry-run delete releases the Service's cluster IPs and node ports.",
 		spec.AllocDryRunDeleteKeepsAddress), func(b *requestBook) {
-		dryRunDeleted.In(b).Wrap(func(right func(*Server, *entry) object) func(*Server, *entry) object {
-			return func(s *Server, e *entry) object {
+		dryRunDeleted.In(b).Wrap(func(right func(*Server, *entry, object) object) func(*Server, *entry, object) object {
+			return func(s *Server, e *entry, response object) object {
 				s.rules.Load().Delete(e.stored.(*corev1.Service))
-				return right(s, e)
+				return right(s, e, response)
 			}
 		})
 	}},
