@@ -166,7 +166,7 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 		lone++
 		if third, story := r.round(ctx, cp, 1); third != nil && third.Accepted() {
 			if duplicates++; duplicates > loneRounds/2 {
-				Expect(*third).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", story)
+				Expect(*third, check.Kind(bug.AlwaysReleasedTwice)).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", story)
 			}
 		}
 	}

@@ -57,7 +57,9 @@ const (
 	NXDomain   = "nxdomain"
 	Duplicate  = "allocated-twice"
 	Leaked     = "leaked"
-	Crash      = "crash"
+	// AlwaysReleasedTwice tells a double release that needs no race from one that does.
+	AlwaysReleasedTwice = "always-released-twice"
+	Crash               = "crash"
 )
 
 // Status is the kind of result of an HTTP response that is wrong.
@@ -71,7 +73,7 @@ var (
 	results      = []string{
 		NoAnswer, Refused, Dropped, BrokenConnection, NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Answered,
 		AffinityLost, AffinityKept, Unbalanced, WrongPort, WrongSource,
-		Accepted, Missing, Unexpected, TooHigh, TooLow, WrongValue, NXDomain, Duplicate, Leaked, Crash,
+		Accepted, Missing, Unexpected, TooHigh, TooLow, WrongValue, NXDomain, Duplicate, Leaked, AlwaysReleasedTwice, Crash,
 	}
 )
 
