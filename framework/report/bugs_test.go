@@ -96,6 +96,25 @@ func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 	}
 }
 
+func TestAnEntryInWordsCoversANewerGeneratedCheckOnlyForItsRequirement(t *testing.T) {
+	generated := func(id spec.ID, f bug.Facts) check.Result {
+		r := seeing(id, "generated: newer", f)
+		r.Failure.Diagnosed = true
+		return r
+	}
+	failed, wider := seeing(localDrops, "a", fallsBack), generated(localDrops, overTCP)
+	for name, c := range map[string]struct{ got, want int }{
+		"a wider trigger":       {exitCodeWith(t, fallbackInWords, failed, wider), 0},
+		"another requirement":   {exitCodeWith(t, fallbackInWords, failed, generated(spec.ProxyNodePortReachable, noAnswer)), 1},
+		"the old bug is fixed":  {exitCodeWith(t, fallbackInWords, seeing(localDrops, "a"), wider), 1},
+		"the file is converted": {exitCodeWith(t, knownFallback, failed, wider), 1},
+	} {
+		if c.got != c.want {
+			t.Errorf("%s: exit code %d, want %d", name, c.got, c.want)
+		}
+	}
+}
+
 func TestOnlyAnEntryInWordsLeavesAFailureProvisional(t *testing.T) {
 	for file, want := range map[string]bool{knownFallback: false, fallbackInWords: true} {
 		live := NewLive(Run{Expectations: ownList(t, file)})

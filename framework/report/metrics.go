@@ -39,7 +39,7 @@ func (r *Report) Metrics() ([]byte, error) {
 	for _, suite := range slices.Sorted(maps.Keys(bySuite)) {
 		m.sample("conformance_suite_check_seconds", bySuite[suite], "suite", suite)
 	}
-	m.family("conformance_requirement_met", "gauge", "", "1 if the requirement is met or a known deviation, 0 if it is not met, blocked or unknown; absent if it was not tested or does not apply.")
+	m.family("conformance_requirement_met", "gauge", "", "1 if the requirement is met or a known deviation, 0 if it is not met, blocked or inconclusive; absent if it was not tested or does not apply.")
 	for _, v := range r.Requirements {
 		if v.unjudged() {
 			continue
