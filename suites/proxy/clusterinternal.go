@@ -1,10 +1,6 @@
 package proxy
 
 import (
-	"context"
-	"net/netip"
-	"slices"
-
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -13,19 +9,12 @@ import (
 )
 
 var _ = ginkgo.Describe("type ClusterIP", func() {
-	check.It(spec.ProxyClusterIPClusterInternal, "does not expose a ClusterIP Service on node IPs",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
-			cases := clusterIPCalls(svc, check.AnsweredByEach(pods...), slices.Concat(clients, hosts(net))...)
-			for i := range 3 {
-				for _, port := range []uint16{exposedPort, check.BackendPort} {
-					to := netip.AddrPortFrom(nodeAddress(net, i), port)
-					cases = append(cases, eachWay(to, check.NotBy(pods...), check.Outside(net.Node(i)), clients[i], clients[(i+1)%3])...)
-				}
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	nodeIPs := From(Outside(), Pods()).To(NodePort).And(Pods(1).To(NodePortOn(0)), Pods(2).To(NodePortOn(1)), Pods(0).To(NodePortOn(2)))
+	declare(row{ID: "proxy-clusterip-cluster-internal-1", Requirement: spec.ProxyClusterIPClusterInternal,
+		Title: "does not expose a ClusterIP Service on node IPs", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1))).Then(
+				inCluster.To(ClusterIP).Alternating().Gets(EachOf(A0, A1)), nodeIPs.UnusedPorts(DefaultPort, check.BackendPort).Gets(NoneOf(A0, A1))),
+		}})
 
 	served, nodePorts := Pods().To(ClusterIP).Alternating().Gets(EachOf(A0, A1)), From(Outside(), Pods(0)).To(EveryNodePort).Alternating()
 	declare(row{ID: "proxy-clusterip-cluster-internal-2", Requirement: spec.ProxyClusterIPClusterInternal, Options: options{check.Claiming(spec.FeatureNodePort)},

@@ -95,24 +95,14 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 				From(Pods(0, 2), Hosts(2)).To(ClusterIP).Alternating().Of("app", "node-port", "load-balancer").Gets(EachOf(A0, A1))),
 		}})
 
-	check.It(spec.ProxyVIPForEveryType, "keeps serving the cluster IP when the type changes between ClusterIP, NodePort and LoadBalancer",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := exposeSelectorless(ctx, net, "app")
-			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			cases := clusterIPCalls(svc, check.AnsweredByEach(pods...), clients[0], clients[2], check.Host(net.Node(2)))
-			net.Expect(ctx, "the Service is created", cases...)
-			for _, typ := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-				if typ == corev1.ServiceTypeLoadBalancer && !net.Claims(spec.FeatureLoadBalancer) {
-					continue
-				}
-				svc = net.Change(ctx, svc.Name, `{"spec":{"type":"`+string(typ)+`"}}`)
-				net.Expect(ctx, "its type becomes "+string(typ), slices.Concat(
-					cases, toNodePorts(net, svc, check.AnsweredBy(pods...), check.Outside(net.Node(0))))...)
-			}
-			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`)
-			net.Expect(ctx, "its type becomes ClusterIP", append(cases, caughtUp(ctx, net, pods[0], clients[0], clients[2], check.Host(net.Node(2)))...)...)
-		})
+	served, nodePorts := From(Pods(0, 2), Hosts(2)).To(ClusterIP).Alternating().Gets(EachOf(A0, A1)), Outside(0).To(EveryNodePort).Alternating().Gets(AnyOf(A0, A1))
+	declare(row{ID: "proxy-vip-for-every-type-2", Requirement: spec.ProxyVIPForEveryType,
+		Title: "keeps serving the cluster IP when the type changes between ClusterIP, NodePort and LoadBalancer", Steps: Steps{
+			When("the Service is created", Service("app", Endpoints(A0, A1))).Then(served),
+			When("its type becomes NodePort", Service("app", TypeNodePort)).Then(served, nodePorts),
+			When("its type becomes LoadBalancer", Service("app", TypeLoadBalancer)).Then(served, nodePorts).If(spec.FeatureLoadBalancer),
+			When("its type becomes ClusterIP", Service("app", TypeClusterIP)).Then(served).SeenBy(Pods(0, 2), Hosts(2)),
+		}})
 
 	check.It(spec.ProxyNoClientKnowledge, "serves a cluster IP to a node process and to an unlabeled pod in another namespace",
 		func(ctx context.Context, net *check.Network) {

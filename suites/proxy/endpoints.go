@@ -122,14 +122,11 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "one of two endpoints is removed", again(check.AnsweredBy(pods[1]))...)
 		})
 
-	check.It(spec.ProxyEndpointRemoved, "stops sending traffic to a deleted pod",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app"))
-			net.Expect(ctx, "the Service is created", clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)
-			net.Remove(ctx, pods[0])
-			net.Expect(ctx, "a pod is deleted", clusterIPCalls(svc, exactlyBy(3, pods[1:]...), clients...)...)
-		})
+	declare(row{ID: "proxy-endpoint-removed-1", Requirement: spec.ProxyEndpointRemoved,
+		Title: "stops sending traffic to a deleted pod", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1, A2))).Then(Pods().To(ClusterIP).Alternating().Gets(EachOf(A0, A1, A2))),
+			When("a pod is deleted", Absent(A0)).Then(Pods().To(ClusterIP).Alternating().Gets(EachOf(A1, A2))),
+		}})
 
 	declare(row{ID: "proxy-ready-unset-used-1", Requirement: spec.ProxyReadyUnsetUsed,
 		Title: "treats an endpoint whose ready condition is unset as ready", Steps: Steps{
@@ -137,27 +134,11 @@ var _ = ginkgo.Describe("endpoints", func() {
 				From(Pods(), Hosts(0)).To(ClusterIP).Alternating().Gets(EachOf(A0, A1))),
 		}})
 
-	check.It(spec.ProxyUnreadyEndpointAvoided, "sends traffic to a pod only while it is ready",
-		func(ctx context.Context, net *check.Network) {
-			pods := make([]candidate.Pod, 3)
-			clients := make([]candidate.Client, 3)
-			check.Concurrently(4, func(i int) {
-				if i == 3 {
-					clients = clientPods(ctx, net)
-					return
-				}
-				pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i), Labels: map[string]string{"app": "app"}, Unready: i == 2})
-			})
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			among := func(ready ...candidate.Pod) []check.Case {
-				want := exactlyBy(3, ready...)
-				return append(clusterIPCalls(svc, want, append(clients, check.FromPod(pods[2]), check.Host(net.Node(2)))...),
-					toNodePorts(net, svc, want, check.Outside(net.Node(2)))...)
-			}
-			net.Expect(ctx, "a Service with an unready pod is created", among(pods[:2]...)...)
-			net.SetReady(ctx, pods[2], true)
-			net.Expect(ctx, "a pod becomes ready", among(pods...)...)
-			net.SetReady(ctx, pods[0], false)
-			net.Expect(ctx, "a pod becomes unready", among(pods[1:]...)...)
-		})
+	traffic = From(Pods(), Backends(A2), Hosts(2)).To(ClusterIP).And(Outside(2).To(EveryNodePort)).Alternating()
+	declare(row{ID: "proxy-unready-endpoint-avoided-1", Requirement: spec.ProxyUnreadyEndpointAvoided,
+		Title: "sends traffic to a pod only while it is ready", Steps: Steps{
+			When("a Service with an unready pod is created", Unready(A2), Service("app", Selects(A0, A1, A2), TypeNodePort)).Then(traffic.Gets(EachOf(A0, A1))),
+			When("a pod becomes ready", Ready(A2)).Then(traffic.Gets(EachOf(A0, A1, A2))),
+			When("a pod becomes unready", Unready(A0)).Then(traffic.Gets(EachOf(A1, A2))),
+		}})
 })

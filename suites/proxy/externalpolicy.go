@@ -88,30 +88,18 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			net.Expect(ctx, "the Service is created", append(nodePortsAt(primaryOf(net, node), node.Name, svc, want), nodePortsAt(secondary, node.Name, svc, want)...)...)
 		})
 
-	check.It(spec.ProxyExternalLocalDrops, "serves no external traffic on a node without local endpoints with externalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			first, all := lopsidedWithEmptyNode(ctx, net, "app")
-			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
-			none := net.NoEndpoints(net.Declared(spec.ExternalLocalWithoutEndpoints))
-			net.Expect(ctx, "the Service is created", append(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
-				arrivals(net, 2, svc, addresses, none)...)...)
-			come := net.Backends(ctx, "app", net.Node(2))
-			net.Expect(ctx, "an endpoint is added on the node", arrivals(net, 2, svc, addresses, onlyBy(len(all)+1, come...))...)
-			net.Remove(ctx, come[0])
-			net.Expect(ctx, "the node's only endpoint is removed", append(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
-				arrivals(net, 2, svc, addresses, none)...)...)
-		})
+	served, unserved := Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(2).To(ExternalAddresses).Gets(AsDeclared(spec.ExternalLocalWithoutEndpoints))
+	declare(row{ID: "proxy-external-local-drops-1", Requirement: spec.ProxyExternalLocalDrops, Options: options{check.KeepsTimeline(), check.Long()}, Spare: []Backend{A1},
+		Title: "serves no external traffic on a node without local endpoints with externalTrafficPolicy Local", Steps: Steps{
+			When("the Service is created", Absent(A2), Service("app", Selects(A0, B0, A1, A2), Exposed, ExternalLocal)).Then(served, unserved),
+			When("an endpoint is added on the node", Ready(A2)).Then(unserved.Gets(AnyOf(A2))),
+			When("the node's only endpoint is removed", Absent(A2)).Then(served, unserved),
+		}})
 
-	check.It(spec.ProxyExternalLocalSilent, "silently drops external traffic on a node without endpoints with externalTrafficPolicy Local", check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			first, _ := lopsidedWithEmptyNode(ctx, net, "app")
-			svc, addresses := exposeOutside(ctx, net, "app", externalLocal)
-			net.Expect(ctx, "the Service is created", append(
-				arrivals(net, 0, svc, addresses, check.AnsweredByEach(first...)),
-				arrivals(net, 2, svc, addresses, check.Dropped())...)...)
-		})
+	declare(row{ID: "proxy-external-local-silent-1", Requirement: spec.ProxyExternalLocalSilent, Options: options{check.Long()}, Spare: []Backend{A1},
+		Title: "silently drops external traffic on a node without endpoints with externalTrafficPolicy Local", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(served, unserved.Gets(Dropped)),
+		}})
 
 	declare(row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope,
 		Title: "does not apply externalTrafficPolicy Local to cluster IP traffic", Steps: Steps{

@@ -63,42 +63,22 @@ func tellsHealth(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
 }
 
 var _ = ginkgo.Describe("the health check node port", func() {
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 200 on healthCheckNodePort only while the node has ready endpoints, and 503 otherwise", check.Needs(spec.ThreeNodes),
-		func(ctx context.Context, net *check.Network) {
-			_, second, _ := lopsided(ctx, net, "app")
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
-			ask := func(what string, local ...int) {
-				ginkgo.GinkgoHelper()
-				var cases []check.Case
-				for i, n := range local {
-					cases = append(cases, healthAt(net, i, svc, health(n)))
-				}
-				net.Expect(ctx, what, cases...)
-			}
-			ask("the Service is created", 2, 1, 0)
-			net.SetReady(ctx, second[0], false)
-			ask("the only endpoint of a node becomes unready", 2, 0, 0)
-			third := net.Backends(ctx, "app", net.Node(2))
-			net.SetReady(ctx, second[0], true)
-			ask("one node gets an endpoint, and another node's endpoint becomes ready again", 2, 1, 1)
-			net.Remove(ctx, third[0])
-			ask("a node's only endpoint is removed", 2, 1, 0)
-		})
+	local, first, second, third := All(TypeLoadBalancer, ExternalLocal), Outside(0).To(HealthCheck), Outside(1).To(HealthCheck), Outside(2).To(HealthCheck)
+	declare(row{ID: "proxy-health-check-local-endpoints-1", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: options{check.Needs(spec.ThreeNodes)},
+		Title: "returns 200 on healthCheckNodePort only while the node has ready endpoints, and 503 otherwise", Steps: Steps{
+			When("the Service is created", Absent(A2), Service("app", local, Selects(A0, B0, A1, A2))).Then(first.And(second).Gets(Healthy), third.Gets(Unhealthy)),
+			When("the only endpoint of a node becomes unready", Unready(A1)).Then(first.Gets(Healthy), second.And(third).Gets(Unhealthy)),
+			When("one node gets an endpoint, and another node's endpoint becomes ready again", Ready(A1, A2)).Then(first.And(second, third).Gets(Healthy)),
+			When("a node's only endpoint is removed", Absent(A2)).Then(first.And(second).Gets(Healthy), third.Gets(Unhealthy)),
+		}})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "returns 503 on healthCheckNodePort on every node while the Service has no ready endpoints",
-		func(ctx context.Context, net *check.Network) {
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
-			cases := func(local int) []check.Case {
-				return []check.Case{healthAt(net, 0, svc, health(local)), healthAt(net, 1, svc, health(0)), healthAt(net, 2, svc, health(0))}
-			}
-			net.Expect(ctx, "the Service is created without endpoints", cases(0)...)
-			pods := net.Backends(ctx, "app", net.Node(0))
-			net.Expect(ctx, "an endpoint is added", cases(1)...)
-			net.SetReady(ctx, pods[0], false)
-			net.Expect(ctx, "the only endpoint becomes unready", cases(0)...)
-		})
+	declare(row{ID: "proxy-health-check-local-endpoints-2", Requirement: spec.ProxyHealthCheckLocalEndpoints,
+		Title: "returns 503 on healthCheckNodePort on every node while the Service has no ready endpoints", Steps: Steps{
+			When("the Service is created without endpoints", Absent(A0), Service("app", local, Selects(A0))).Then(first.And(second, third).Gets(Unhealthy)),
+			When("an endpoint is added", Ready(A0)).Then(first.Gets(Healthy), second.And(third).Gets(Unhealthy)),
+			When("the only endpoint becomes unready", Unready(A0)).Then(first.And(second, third).Gets(Unhealthy)),
+		}})
 
-	local, first, second := All(TypeLoadBalancer, ExternalLocal), Outside(0).To(HealthCheck), Outside(1).To(HealthCheck)
 	declare(row{ID: "proxy-health-check-local-endpoints-3", Requirement: spec.ProxyHealthCheckLocalEndpoints,
 		Title: "reports each Service's own local endpoints on its healthCheckNodePort", Steps: Steps{
 			When("the Services are created", Service("one", local, Selects(A0)), Service("two", local, Selects(A1))).Then(

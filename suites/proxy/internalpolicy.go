@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 
@@ -17,18 +16,6 @@ func lopsided(ctx context.Context, net *check.Network, app string) (first, secon
 	ginkgo.GinkgoHelper()
 	all = net.Backends(ctx, app, net.Node(0), net.Node(0), net.Node(1))
 	return all[:2], all[2:], all
-}
-
-// lopsidedWithEmptyNode is lopsided for checks in which the third node must have no backend. With only two nodes, the
-// second takes its place, and has none.
-func lopsidedWithEmptyNode(ctx context.Context, net *check.Network, app string) (first, all []candidate.Pod) {
-	ginkgo.GinkgoHelper()
-	if net.Has(spec.ThreeNodes) {
-		first, _, all = lopsided(ctx, net, app)
-		return first, all
-	}
-	all = net.Backends(ctx, app, net.Node(0), net.Node(0))
-	return all, all
 }
 
 // clientPods starts a pod on each of the first three nodes to send from.
@@ -64,22 +51,13 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 			When("internalTrafficPolicy becomes Cluster", Service("app", InternalCluster)).Then(Pods(0, 1).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
 		}})
 
-	check.It(spec.ProxyInternalLocalDrops, "serves no cluster IP traffic on a node without local endpoints with internalTrafficPolicy Local", check.KeepsTimeline(), check.Long(),
-		func(ctx context.Context, net *check.Network) {
-			first, all := lopsidedWithEmptyNode(ctx, net, "app")
-			clients := clientPods(ctx, net)
-			svc := net.Expose(ctx, exposed("app", internalLocal))
-			none := net.NoEndpoints(net.Declared(spec.InternalLocalWithoutEndpoints))
-			net.Expect(ctx, "the Service is created", slices.Concat(
-				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0]),
-				clusterIPCalls(svc, none, clients[2], clients[2], check.Host(net.Node(2)), check.Host(net.Node(2))))...)
-			come := net.Backends(ctx, "app", net.Node(2))
-			net.Expect(ctx, "an endpoint is added on the node", clusterIPCalls(svc, onlyBy(len(all)+1, come...), clients[2], check.Host(net.Node(2)))...)
-			net.Remove(ctx, come[0])
-			net.Expect(ctx, "the node's only endpoint is removed", append(
-				toClusterIP(svc, none, clients[2], check.Host(net.Node(2))),
-				clusterIPCalls(svc, check.AnsweredByEach(first...), clients[0])...)...)
-		})
+	served, unserved := Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), From(Pods(2), Hosts(2)).To(ClusterIP).Gets(AsDeclared(spec.InternalLocalWithoutEndpoints))
+	declare(row{ID: "proxy-internal-local-drops-1", Requirement: spec.ProxyInternalLocalDrops, Options: options{check.KeepsTimeline(), check.Long()}, Spare: []Backend{A1},
+		Title: "serves no cluster IP traffic on a node without local endpoints with internalTrafficPolicy Local", Steps: Steps{
+			When("the Service is created", Absent(A2), Service("app", Selects(A0, B0, A1, A2), InternalLocal)).Then(served, unserved),
+			When("an endpoint is added on the node", Ready(A2)).Then(unserved.Alternating().Gets(AnyOf(A2))),
+			When("the node's only endpoint is removed", Absent(A2)).Then(unserved, served),
+		}})
 
 	declare(row{ID: "proxy-internal-policy-scope-1", Requirement: spec.ProxyInternalPolicyScope,
 		Title: "does not apply internalTrafficPolicy Local to node ports, external IPs and load balancer IPs", Steps: Steps{

@@ -1,31 +1,16 @@
 package proxy
 
 import (
-	"context"
-	"net/netip"
-	"slices"
-
 	"github.com/onsi/ginkgo/v2"
-	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// everyPath are calls to the cluster IP from pods and nodes. They are also calls to node ports, the external IP and the load-balancer address
-// from outside of the cluster and from a pod, and to node ports from a node. Not among them are those of a node to addresses from outside:
-// kube-proxy refuses nothing there, for its chain KUBE-EXTERNAL-SERVICES is of INPUT and FORWARD (pkg/proxy/iptables/proxier.go, v1.37.1, line 365).
-func everyPath(net *check.Network, svc *corev1.Service, addresses []netip.Addr, clients []candidate.Client, want check.Want) []check.Case {
-	return slices.Concat(
-		toClusterIP(svc, want, slices.Concat(clients, hosts(net))...),
-		toOutside(addresses, want, check.Outside(net.Node(0)), clients[2]),
-		toNodePorts(net, svc, want, check.Outside(net.Node(1)), clients[2], check.Host(net.Node(0))))
-}
-
 var _ = ginkgo.Describe("a Service without endpoints", func() {
-	traffic := inCluster.To(ClusterIP).And( // see everyPath
+	// Hosts send nothing to external addresses. kube-proxy refuses nothing there, because only INPUT and FORWARD jump to
+	// KUBE-EXTERNAL-SERVICES (pkg/proxy/iptables/proxier.go, v1.37.1, line 365).
+	traffic := inCluster.To(ClusterIP).And(
 		From(Outside(0), Pods(2)).To(ExternalIP, LoadBalancerIP), From(Outside(1), Pods(2), Hosts(0)).To(EveryNodePort).Alternating())
 	declare(row{ID: "proxy-no-endpoints-refused-1", Requirement: spec.ProxyNoEndpointsRefused,
 		Title: "refuses connections on every address of a Service while it has no endpoints", Steps: Steps{
@@ -36,14 +21,10 @@ var _ = ginkgo.Describe("a Service without endpoints", func() {
 			When("its only EndpointSlice is deleted", DeleteSlice("app", 0)).Then(traffic.Gets(Refused)),
 		}})
 
-	check.It(spec.ProxyNoEndpointsRefused, "refuses connections on every address of a Service while its only endpoint is unready",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app")
-			net.Expect(ctx, "the Service is created", everyPath(net, svc, addresses, clients, check.AnsweredBy(pods...))...)
-			net.SetReady(ctx, pods[0], false)
-			net.Expect(ctx, "its only endpoint becomes unready", everyPath(net, svc, addresses, clients, check.ConnectionRefused())...)
-			net.SetReady(ctx, pods[0], true)
-			net.Expect(ctx, "its only endpoint becomes ready", everyPath(net, svc, addresses, clients, check.AnsweredBy(pods...))...)
-		})
+	declare(row{ID: "proxy-no-endpoints-refused-2", Requirement: spec.ProxyNoEndpointsRefused,
+		Title: "refuses connections on every address of a Service while its only endpoint is unready", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A1), Exposed)).Then(traffic.Gets(AnyOf(A1))),
+			When("its only endpoint becomes unready", Unready(A1)).Then(traffic.Gets(Refused)),
+			When("its only endpoint becomes ready", Ready(A1)).Then(traffic.Gets(AnyOf(A1))),
+		}})
 })

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -47,19 +46,12 @@ func onPort(port int, pods ...candidate.Pod) check.Want {
 }
 
 var _ = ginkgo.Describe("the ports of a Service", func() {
-	check.It(spec.ProxyCapturesPort, "forwards only the Service's own ports on its cluster IP",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			callers := []candidate.Client{clients[0], clients[2], check.Host(net.Node(1))}
-			cases := clusterIPCalls(svc, check.AnsweredByEach(pods...), callers...)
-			none := net.NoEndpoints(net.Declared(spec.UnusedPort))
-			// The port next to it, that of the backends, and a node port, which is one of the addresses of nodes.
-			for _, port := range []int32{exposedPort + 1, check.BackendPort, svc.Spec.Ports[0].NodePort} {
-				cases = append(cases, once(eachWay(check.ServiceAddress(svc, port), none, callers...))...)
-			}
-			net.Expect(ctx, "the Service is created", cases...)
-		})
+	traffic, unused := From(Pods(0, 2), Hosts(1)).To(ClusterIP), AsDeclared(spec.UnusedPort)
+	declare(row{ID: "proxy-captures-port-1", Requirement: spec.ProxyCapturesPort,
+		Title: "forwards only the Service's own ports on its cluster IP", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(
+				traffic.Alternating().Gets(EachOf(A0, A1)), traffic.UnusedPorts(DefaultPort+1, check.BackendPort, FirstNodePort).Gets(unused)),
+		}})
 
 	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on a cluster IP",
 		func(ctx context.Context, net *check.Network) {
@@ -71,22 +63,12 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			net.Expect(ctx, "the Service is created", once(eachWay(check.ServiceAddress(svc, int32(number)), check.NotBy(append(programs, pods...)...), inside...))...)
 		})
 
-	check.It(spec.ProxyCapturesPort, "forwards only the protocol that a Service port specifies", check.Claiming(spec.FeatureUDP),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			callers := []candidate.Client{clients[0], clients[2], check.Host(net.Node(1))}
-			none := net.NoEndpoints(net.Declared(spec.UnusedPort))
-			var cases []check.Case
-			for i, p := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-				svc := net.Expose(ctx, check.Service(net.Name("app"), selecting("app"), check.WithPorts(check.Port("", p, exposedPort, check.BackendPort))))
-				for _, c := range callers {
-					cases = append(cases,
-						check.Case{From: c, To: check.ServiceAddress(svc, exposedPort), Protocol: p, Want: check.AnsweredBy(pods...)},
-						check.Case{From: c, To: check.ServiceAddress(svc, exposedPort), Protocol: inTurn(i + 1), Want: none, Shots: 1})
-				}
-			}
-			net.Expect(ctx, "Services with one port are created", cases...)
-		})
+	declare(row{ID: "proxy-captures-port-2", Requirement: spec.ProxyCapturesPort, Options: options{check.Claiming(spec.FeatureUDP)},
+		Title: "forwards only the protocol that a Service port specifies", Steps: Steps{
+			When("Services with one port are created", Service("tcp", Selects(A0, A1), Ports(TCP("", 80, 8080))), Service("udp", Selects(A0, A1), Ports(UDP("", 80, 8080)))).Then(
+				traffic.Of("tcp", "udp").Gets(AnyOf(A0, A1)),
+				traffic.Of("tcp").UnusedProtocol(corev1.ProtocolUDP).Gets(unused), traffic.Of("udp").UnusedProtocol(corev1.ProtocolTCP).Gets(unused)),
+		}})
 
 	declare(row{ID: "proxy-captures-protocol-1", Requirement: spec.ProxyCapturesProtocol,
 		Title: "routes TCP and UDP ports with the same number to their own targetPort", Steps: Steps{
@@ -94,28 +76,13 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 				From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0, 2).To(NodePort), Outside(2).To(ExternalIP)).Gets(AnyOf(A0, A1).OnTargetPort())),
 		}})
 
-	check.It(spec.ProxyCapturesPort, "applies an update of a Service port's protocol from TCP to UDP and back", check.Claiming(spec.FeatureUDP),
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, check.Service("app", withoutSelector(), check.WithPorts(check.Port("app", corev1.ProtocolTCP, exposedPort, check.BackendPort))))
-			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
-			only := func(protocol corev1.Protocol) []check.Case {
-				cases := toClusterIP(svc, check.AnsweredBy(pods...), clients...)
-				for i := range cases {
-					if cmp.Or(cases[i].Protocol, corev1.ProtocolTCP) != protocol {
-						cases[i].Want = notBy(pods...)
-					}
-				}
-				return cases
-			}
-			net.Expect(ctx, "the Service is created", only(corev1.ProtocolTCP)...)
-			for _, protocol := range []corev1.Protocol{corev1.ProtocolUDP, corev1.ProtocolTCP} {
-				net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":[{"name":"app","protocol":%q,"port":%d,"targetPort":%d}]}}`, protocol, exposedPort, check.BackendPort))
-				slice.Ports[0].Protocol = &protocol
-				slice = net.UpdateSlice(ctx, slice)
-				net.Expect(ctx, "the protocol of the port becomes "+string(protocol), only(protocol)...)
-			}
-		})
+	served, ignored := Pods().To(ClusterIP).Gets(AnyOf(A0, A1)), Pods().To(ClusterIP).Gets(NoneOf(A0, A1))
+	declare(row{ID: "proxy-captures-port-5", Requirement: spec.ProxyCapturesPort, Options: options{check.Claiming(spec.FeatureUDP)},
+		Title: "applies an update of a Service port's protocol from TCP to UDP and back", Steps: Steps{
+			When("the Service is created", Service("app", Endpoints(A0, A1), Ports(TCP("app", 80, 8080)))).Then(served, ignored.UnusedProtocol(corev1.ProtocolUDP)),
+			When("the protocol of the port becomes UDP", Service("app", Ports(UDP("app", 80, 8080)))).Then(served, ignored.UnusedProtocol(corev1.ProtocolTCP)),
+			When("the protocol of the port becomes TCP", Service("app", Ports(TCP("app", 80, 8080)))).Then(served, ignored.UnusedProtocol(corev1.ProtocolUDP)),
+		}})
 
 	declare(row{ID: "proxy-ports-independent-1", Requirement: spec.ProxyPortsIndependent,
 		Title: "routes each port of a multi-port Service to its own targetPort", Steps: Steps{

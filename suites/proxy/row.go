@@ -32,6 +32,8 @@ type row struct {
 	// For a row that states its results: TwoZones puts nodes 0 and 1 in different zones, and Decoys run although no step mentions them.
 	TwoZones bool
 	Decoys   []steps.Backend
+	// Spare backends are on node 1, and are left out if that also has to stand in for node 2. No result may name them.
+	Spare []steps.Backend
 
 	// Ignores is a kind of address that gets no traffic, in a row that does not choose its traffic.
 	Ignores scenario.To

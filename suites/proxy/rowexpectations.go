@@ -27,6 +27,8 @@ type rowRun struct {
 }
 
 func (r *row) runExpectations(ctx context.Context, net *check.Network) {
+	r = new(*r)
+	r.Steps = slices.DeleteFunc(slices.Clone(r.Steps), func(s steps.Step) bool { return s.Feature != "" && !net.Claims(s.Feature) })
 	plan := r.build(r.Steps, func(ids ...spec.ID) bool {
 		return ids[0] != spec.ProxyLoadBalancerReachable || net.Has(spec.LoadBalancer)
 	})
@@ -41,6 +43,9 @@ func (r *row) runExpectations(ctx context.Context, net *check.Network) {
 	run.start(ctx, r, plan)
 	placement := run.env.Place(0, plan.Scenario)
 	for index, step := range r.Steps {
+		if index > 0 {
+			run.changePods(ctx, &plan.States[index-1], &plan.States[index])
+		}
 		placement.ApplyWith(index, func(w scenario.Write) *corev1.Service { return run.write(ctx, w) })
 		var cases []check.Case
 		for _, p := range plan.Probes[index] {
@@ -48,6 +53,11 @@ func (r *row) runExpectations(ctx context.Context, net *check.Network) {
 			if !exists && (p.To != scenario.ToNodePort || !sent.To.Addr().IsValid()) { // Expect leaves out node ports that are not claimed
 				check.Abort("Service %s has no %s in the family %s", plan.Names[p.Service], p.To, run.env.Family(p.Family))
 			}
+			if p.Unused.Number == steps.FirstNodePort {
+				p.Unused.Number = int(placement.Stored()[p.Service].Spec.Ports[0].NodePort)
+				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0) // if node ports are not claimed
+			}
+			sent.To, sent.Protocol = netip.AddrPortFrom(sent.To.Addr(), cmp.Or(uint16(p.Unused.Number), sent.To.Port())), cmp.Or(p.Unused.Protocol, sent.Protocol)
 			cases = append(cases, check.Case{
 				From: sent.From, To: sent.To, Protocol: sent.Protocol, Path: sent.Path, Want: run.want(&p, sent.From), Decides: p.Requirement, Essential: p.Essential,
 			})
@@ -91,6 +101,11 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 	for _, b := range r.Decoys {
 		labels[b.Pod] = nil
 	}
+	for _, b := range r.Spare {
+		if !net.Has(spec.ThreeNodes) {
+			delete(labels, b.Pod)
+		}
+	}
 	run.pods = slices.SortedFunc(maps.Keys(labels), func(a, b int) int { return cmp.Or(a%scenario.Nodes-b%scenario.Nodes, a-b) })
 	nodes, targets, senders := slices.Clone(run.pods), map[int]bool{check.BackendPort: true}, map[int]bool{}
 	for index, step := range r.Steps {
@@ -132,8 +147,8 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 	started := make([]bool, scenario.Nodes+len(run.pods))
 	check.Concurrently(len(started), func(i int) {
 		if i >= scenario.Nodes {
-			pod := &env.Backends[run.pods[i-scenario.Nodes]]
-			*pod = net.Start(ctx, *pod)
+			number := run.pods[i-scenario.Nodes]
+			run.changePod(ctx, number, scenario.Absent, plan.States[0].Pods[number])
 		} else if senders[i] {
 			env.ClientPods[i] = net.ClientPod(ctx, env.Nodes[i].Name)
 		}
@@ -144,6 +159,29 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 	}
 	env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {
 		return net.SourceIP(ctx, client, env.Backends[run.pods[0]], family)
+	}
+}
+
+func (run *rowRun) changePods(ctx context.Context, from, to *scenario.State) {
+	for _, number := range run.pods {
+		run.changePod(ctx, number, from.Pods[number], to.Pods[number])
+	}
+}
+
+func (run *rowRun) changePod(ctx context.Context, number int, from, to scenario.PodState) {
+	pod := &run.env.Backends[number]
+	if from == scenario.Absent && to != from {
+		pod.Unready = to == scenario.Unready
+		*pod = run.net.Start(ctx, *pod)
+	}
+	switch {
+	case to == from:
+	case to == scenario.Absent:
+		run.net.Remove(ctx, *pod)
+	case to == scenario.Terminating:
+		run.net.Terminate(ctx, *pod)
+	case from != scenario.Absent:
+		run.net.SetReady(ctx, *pod, to == scenario.Ready)
 	}
 }
 
@@ -188,10 +226,15 @@ func (run *rowRun) want(p *steps.Probe, from candidate.Client) check.Want {
 		steps.KindAnyOf: check.AnsweredBy, steps.KindEachOf: check.AnsweredByEach, steps.KindEvenly: check.Evenly, steps.KindPinnedTo: check.AlwaysBySame, steps.KindNoneOf: notBy,
 		steps.KindNoAnswer: func(...candidate.Pod) check.Want { return turnedAway() },
 		steps.KindRefused:  func(...candidate.Pod) check.Want { return check.ConnectionRefused() },
+		steps.KindDropped:  func(...candidate.Pod) check.Want { return check.Dropped() },
+		steps.KindDeclared: func(...candidate.Pod) check.Want { return run.net.NoEndpoints(run.net.Declared(p.Declaration)) },
 		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
 	}[p.Kind](pods...)
 	if !want.Silent && len(pods) > 0 && len(pods) < len(run.pods) { // enough requests to see a wrong backend
 		want.Shots = max(want.Shots, onlyBy(len(run.pods)).Shots)
+	}
+	if p.Unused != (steps.Unused{}) { // each request may have to time out
+		want.Shots = 1
 	}
 	switch family := run.env.Family(p.Family); {
 	case p.SourceKept:

@@ -7,7 +7,6 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	. "github.com/service-conformance/conformance/internal/model/steps"
@@ -15,27 +14,6 @@ import (
 
 // keeping is the finalizer that some checks hold a Service with.
 const keeping = "conformance.example.com/keep"
-
-// deleteAfterPolicyChange deletes Services whose externalTrafficPolicy has changed, in each direction. A proxy with
-// separate rules for each policy can lose track of some. Other checks test the change itself.
-func deleteAfterPolicyChange(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) {
-	ginkgo.GinkgoHelper()
-	var gone []check.Case
-	expose := func(name string, options ...check.ServiceOption) string {
-		svc := exposeSelectorless(ctx, net, name, append(options, onNodePorts())...)
-		net.CreateSlice(ctx, net.Slice(svc, pods...))
-		gone = append(gone, everyAddress(net, svc, nil, check.NotBy(pods...), clients, slices.Concat(clients, outsiders(net)))...)
-		return svc.Name
-	}
-	wasLocal, wasCluster := expose("was-local", externalLocal), expose("was-cluster")
-	net.Expect(ctx, "more Services are created", caughtUp(ctx, net, pods[0], clients...)...)
-	net.Change(ctx, wasLocal, `{"spec":{"externalTrafficPolicy":"Cluster"}}`)
-	net.Change(ctx, wasCluster, `{"spec":{"externalTrafficPolicy":"Local"}}`)
-	net.Expect(ctx, "their externalTrafficPolicy changes", caughtUp(ctx, net, pods[0], clients...)...)
-	net.Unexpose(ctx, wasLocal)
-	net.Unexpose(ctx, wasCluster)
-	net.Expect(ctx, "Services are deleted after their externalTrafficPolicy changed", once(gone)...)
-}
 
 var _ = ginkgo.Describe("a Service", func() {
 	traffic := inCluster.To(ClusterIP)
@@ -46,22 +24,18 @@ var _ = ginkgo.Describe("a Service", func() {
 				traffic.Of("early").Gets(AnyOf(A0)), traffic.Of("late").Gets(AnyOf(A1)), traffic.Of("app").Gets(AnyOf(A0, A1))),
 		}})
 
-	check.It(spec.ProxyServiceRemoved, "stops serving every address of a deleted Service",
-		func(ctx context.Context, net *check.Network) {
-			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
-			net.CreateSlice(ctx, net.Slice(svc, pods...)) // it stays when the Service goes
-			others := append(outsiders(net), clients[2], check.Host(net.Node(1)))
-			paths := func(want check.Want) []check.Case {
-				return everyAddress(net, svc, addresses, want, slices.Concat(clients, hosts(net)), others)
-			}
-			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(pods...))...)
-			net.Unexpose(ctx, svc.Name)
-			net.Expect(ctx, "the Service is deleted", once(paths(check.NotBy(pods...)))...)
-			if net.Claims(spec.FeatureNodePort) {
-				deleteAfterPolicyChange(ctx, net, pods, clients)
-			}
-		})
+	others, nodePorts := From(Outside(), Pods(2), Hosts(1)), All(TypeNodePort, Endpoints(A0, A1))
+	traffic = traffic.And(others.To(EveryNodePort).Alternating(), others.To(ExternalIP, LoadBalancerIP))
+	declare(row{ID: "proxy-service-removed-1", Requirement: spec.ProxyServiceRemoved,
+		Title: "stops serving every address of a deleted Service", Steps: Steps{
+			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(AnyOf(A0, A1))),
+			When("the Service is deleted", Delete("app")).Then(traffic.Former().Gets(NoneOf(A0, A1))),
+			// A proxy with separate rules for each policy can lose track of some.
+			When("more Services are created", Service("was-local", nodePorts, ExternalLocal), Service("was-cluster", nodePorts)).SeenBy(Pods()).If(spec.FeatureNodePort),
+			When("their externalTrafficPolicy changes", Service("was-local", ExternalCluster), Service("was-cluster", ExternalLocal)).SeenBy(Pods()).If(spec.FeatureNodePort),
+			When("Services are deleted after their externalTrafficPolicy changed", Delete("was-local"), Delete("was-cluster")).Then(
+				Pods().To(ClusterIP).And(From(Pods(), Outside()).To(EveryNodePort).Alternating()).Of("was-local", "was-cluster").Former().Gets(NoneOf(A0, A1))).If(spec.FeatureNodePort),
+		}})
 
 	check.It(spec.ProxyFinalizerKeepsTraffic, "keeps serving a Service that is being deleted until its last finalizer is removed", check.Long(),
 		func(ctx context.Context, net *check.Network) {

@@ -3,8 +3,6 @@ package proxy
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -203,58 +201,31 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "the last pod on a node has exited", check.About(spec.ProxyExternalLocalDrops, arrivals(net, 0, svc, addresses, check.Unanswered())...)...)
 		})
 
-	check.It(spec.ProxyTerminatingHealthCheckFails, "returns 503 on healthCheckNodePort but keeps serving when all of a node's pods are terminating",
-		check.Also(spec.ProxyTerminatingDrains), check.Claiming(spec.FeatureHealthCheckNodePort),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
-			var addresses []netip.Addr
-			if net.Has(spec.LoadBalancer) {
-				addresses = append(addresses, net.ExternalAddress())
-				announce(ctx, net, svc, addresses...)
-			}
-			check.Deciding(func() {
-				net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1, 0)...)
-				check.Concurrently(2, func(i int) { net.Terminate(ctx, pods[i]) })
-				net.Expect(ctx, "all pods on a node start terminating", healthAt(net, 0, svc, health(0)), healthAt(net, 1, svc, health(1)))
-			}, spec.ProxyTerminatingHealthCheckFails)
-			check.Deciding(func() {
-				net.Expect(ctx, "the health check fails on a node whose pods are terminating",
-					append(arrivals(net, 0, svc, addresses, check.AnsweredByEach(pods[:2]...)), healthAt(net, 0, svc, check.HTTPStatus(http.StatusServiceUnavailable)))...)
-			}, spec.ProxyTerminatingDrains)
-		})
+	declare(row{ID: "proxy-terminating-health-check-fails-1", Requirement: spec.ProxyTerminatingHealthCheckFails, Options: options{check.Also(spec.ProxyTerminatingDrains), check.Claiming(spec.FeatureHealthCheckNodePort)},
+		Title: "returns 503 on healthCheckNodePort but keeps serving when all of a node's pods are terminating", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, B0, A1), TypeLoadBalancer, ExternalLocal, Ingress(0))).Then(
+				Outside(0, 1).To(HealthCheck).Gets(Healthy)).Deciding(spec.ProxyTerminatingHealthCheckFails),
+			When("all pods on a node start terminating", Terminating(A0, B0)).Then(
+				Outside(0).To(HealthCheck).Gets(Unhealthy), Outside(1).To(HealthCheck).Gets(Healthy)).Deciding(spec.ProxyTerminatingHealthCheckFails),
+			When("the health check fails on a node whose pods are terminating").Then(
+				Outside(0).To(NodePort, LoadBalancerIP).Gets(EachOf(A0, B0)), Outside(0).To(HealthCheck).Gets(Unhealthy)).Deciding(spec.ProxyTerminatingDrains),
+		}})
 
-	check.It(spec.ProxyTerminatingAvoided, "stops sending new connections to a terminating pod while other pods are ready", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1))
-			client := net.ClientPod(ctx, net.Node(0))
-			cluster := net.Expose(ctx, exposed("cluster", selecting("app"), onNodePorts()))
-			local := net.Expose(ctx, exposed("local", selecting("app"), onNodePorts(), internalLocal, externalLocal))
-			each, near := check.AnsweredByEach(pods...), check.AnsweredByEach(pods[:2]...)
-			net.Expect(ctx, "the Services are created", slices.Concat(
-				clusterIPCalls(cluster, each, client), arrivals(net, 0, cluster, nil, each),
-				clusterIPCalls(local, near, client), arrivals(net, 0, local, nil, near))...)
-			net.Terminate(ctx, pods[0])
-			left, stays := check.AnsweredByEach(pods[1:]...), onlyBy(3, pods[1])
-			net.Expect(ctx, "a pod starts terminating", slices.Concat(
-				clusterIPCalls(cluster, left, client), arrivals(net, 0, cluster, nil, left),
-				clusterIPCalls(local, stays, client), arrivals(net, 0, local, nil, stays))...)
-		})
+	app, traffic := All(Selects(A0, B0, A1), TypeNodePort), Pods(0).To(ClusterIP).Port(0).And(Outside(0).To(NodePort))
+	declare(row{ID: "proxy-terminating-avoided-3", Requirement: spec.ProxyTerminatingAvoided, Options: options{check.KeepsTimeline()},
+		Title: "stops sending new connections to a terminating pod while other pods are ready", Steps: Steps{
+			When("the Services are created", Service("cluster", app), Service("local", app, InternalLocal, ExternalLocal)).Then(
+				traffic.Of("cluster").Gets(EachOf(A0, B0, A1)), traffic.Of("local").Gets(EachOf(A0, B0))),
+			When("a pod starts terminating", Terminating(A0)).Then(traffic.Of("cluster").Gets(EachOf(B0, A1)), traffic.Of("local").Gets(AnyOf(B0))),
+		}})
 
-	check.It(spec.ProxyTerminatingClusterUsed, "sends traffic to terminating pods with a Cluster traffic policy when all pods are terminating", check.KeepsTimeline(),
-		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			client := net.ClientPod(ctx, net.Node(2))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			each := check.AnsweredByEach(pods...)
-			cases := append(clusterIPCalls(svc, each, client), arrivals(net, 2, svc, nil, each)...)
-			net.Expect(ctx, "the Service is created", cases...)
-			net.Terminate(ctx, pods[0])
-			net.Expect(ctx, "one of two pods starts terminating", append(
-				clusterIPCalls(svc, onlyBy(2, pods[1]), client), arrivals(net, 2, svc, nil, onlyBy(2, pods[1]))...)...)
-			net.Terminate(ctx, pods[1])
-			net.Expect(ctx, "all pods are terminating", cases...)
-		})
+	traffic = Pods(2).To(ClusterIP).Port(0).And(Outside(2).To(NodePort))
+	declare(row{ID: "proxy-terminating-cluster-used-3", Requirement: spec.ProxyTerminatingClusterUsed, Options: options{check.KeepsTimeline()},
+		Title: "sends traffic to terminating pods with a Cluster traffic policy when all pods are terminating", Steps: Steps{
+			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(traffic.Gets(EachOf(A0, A1))),
+			When("one of two pods starts terminating", Terminating(A0)).Then(traffic.Gets(AnyOf(A1))),
+			When("all pods are terminating", Terminating(A1)).Then(traffic.Gets(EachOf(A0, A1))),
+		}})
 
 	declare(row{ID: "proxy-condition-unset-1", Requirement: spec.ProxyConditionUnset,
 		Title: "treats an endpoint's unset serving condition as true and unset terminating condition as false", Steps: Steps{

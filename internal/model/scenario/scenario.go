@@ -50,6 +50,8 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
+	// Pods has the state of each backend, by its number. Only rows that state their results can change it.
+	Pods [AllPods]PodState `json:"pods,omitzero"`
 	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
 	Node Node `json:"node,omitzero"`
 	// IdleSeconds pass between the previous state and this one.
@@ -59,6 +61,17 @@ type State struct {
 	// Epilogue marks a state that follows those which the scenario was planned for.
 	Epilogue bool `json:"epilogue,omitempty"`
 }
+
+// PodState is the state of a backend's Pod.
+type PodState string
+
+// The states of a Pod. One that is terminating still passes its readiness probe.
+const (
+	Ready       PodState = ""
+	Unready     PodState = "unready"
+	Terminating PodState = "terminating"
+	Absent      PodState = "absent"
+)
 
 // Kind says whether a Service has a cluster IP. The zero value means Virtual.
 type Kind string
@@ -175,7 +188,7 @@ const (
 // UnreadyBackend is the last backend that selectors match. Its Pod is not ready.
 const UnreadyBackend = 4
 
-// Group returns the selector app=label, for a scenario that has backends of its own. These have that label, and are all ready.
+// Group returns the selector app=label, for a scenario that has backends of its own. These have that label, and the states in State.Pods.
 func Group(label string, backends ...int) Selector {
 	return Selector(fmt.Sprint(label, "=", backends))
 }

@@ -135,6 +135,24 @@ func (d *Draft) slice(number int) scenario.Slice {
 	return l
 }
 
+// These set the state of the Pods of backends, in a row with expectations. Pods are Ready unless the first step says otherwise.
+var (
+	Ready       = setPods(scenario.Ready)
+	Unready     = setPods(scenario.Unready)
+	Terminating = setPods(scenario.Terminating)
+	Absent      = setPods(scenario.Absent)
+)
+
+func setPods(state scenario.PodState) func(...Backend) Change {
+	return func(backends ...Backend) Change {
+		return func(b *Builder) {
+			for _, pod := range numbers(backends) {
+				b.State().Pods[pod] = state
+			}
+		}
+	}
+}
+
 // The events of scenario.ChangingNode.
 var (
 	NodeJoins        Change = func(b *Builder) { b.State().Node.Absent = false }

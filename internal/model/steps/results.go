@@ -23,6 +23,8 @@ type Result struct {
 	Pods []int
 	// Status is that of a health check.
 	Status int
+	// Declaration says how the traffic goes unanswered.
+	Declaration spec.Declarable
 	// SourceKept and SourceChanged are about the client IP that the backend sees, and ChecksPort about the port that it answers on.
 	SourceKept, SourceChanged, ChecksPort bool
 }
@@ -39,6 +41,8 @@ const (
 	KindNoneOf   Kind = "NoneOf"
 	KindNoAnswer Kind = "NoAnswer"
 	KindRefused  Kind = "Refused"
+	KindDropped  Kind = "Dropped"
+	KindDeclared Kind = "AsDeclared"
 	KindHealth   Kind = "Health"
 )
 
@@ -61,9 +65,13 @@ func NoneOf(backends ...Backend) Result { return Result{Kind: KindNoneOf, Pods: 
 var (
 	NoAnswer  = Result{Kind: KindNoAnswer}
 	Refused   = Result{Kind: KindRefused}
+	Dropped   = Result{Kind: KindDropped}
 	Healthy   = Result{Kind: KindHealth, Status: http.StatusOK}
 	Unhealthy = Result{Kind: KindHealth, Status: http.StatusServiceUnavailable}
 )
+
+// AsDeclared is Refused or Dropped if the implementation declares that, and otherwise NoAnswer.
+func AsDeclared(d spec.Declarable) Result { return Result{Kind: KindDeclared, Declaration: d} }
 
 // WithSourceIP adds that the backend sees the client's IP.
 func (r Result) WithSourceIP() Result {
@@ -91,7 +99,11 @@ func (p *Plan) Verify() error {
 			if probe.From == scenario.FromBackend {
 				probe.Node %= scenario.Nodes
 			}
-			if out, specified := cluster.Expect(p.Scenario, index, probe.Probe); specified && probe.Kind != "" && !probe.agreesWith(out.Behavior) {
+			out, specified := cluster.Expect(p.Scenario, index, probe.Probe)
+			if probe.Unused != (Unused{}) {
+				out, specified = oracle.Outcome{}, true
+			}
+			if specified && probe.Kind != "" && !probe.agreesWith(out.Behavior) {
 				return fmt.Errorf("step %d: traffic %s expects %s, but the documented rules give %s", index+1, probe.Probe, probe.Result, resultOf(out.Behavior))
 			}
 		}

@@ -22,6 +22,8 @@ type Step struct {
 	Decides spec.ID
 	// Synced are the clients whose nodes must have seen the change.
 	Synced Clients
+	// Feature, if set, must be claimed, or a row with expectations leaves the step out.
+	Feature string
 
 	change  Change
 	traffic Traffic
@@ -42,6 +44,12 @@ func (s Step) Then(traffic ...Traffic) Step {
 // Deciding sets Decides.
 func (s Step) Deciding(id spec.ID) Step {
 	s.Decides = id
+	return s
+}
+
+// If sets Feature.
+func (s Step) If(feature string) Step {
+	s.Feature = feature
 	return s
 }
 
@@ -68,6 +76,7 @@ type Probe struct {
 	Expectation
 	// Target is the targetPort.
 	Target int32
+	Unused Unused
 }
 
 // Plan is a scenario with the probes of each state.
@@ -82,6 +91,9 @@ func (steps Steps) Build(b Builder) (*Plan, error) {
 	for index, step := range steps {
 		if plan.Add(step.change); len(plan.Names) > MaxNames {
 			return nil, fmt.Errorf("step %d: a row can have at most %d Services", index+1, MaxNames)
+		}
+		if !expects && (plan.State().Pods != scenario.State{}.Pods || slices.ContainsFunc(step.traffic, func(p path) bool { return p.unused != Unused{} })) {
+			return nil, fmt.Errorf("step %d: only a row that states its results can change Pods or use unused ports; call Gets", index+1)
 		}
 		for _, p := range step.traffic {
 			state, id := plan.State(), 0

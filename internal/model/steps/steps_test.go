@@ -45,6 +45,11 @@ func TestMistakesInARowAreExplained(t *testing.T) {
 		"expects PinnedTo(A0, B0)":           create.Then(traffic.Gets(PinnedTo(A0, B0))),
 		"expects AnyOf(A0, B0).Masqueraded(": create.Then(traffic.Gets(AnyOf(A0, B0).Masqueraded())),
 		"a Service that does not exist":      create.Then(traffic.Of("other").Gets(NoAnswer)),
+		"rules give AnyOf(B0)":               When("", create.change, Terminating(A0)).Then(traffic.Gets(AnyOf(A0, B0))),
+		"rules give AnyOf(A0)":               When("", create.change, Terminating(A0), Unready(B0)).Then(traffic.Gets(Dropped)),
+		"rules give NoAnswer":                When("", create.change, Absent(A0, B0)).Then(traffic.Gets(AnyOf(A0, B0))),
+		"expects EachOf(A0, B0), but":        create.Then(traffic.UnusedPorts(81).Gets(EachOf(A0, B0))),
+		"can change Pods":                    When("", create.change, Unready(A0)),
 		"some traffic has no result":         create.Then(traffic.Gets(AnyOf(A0, B0)), traffic),
 	} {
 		plan, err := build(step)

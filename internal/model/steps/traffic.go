@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
@@ -85,6 +87,13 @@ type path struct {
 	// position is that of the client in its list.
 	position int
 	former   bool
+	unused   Unused
+}
+
+// Unused redirects traffic to a port number or protocol that the Service does not have at that address. Zero values change nothing.
+type Unused struct {
+	Number   int
+	Protocol corev1.Protocol
 }
 
 // To returns traffic from each client to each destination. It goes to the first Service of the row, on all its ports and in all its IP families.
@@ -118,6 +127,22 @@ func (t Traffic) Of(services ...string) (all Traffic) {
 
 // Port limits the traffic to the ports at these positions. By default, 0 is TCP and 1 is UDP.
 func (t Traffic) Port(positions ...int) Traffic { return t.with(func(p *path) { p.ports = positions }) }
+
+// FirstNodePort stands for the number of the Service's first node port in UnusedPorts.
+const FirstNodePort = -1
+
+// UnusedPorts sends the traffic to each of these numbers, which the Service does not have at that address.
+func (t Traffic) UnusedPorts(numbers ...int) (all Traffic) {
+	for _, number := range numbers {
+		all = all.And(t.with(func(p *path) { p.unused.Number = number }))
+	}
+	return all
+}
+
+// UnusedProtocol sends the traffic with a protocol that the Service does not have on that port.
+func (t Traffic) UnusedProtocol(protocol corev1.Protocol) Traffic {
+	return t.with(func(p *path) { p.unused.Protocol = protocol })
+}
 
 // Alternating uses one port for each client and address, in turn. That halves the requests of a costly expectation.
 func (t Traffic) Alternating() Traffic { return t.with(func(p *path) { p.alternating = true }) }
@@ -157,7 +182,7 @@ func (p *path) probes(v *scenario.Service) (probes []Probe) {
 				if cmp.Or(int(p.family), family) == family {
 					probes = append(probes, Probe{
 						Probe:       scenario.Probe{From: p.From, Node: p.Node, Service: v.ID, Port: port, To: p.to, At: where, Family: family, Former: p.former},
-						Expectation: p.Expectation, Target: cmp.Or(v.Ports[port].Target, scenario.BackendPort),
+						Expectation: p.Expectation, Unused: p.unused, Target: cmp.Or(v.Ports[port].Target, scenario.BackendPort),
 					})
 				}
 			}

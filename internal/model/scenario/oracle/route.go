@@ -77,7 +77,7 @@ func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 // collect finds the endpoints of a Service port. It returns false if a backend is listed twice or ports differ.
 func (r *route) collect(state *scenario.State, port scenario.Port) bool {
 	if r.service.Selector != "" {
-		r.collectSelected(port)
+		r.collectSelected(state, port)
 		return !slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.Service == r.service.ID })
 	}
 	r.excludeAll(spec.ProxyEndpointRemoved)
@@ -110,18 +110,22 @@ func (r *route) collect(state *scenario.State, port scenario.Port) bool {
 var yes, no = new(true), new(false)
 
 // collectSelected lists the endpoints as the EndpointSlice controller does.
-func (r *route) collectSelected(port scenario.Port) {
+func (r *route) collectSelected(state *scenario.State, port scenario.Port) {
 	v := r.service
 	r.excludeAll(spec.ProxySelectorAllLabels)
 	r.Port = cmp.Or(port.Target, scenario.BackendPort)
 	for b := range scenario.AllPods {
-		if !v.Selector.Selects(b) {
+		if !v.Selector.Selects(b) || state.Pods[b] == scenario.Absent {
 			continue
 		}
 		e := scenario.Endpoint{Pod: b, Ready: yes, Serving: yes, Terminating: no}
-		if v.Selector.Unready(b) && v.PublishNotReady {
+		switch {
+		case state.Pods[b] == scenario.Ready && !v.Selector.Unready(b):
+		case v.PublishNotReady:
 			r.spread = spec.ProxyPublishNotReadyTraffic
-		} else if v.Selector.Unready(b) {
+		case state.Pods[b] == scenario.Terminating:
+			e.Ready, e.Terminating = no, yes
+		default:
 			e.Ready, e.Serving = no, no
 		}
 		if v.Distribution != "" {
