@@ -22,7 +22,7 @@ import (
 // the addresses candidate.Witness.
 type Fence struct {
 	nodes  []nodes.Node
-	before []string // limits on ICMP errors of each node
+	before []string // for each node, its limits on ICMP errors and the addresses that it lacked
 	undo   string   // removes the egress filter, if the fence installed it
 }
 
@@ -111,9 +111,24 @@ func fenceScript(ranges []netip.Prefix) string {
 	return s.String()
 }
 
-// witnessScript gives a node the addresses candidate.Witness. It may have them already, or have one IP family only.
+// witnessScript gives a node the addresses candidate.Witness, and prints those that it added. It may have them already, or have one
+// IP family only.
 func witnessScript() string {
-	return fmt.Sprintf("ip addr add %s dev lo 2>/dev/null || true\nip addr add %s dev lo 2>/dev/null || true\n", candidate.Witness(false), candidate.Witness(true))
+	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
+	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
+}
+
+// restoreScript undoes what fenceScript printed. An address from before a candidate was installed stays, because a proxy such as
+// Cilium compiles its programs again whenever a node's addresses change.
+func restoreScript(printed string) (script string) {
+	for _, item := range strings.Fields(printed) {
+		if strings.Contains(item, "=") {
+			script += "sysctl -w " + item + " >/dev/null 2>&1 || true\n"
+		} else {
+			script += "ip addr del " + item + " dev lo 2>/dev/null || true\n"
+		}
+	}
+	return script
 }
 
 func nftFamily(p netip.Prefix) string {
@@ -142,8 +157,7 @@ func (f *Fence) Remove(ctx context.Context) (left int, err error) {
 	defer cancel()
 	said, err := onNodes(ctx, f.nodes, func(i int) string { // one script: entering a node takes a second on a loaded machine
 		return f.undo + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
-			"for witness in " + candidate.Witness(false).String() + " " + candidate.Witness(true).String() + "; do ip addr del $witness dev lo 2>/dev/null || true; done\n" +
-			"for limit in " + strings.Join(strings.Fields(f.before[i]), " ") + "; do sysctl -w $limit >/dev/null 2>&1 || true; done\n"
+			restoreScript(f.before[i])
 	})
 	for _, listing := range said {
 		left += counted(listing)
