@@ -47,14 +47,15 @@ type progress struct {
 	section      string                     // the heading of the cluster that has written last
 	milestones   milestones.Log
 	done         int
-	outcomes     map[string]int
+	outcomes     map[check.Verdict]int
+	known        int // checks with a known deviation, which outcomes leaves out
 	// spent is the time that clusters were tested for before since, and expected the time that all finished checks were to take.
 	spent, expected float64
 	drawn, midLine  bool
 }
 
 func newProgress(out io.Writer, terminal bool, planned []work, now func() time.Time) *progress {
-	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]*durations.Running{}, outcomes: map[string]int{}}
+	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]*durations.Running{}, outcomes: map[check.Verdict]int{}}
 }
 
 // show displays the progress until the returned function is called.
@@ -129,14 +130,12 @@ func (p *progress) record(i int, r record) {
 			p.expected += w.each[r.Check]
 		}
 		if r.Known {
-			p.outcomes[known]++
+			p.known++
 		} else {
-			p.outcomes[string(r.Verdict)]++
+			p.outcomes[r.Verdict]++
 		}
 	}
 }
-
-const known = "known"
 
 // timeLeft scales the expected time of the remaining checks by the pace so far.
 func (p *progress) timeLeft() time.Duration {
@@ -166,11 +165,14 @@ func (p *progress) line() string {
 	if len(p.left) > 1 {
 		text = fmt.Sprintf("cluster %d/%d, %s", min(max(p.begun, p.ended+1), len(p.left)), len(p.left), text)
 	}
-	for _, outcome := range []string{string(check.NonConformant), known, string(check.Unknown)} {
-		if n := p.outcomes[outcome]; n > 0 {
-			text += fmt.Sprintf(", %d %s", n, outcome)
+	count := func(n int, what string) {
+		if n > 0 {
+			text += fmt.Sprintf(", %d %s", n, what)
 		}
 	}
+	count(p.outcomes[check.NonConformant], "failed")
+	count(p.known, "known to fail")
+	count(p.outcomes[check.Unknown], "inconclusive")
 	text += ", " + p.now().Sub(p.start).Round(time.Second).String()
 	if p.ended == len(p.left) {
 		return text + "; cleaning up"

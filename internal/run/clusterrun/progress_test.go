@@ -41,17 +41,17 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	now = now.Add(6 * time.Minute) // a is late, and the pace is 11/9
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
-	expect("cluster 1/2, 1/5 checks, 1 non-conformant, 16m0s, about 8 min left; running for 360 s: a")
+	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 8 min left; running for 360 s: a")
 
 	p.end(0) // without a result for a
 	cluster = 1
 	p.begin(1)
 	child.Planned(2)
 	finish("a", check.NotJudged)
-	expect("cluster 2/2, 2/3 checks, 1 non-conformant, 16m0s, about 6 min left")
+	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left")
 
 	p.end(1)
-	expect("cluster 2/2, 2/2 checks, 1 non-conformant, 16m0s; cleaning up")
+	expect("cluster 2/2, 2/2 checks, 1 failed, 16m0s; cleaning up")
 }
 
 func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
