@@ -216,6 +216,37 @@ func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 	}
 }
 
+func TestEachBugOfARequirementRerunsItsOwnCheck(t *testing.T) {
+	views := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack), seeing(localDrops, "b", noAnswer)}).failureViews()
+	if len(views) != 2 || views[0].Rerun == views[1].Rerun {
+		t.Errorf("%+v", views)
+	}
+}
+
+func TestABugWithoutTheTriggerOfItsFoundationHasItsOwnEntry(t *testing.T) {
+	closed := bug.Facts{When: "externalTrafficPolicy=Local\nunreadyEndpoints=some", From: "external", To: "healthCheckNodePort", Observed: bug.NoAnswer}
+	miscounted := bug.Facts{When: "externalTrafficPolicy=Local", From: "external", To: "healthCheckNodePort", Observed: bug.Status(200)}
+	for second, want := range map[bug.Facts]int{closed: 1, miscounted: 2} {
+		r := Build(Run{}, []check.Result{
+			seeing(spec.ProxyHealthCheckLocalEndpoints, "a"), seeing(spec.ProxyHealthCheckLocalEndpoints, "b", closed), seeing(spec.ProxyHealthCheckResponse, "c", second),
+		})
+		if got := len(r.failureViews()); got != want {
+			t.Errorf("%d entries with %s, want %d", got, second.Observed, want)
+		}
+	}
+}
+
+func TestABugThatACheckCameAcrossKeepsItsTrigger(t *testing.T) {
+	afterUpdate := bug.Facts{When: "deleted=true\nupdated=true", From: "pod", To: "nodePort", Observed: bug.NonEndpoint}
+	always := bug.Facts{When: "deleted=true", From: "pod", To: "clusterIP", Observed: bug.NonEndpoint}
+	found := seeing(spec.ProxyServiceRemoved, "a", afterUpdate)
+	found.Outcomes[0].Incidental = true
+	file, _ := Build(Run{}, []check.Result{found}).Baseline()
+	if exitCodeWith(t, string(file), found) != 0 || exitCodeWith(t, string(file), found, seeing(spec.ProxyServiceRemoved, "b", always)) != 1 {
+		t.Errorf("the baseline does not tell the two bugs apart:\n%s", file)
+	}
+}
+
 func FuzzExpectationsFile(f *testing.F) {
 	for _, seed := range []string{knownFallback, fallbackInWords, emptyBaseline, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
 		f.Add([]byte(seed))

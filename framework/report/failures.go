@@ -47,7 +47,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	rest := 0
 	for i, v := range views {
 		if v.Rerun = ""; again != nil {
-			v.Rerun = again(r.focus(v.Requirement.ID))
+			v.Rerun = again([]string{v.Check.focus()})
 		}
 		var script []detail
 		if v.scripted && path != "" {
@@ -143,8 +143,13 @@ func (r *Report) focus(id spec.ID) []string {
 		return []string{string(id)}
 	}
 	shown := checks[max(0, slices.IndexFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation == nil }))]
+	return []string{shown.focus()}
+}
+
+// focus returns the --focus pattern that selects only this check.
+func (c *CheckVerdict) focus() string {
 	// A check of another program has no ID. A list of patterns is split at commas only if it has no ": ".
-	return []string{strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(shown.Check))}
+	return strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(c.Check))
 }
 
 // BreaksMust reports whether the check found a MUST not met that is no known deviation: then the run cannot end well.

@@ -152,12 +152,12 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 			v.Findings = addFact(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
 		}
 	}
-	v.Rerun = r.rerun(id)
+	v.Rerun = r.rerun(v.Check)
 	return v
 }
 
-// rerun returns the command that tests a requirement again.
-func (r *Report) rerun(id spec.ID) string {
+// rerun returns the command that runs a check again.
+func (r *Report) rerun(c *CheckVerdict) string {
 	arguments := []string{"conformance", "run", "--tier", cmp.Or(r.Candidate.Tier, "cluster"), "--seed", fmt.Sprint(r.Seed)}
 	if len(r.Candidate.Faults) > 0 {
 		arguments = append(arguments, "--fault", strings.Join(r.Candidate.Faults, ","))
@@ -168,7 +168,7 @@ func (r *Report) rerun(id spec.ID) string {
 	if s := r.Selection; s != nil && len(s.RerunFlags) > 0 { // older reports have none
 		arguments = append(arguments[:2], s.RerunFlags...)
 	}
-	return shellescape.QuoteCommand(append(arguments, "--focus", r.Focus(id)))
+	return shellescape.QuoteCommand(append(arguments, "--focus", c.focus()))
 }
 
 // failureViews returns a view for each different failure of a check, whatever else the run found.

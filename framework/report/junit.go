@@ -114,7 +114,7 @@ func (r *Report) JUnit() ([]byte, error) {
 		j := c.junit(effect)
 		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		if j.Failure != nil && c.Failure != nil {
-			j.Failure.Text += printable("\nrerun: " + r.rerun(c.failureViews()[0].Requirement.ID) + "\n")
+			j.Failure.Text += printable("\nrerun: " + r.rerun(c) + "\n")
 		}
 		suites[len(suites)-1].add(j, c.Seconds)
 	}

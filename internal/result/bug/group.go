@@ -31,9 +31,12 @@ type group struct {
 // Group returns bugs that cover all failed cases, and as little else as the evidence allows. passed has the requirements that
 // some check saw hold.
 func Group(failures []Failure, passed map[spec.ID]bool) (bugs []Bug) {
-	groups := collect(failures)
+	groups, direct := collect(failures), map[spec.ID]bool{}
+	for _, f := range failures { // without a check of its own, a requirement had no chance to hold
+		direct[f.Requirement] = direct[f.Requirement] || !f.Incidental
+	}
 	for _, g := range groups {
-		g.describe(passed[g.Requirement])
+		g.describe(passed[g.Requirement] || !direct[g.Requirement])
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
 		return cmp.Or(slices.Compare(a.rank(), b.rank()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
