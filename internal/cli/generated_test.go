@@ -270,3 +270,20 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 		t.Errorf("with a fault: exit code %d\n%s", code, stdout)
 	}
 }
+
+func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	for fault, want := range map[string]spec.ID{"affinity-to-lost-endpoint": spec.ProxyAffinityBackendLost, "removed-endpoint-kept": spec.ProxyEndpointRemoved} {
+		r, _ := verdictsOf(t, "--fault", fault, "--focus", "proxy-affinity-client-ip-9")
+		broken := map[spec.ID]bool{}
+		for _, o := range r.Checks[0].Outcomes {
+			for _, f := range o.Facts(false) {
+				broken[f.Breaks] = true
+			}
+		}
+		if !broken[want] || broken[spec.ProxyEndpointRemoved] != (want == spec.ProxyEndpointRemoved) {
+			t.Errorf("%s breaks %v", fault, broken)
+		}
+	}
+}

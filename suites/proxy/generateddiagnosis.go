@@ -253,6 +253,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 				switch g := &m.findings[0]; {
 				case oracle.AboutLifecycle(f.requirement) && !oracle.AboutLifecycle(g.requirement) && len(m.States) > 1: // another failure
 				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
+				case g.seen.Facts.Observed == bug.NoAnswer && f.seen.Facts.Observed != bug.NoAnswer: // another failure, or a proxy that is still catching up
 				case g.weight() == f.weight():
 					result = g
 				case g.weight() > f.weight():

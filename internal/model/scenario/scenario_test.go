@@ -111,6 +111,17 @@ func TestShrinkLeavesOneChangeAndOneProbe(t *testing.T) {
 	}
 }
 
+func TestShrinkKeepsTheExternalClientOfAnExternalIP(t *testing.T) {
+	s := Scenario{States: []State{{
+		Services: []Service{{Families: "4", Affinity: true, External: []int{0}, Ports: []Port{{Protocol: "TCP"}}}},
+		Probes:   []Probe{{From: FromOutside, To: ToExternal, Family: 4}},
+	}}}
+	s, _ = Shrink(s, true, 1, func(_, c Scenario) bool { return c.States[0].Probes[0].To == ToExternal }, func([]Scenario) []*bool { return []*bool{new(true)} })
+	if data, _ := json.Marshal(s); s.States[0].Probes[0].From != FromOutside || strings.Contains(string(data), "affinity") {
+		t.Errorf("%s", data)
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(update))
 	f.Add([]byte(`{"states":[{"services":[{"id":0,"kind":"alias","target":"service 1"}],"questions":[{"service":2,"type":"A"}]}]}`))

@@ -131,7 +131,9 @@ var simplifications = []edit{
 	}),
 	inEveryState(func(s *State) {
 		for i := range s.Probes {
-			s.Probes[i].From = FromPod
+			if p := &s.Probes[i]; p.To != ToExternal || !p.From.External() { // a proxy need not serve external IPs to pods
+				p.From = FromPod
+			}
 		}
 	}),
 	inEveryState(func(s *State) { // the others can be removed only if the probed port is the first

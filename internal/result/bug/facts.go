@@ -93,6 +93,8 @@ func (f Facts) Evident() spec.ID {
 		return spec.ProxyExternalLocalClientAddress
 	case f.Observed == NonEndpoint && f.When.Get("deleted") == "true":
 		return spec.ProxyServiceRemoved
+	case f.Observed == NonEndpoint && f.When.Get("sessionAffinity") == "ClientIP" && f.When.Get("endpointsChanged") == "true":
+		return spec.ProxyAffinityBackendLost
 	}
 	return evident[f.Observed]
 }

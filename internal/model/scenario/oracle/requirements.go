@@ -4,7 +4,7 @@ import "github.com/service-conformance/conformance/framework/spec"
 
 // Diagnosable are the requirements that a failed probe of traffic can be reported as, whichever check sent it.
 var Diagnosable = []spec.ID{
-	spec.ProxyAddressWithdrawn, spec.ProxyAffinityBackendAdded, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout, spec.ProxyAppProtocolForwarded,
+	spec.ProxyAddressWithdrawn, spec.ProxyAffinityBackendAdded, spec.ProxyAffinityBackendLost, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout, spec.ProxyAppProtocolForwarded,
 	spec.ProxyCapturesPort, spec.ProxyClientAddressKept, spec.ProxyClusterIPReachable, spec.ProxyConditionUnset, spec.ProxyDualStackAddresses,
 	spec.ProxyEndpointAdded, spec.ProxyEndpointPortNameMatched, spec.ProxyEndpointRemoved, spec.ProxyEndpointSlicesJoined, spec.ProxyEndpointWithoutNodeRemote,
 	spec.ProxyEqualPortsSeparate, spec.ProxyEveryEndpointSelected, spec.ProxyEveryWay, spec.ProxyExternalIPReachable,
