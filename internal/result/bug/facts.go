@@ -95,6 +95,8 @@ func (f Facts) Evident() spec.ID {
 		return spec.ProxyServiceRemoved
 	case f.Observed == NonEndpoint && f.When.Get("sessionAffinity") == "ClientIP" && f.When.Get("endpointsChanged") == "true":
 		return spec.ProxyAffinityBackendLost
+	case f.Observed == NoAnswer && f.To == "healthCheckNodePort":
+		return spec.ProxyHealthCheckLocalEndpoints
 	}
 	return evident[f.Observed]
 }
