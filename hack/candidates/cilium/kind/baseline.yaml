@@ -8,8 +8,8 @@ deviations:
   reason: A node port outlives its Service if externalTrafficPolicy changed from Local to Cluster.
 - requirement: proxy-affinity-backend-lost
   when: {endpointsChanged: true, sessionAffinity: ClientIP}
-  observed: answered-by-non-endpoint
-  reason: Clients stay with a pod that left their Service, if it still backs another Service.
+  observed: [answered-by-non-endpoint, no-answer]
+  reason: Clients stay with a pod that left their Service or was deleted, if another Service or a leaked node port still has it.
 - requirement: proxy-affinity-backend-lost
   when: {endpointsChanged: true, sessionAffinity: ClientIP, unreadyEndpoints: some}
   observed: answered-by-unready-endpoint
