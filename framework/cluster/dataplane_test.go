@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -78,6 +79,26 @@ func TestSendAsksEachClientOnce(t *testing.T) {
 	}
 	if requests["a"] != 1 || requests["b"] != 1 {
 		t.Errorf("requests to the agents: %v, not one each", requests)
+	}
+}
+
+func TestATerminatingPodExitsWhenItIsRemoved(t *testing.T) {
+	var requests []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests = append(requests, r.Method+" "+r.URL.Path[strings.LastIndex(r.URL.Path, "/"):])
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"kind":"Status","apiVersion":"v1","status":"Success"}`)
+	}))
+	defer server.Close()
+	client, err := apiclient.New(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, name := &Cluster{client: client}, candidate.PodName{Namespace: "ns", Name: "a"}
+	d, p := &dataPlane{controlPlane: controlPlane{cluster: c}}, &pod{Pod: candidate.Pod{PodName: name}, cluster: c, agent: c.proxyTo(name, controlPort)}
+	err = errors.Join(d.pods.AddOwn(name, p), d.Terminate(t.Context(), name), p.remove(t.Context()))
+	if got := strings.Join(requests, ", "); err != nil || got != "DELETE /a, POST /exit, DELETE /a" {
+		t.Errorf("%s: %v", got, err)
 	}
 }
 

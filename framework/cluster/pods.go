@@ -52,6 +52,8 @@ type pod struct {
 	// serves is set for a source pod, and source for a pod that downloads the agent from one.
 	serves *delivery.Payload
 	source *pod
+	// terminating is set once it has been deleted with gracePeriod.
+	terminating atomic.Bool
 }
 
 // StartPod implements candidate.DataPlane.
@@ -300,6 +302,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 		return err
 	}
 	p.ended.Store(true)
+	p.terminating.Store(true)
 	grace := int64(gracePeriod)
 	err = candidate.Delete(ctx, d.cluster.client.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
 	if err != nil {
@@ -344,6 +347,11 @@ func (p *pod) remove(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
+	if p.terminating.Load() { // the kubelet keeps waiting for the grace period of the first deletion, even once the Pod is gone
+		asking, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		_ = p.agent.Exit(asking) // otherwise it ends with that period
+	}
 	p.tunnel.close()
 	zero := int64(0)
 	err := candidate.Delete(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
