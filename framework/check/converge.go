@@ -79,8 +79,9 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		w = wait.Wait{Limit: min(limit, simulatedLimit), Interval: 100 * time.Microsecond, MaxPause: 3 * time.Millisecond}
 	}
 	var last *failedAssertion
+	samples, controllers := 0, n != nil
 	attempt := polled(func(g gomega.Gomega) {
-		last = nil
+		last, samples = nil, samples+1
 		assertions(&recordingGomega{g, &last})
 	}, limit)
 	if n != nil && n.expectsFailure(within) {
@@ -90,6 +91,10 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	w.Extend = func(time.Duration) (more time.Duration) {
 		if count := readsGivenUp.Load() - givenUp; count > 0 {
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
+		}
+		// Samples may be what advances a virtual clock, so a busy machine takes at least half as many as an idle one.
+		if onVirtualClock() && !controllers && samples < int(w.Limit/(2*w.MaxPause)) {
+			return w.Interval
 		}
 		if n != nil {
 			more, n = n.controllersPace(ctx, paceBounds*limit), nil

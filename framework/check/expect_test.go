@@ -571,6 +571,16 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	it("is violated where time ran out after the server gave up reads of earlier", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) { g.Expect("this").To(gomega.Equal("that")) })
 	}, judged{verdict: NonConformant, message: []string{"that"}})
+	it("takes enough samples on a virtual clock, however slow one of them is", func(ctx context.Context, _ *Network) {
+		const limit = 60 * time.Millisecond
+		samples := 0
+		Converge(ctx, "the fifth sample", limit, func(g gomega.Gomega) {
+			if samples++; samples == 1 {
+				time.Sleep(2 * limit)
+			}
+			g.Expect(samples).To(gomega.Equal(5))
+		})
+	}, judged{verdict: Conformant})
 	it("is undecided by a typed client that got no answer", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("stuck").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
