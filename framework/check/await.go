@@ -129,6 +129,14 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 	}
 	// A scout waits only briefly, so one that times out for the first time does not decide its case.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.silent[i] == nil })
+	if p.progress != nil && len(silent) > 0 { // so many requests can overflow the socket buffer of a backend that is short of CPU
+		again := make([][]candidate.Outcome, len(p.cases))
+		for i := range silent {
+			again[i] = silent[i]
+		}
+		p.resend(ctx, p.cases, slices.Sorted(maps.Keys(silent)), again)
+		maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return again[i][0].Result != candidate.Dropped })
+	}
 	known := map[int][]candidate.Outcome{}
 	maps.Copy(known, silent)
 	for i, reached := range p.progress {

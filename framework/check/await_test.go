@@ -108,6 +108,26 @@ var _ = ginkgo.Describe("a wait with many cases", func() {
 		}
 		return by("backend")
 	}), judged{verdict: Conformant})
+	it("fails a case that is never answered, but not one that only loses its scouts", func(ctx context.Context, net *Network) {
+		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
+		net.virtual, script.virtualIPs = false, []string{"10.96.0.9"}
+		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			switch scout := p.Count == 1 && p.Repeats == 0; {
+			case p.To.Addr() != vip.Addr():
+				return script.honest(p)
+			case p.To.Port() == 1, p.To.Port() == 2 && scout:
+				return met(candidate.Dropped)
+			}
+			return by(pod.Name)
+		}
+		var cases []Case
+		for port := range uint16(2 * manyCases) {
+			cases = append(cases, Case{From: Host("node-0"), To: netip.AddrPortFrom(vip.Addr(), port+1), Want: AnsweredBy(podNamed(pod.Name))})
+		}
+		seen := net.Await(ctx, "the Services are created", pacedBound, cases...)
+		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
+		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
+	}, judged{verdict: Conformant})
 	it("fails one case that is wrong now and then", many(func(port, n int) candidate.Outcome {
 		if port == 7 && n%5 == 0 {
 			return by("old")
