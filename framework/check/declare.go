@@ -187,7 +187,7 @@ func AloneUnless(c spec.Capability) Option { return func(d *Declaration) { d.alo
 func OwnNodes(n int) Option { return func(d *Declaration) { d.ownNodes = n } }
 
 // Long lets the check begin before others, with those that stand in the same container. It waits for seconds that
-// others can use, and would delay the end of the run.
+// others can use, and would delay the end of the run. It doubles DefaultTrafficTimeout.
 func Long() Option { return func(d *Declaration) { d.long = true } }
 
 // Timeout replaces DefaultTimeout.
@@ -221,6 +221,10 @@ func It(id spec.ID, text string, args ...any) {
 		default:
 			panic(fmt.Sprintf("check %q: argument of type %T is neither an option nor a body", text, a))
 		}
+	}
+	// Long checks start together. A pod that one of them starts later queues behind the first pods of all the others.
+	if d.long && d.Traffic && d.Timeout == DefaultTrafficTimeout {
+		d.Timeout *= 2
 	}
 	if body == nil {
 		panic(fmt.Sprintf("check %q has no body", text))
