@@ -121,7 +121,7 @@ func witnessScript() string {
 // restoreScript undoes what fenceScript printed. An address from before a candidate was installed stays, because a proxy such as
 // Cilium compiles its programs again whenever a node's addresses change.
 func restoreScript(printed string) (script string) {
-	for _, item := range strings.Fields(printed) {
+	for item := range strings.FieldsSeq(printed) {
 		if strings.Contains(item, "=") {
 			script += "sysctl -w " + item + " >/dev/null 2>&1 || true\n"
 		} else {

@@ -99,7 +99,7 @@ func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 func TestAnEntryInWordsCoversANewerGeneratedCheckOnlyForItsRequirement(t *testing.T) {
 	generated := func(id spec.ID, f bug.Facts) check.Result {
 		r := seeing(id, "generated: newer", f)
-		r.Failure.Diagnosed = true
+		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
 		return r
 	}
 	failed, wider := seeing(localDrops, "a", fallsBack), generated(localDrops, overTCP)
@@ -250,7 +250,7 @@ func TestABugThatACheckCameAcrossKeepsItsTrigger(t *testing.T) {
 	afterUpdate := bug.Facts{When: "deleted=true\nupdated=true", From: "pod", To: "nodePort", Observed: bug.NonEndpoint}
 	always := bug.Facts{When: "deleted=true", From: "pod", To: "clusterIP", Observed: bug.NonEndpoint}
 	found := seeing(spec.ProxyServiceRemoved, "a", afterUpdate)
-	found.Outcomes[0].Incidental = true
+	found.Outcomes[0].Incidental, found.Failure.Diagnosed = true, true
 	file, _ := Build(Run{}, []check.Result{found}).Baseline()
 	if exitCodeWith(t, string(file), found) != 0 || exitCodeWith(t, string(file), found, seeing(spec.ProxyServiceRemoved, "b", always)) != 1 {
 		t.Errorf("the baseline does not tell the two bugs apart:\n%s", file)

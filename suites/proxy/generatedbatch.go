@@ -334,7 +334,9 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 	switch {
 	case o.Failure != "":
 		requirement := t.broken(o.Outcomes)
-		if id := spec.ProxyAffinityBackendLost; requirement == spec.ProxyEndpointRemoved && o.Case.Facts.Evident() == id && st.net.CanTest(id) {
+		pinned := index > 0 && o.Case.Facts.When.Get("sessionAffinity") == "ClientIP"
+		if id := spec.ProxyAffinityBackendLost; st.net.CanTest(id) &&
+			(requirement == spec.ProxyEndpointRemoved && o.Case.Facts.Evident() == id || requirement == spec.ProxyTerminatingAvoided && pinned) {
 			requirement = id // shrinking shows whether it also fails without affinity
 		}
 		if st.subject != "" && !st.net.CanTest(requirement) {
