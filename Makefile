@@ -247,8 +247,10 @@ nightly:
 	.ci/run --nightly
 
 ## lint: run golangci-lint, actionlint and the prose linter
+# GOLANGCI_LINT and VALE name installed programs. Without them, those of the tools module are built.
+GOLANGCI_LINT ?= go tool -modfile=tools/go.mod golangci-lint
 lint: prose
-	go tool -modfile=tools/go.mod golangci-lint run ./...
+	$(GOLANGCI_LINT) run ./...
 	go run ./hack/assertlint ./suites/...
 	go tool -modfile=tools/go.mod actionlint
 
