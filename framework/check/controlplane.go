@@ -57,6 +57,7 @@ type ControlPlane struct {
 
 	safeNodePorts *spec.PortRange // see candidate.Description
 	chosePorts    atomic.Bool     // FreeNodePorts has been called
+	dryRunsLeak   atomic.Bool     // a dry run has left its node port allocated
 	others        *foreignMetadata
 	exposure      exposure
 }

@@ -108,8 +108,13 @@ func alreadyAllocated(r Response) bool {
 func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response {
 	ginkgo.GinkgoHelper()
 	probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
-	if claimed(spec.FeatureDryRun) {
-		return cp.Create(ctx, probe, DryRun())
+	if claimed(spec.FeatureDryRun) && !cp.dryRunsLeak.Load() {
+		response := cp.Create(ctx, probe, DryRun())
+		if response.Accepted() { // a dry run that keeps the port breaks a requirement of its own, and must not fail this check
+			response = cp.Create(ctx, probe, DryRun())
+			cp.dryRunsLeak.Store(!response.Accepted())
+		}
+		return response
 	}
 	response := cp.Create(ctx, probe)
 	if response.Accepted() {

@@ -139,18 +139,28 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 // The one of interest is first in at least one of eight cases, and so in one of so many tries.
 var orders = check.TrialsUntil(1. / 8)
 
-// leaveFree lets dual-stack creates fail that name a free address of a family besides a taken one of the other. It
-// demands that the free one can be named afterwards.
+// leaveFree sends dual-stack creates that request a free address of one family and a used one of the other, and asserts that the
+// free one stays free. Another bug may have leaked a random address earlier, so a failure is confirmed on addresses that were free.
 func leaveFree(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, with func(free string) []string) {
 	ginkgo.GinkgoHelper()
 	cidr := cp.CIDROf(family)
-	for range orders {
+	confirming := false
+	for left := orders; left > 0; left-- {
 		free := randomAddress(cp, cidr).String()
+		if confirming {
+			svc := createOnChosen(ctx, cp, cidr, check.WithFamilies(family))
+			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
+			free = svc.Spec.ClusterIP
+		}
 		a := cp.Create(ctx, check.Service(cp.Name("refused"), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.WithClusterIPs(with(free)...)))
 		Expect(a).To(check.BeRefused())
 		next := cp.Create(ctx, check.Service(cp.Name("next"), check.WithFamilies(family), check.WithClusterIP(free)))
 		if !next.Accepted() && cp.AddressesInUse(ctx, cidr)[netip.MustParseAddr(free)] {
 			continue // another Service happens to have the address
+		}
+		if !next.Accepted() && !confirming {
+			confirming, left = true, orders+1
+			continue
 		}
 		Expect(next).To(check.BeAccepted(), "%s must be free: the create that requested it was rejected because of its other cluster IP", free)
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"path/filepath"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -31,12 +32,17 @@ func TestLeakedNodePorts(t *testing.T) {
 	}{
 		{"one port is left", 0, band - 1, nil, []string{create, update, request, probed}, 0},
 		{"a dry run reserves it", 0, band - 1, []*fault.Fault{fault.DryRunReserves}, []string{create, update}, 1},
+		{"dry runs that reserve ports fail no other check", 0, 0, []*fault.Fault{fault.DryRunReserves}, []string{probed}, 0},
 		{"no port of the band can be requested", 0, band, nil, []string{request}, 1},
 		{"the only unused ports have leaked", band - 2, 2, nil, []string{request, probed}, report.ExitUnknown},
 	} {
 		for _, focus := range c.checks {
 			t.Run(c.name+"/"+focus, func(t *testing.T) {
-				s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: fault.Of(fault.PortRangeDeleteKeeps).With(c.faults...)})
+				faults := fault.Of(c.faults...)
+				if c.leaked > 0 {
+					faults = faults.With(fault.PortRangeDeleteKeeps)
+				}
+				s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: faults})
 				services := s.admin.CoreV1().Services(metav1.NamespaceDefault)
 				for i := range c.used + c.leaked {
 					svc := check.Service(fmt.Sprint("other-", i), check.OfType(corev1.ServiceTypeNodePort), check.WithPorts(corev1.ServicePort{Port: 80, NodePort: 30000 + i}))
@@ -53,6 +59,27 @@ func TestLeakedNodePorts(t *testing.T) {
 					t.Errorf("exit code %d, want %d\n%s%s", code, c.want, stdout, stderr)
 				}
 			})
+		}
+	}
+}
+
+// Addresses that dry runs have leaked are not blamed on a rejected create, and do not hide its own leak.
+func TestAddressesThatLeakedEarlier(t *testing.T) {
+	t.Parallel()
+	for want, faults := range map[check.Verdict][]*fault.Fault{check.Conformant: nil, check.NonConformant: {fault.RefusedDualStackKeeps}} {
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/20,fd00:10:96::/112", faults: fault.Of(fault.DryRunReserves).With(faults...)})
+		for range 400 {
+			_, err := s.admin.CoreV1().Services(metav1.NamespaceDefault).Create(t.Context(), check.Service("tried"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		dir := t.TempDir()
+		stdout, stderr, _ := conformance(t, dir, append(s.arguments("run"), "--disposable", "--expectations", "none", "--seed", "1", "--report-dir", dir,
+			"--focus", "alloc-refused-dual-stack-create-leaks-nothing-1")...)
+		r, err := report.Open(filepath.Join(dir, report.JSONFile))
+		if err != nil || len(r.Checks) != 1 || r.Checks[0].Verdict != want {
+			t.Errorf("want one check that is %s (%v)\n%s%s", want, err, stdout, stderr)
 		}
 	}
 }
