@@ -11,7 +11,7 @@ entries=
 while [ "${1:?usage: hack/agent.sh ARCHITECTURE... -- COMMAND}" != -- ]; do
   echo "build the agent for linux/$1, which the program carries" >&2
   (cd "$root" && GOOS=linux GOARCH=$1 CGO_ENABLED=0 go build -buildvcs=false -ldflags="-s -w" -o "$work/agent" ./cmd/conformance-agent)
-  gzip -9nc "$work/agent" >"$work/agent-linux-$1.gz"
+  gzip -nc "$work/agent" >"$work/agent-linux-$1.gz"
   entries+="${entries:+,}\"$root/internal/tier/agent/embedded/programs/agent-linux-$1.gz\":\"$work/agent-linux-$1.gz\""
   shift
 done

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // judgedReport is a report in which something of everything is.
@@ -212,6 +213,7 @@ func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 }
 
 func TestTheLargestReportFits(t *testing.T) {
+	effort.Sweep(t)
 	var results []check.Result
 	for i := range 2000 {
 		q := spec.Default().Requirements[i%len(spec.Default().Requirements)]

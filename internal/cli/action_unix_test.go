@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // judge runs the script of the GitHub action with this program in place of the built one.
@@ -92,6 +94,7 @@ func downloadedShards(t *testing.T, arguments string, shards ...string) string {
 }
 
 func TestActionMergesShards(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	const focus = "--focus alloc-upper-band-first,api-type-values --service-cidr 10.96.0.0/24"
 	passed := downloadedShards(t, focus, "1/2", "2/2")
@@ -113,6 +116,7 @@ func TestActionMergesShards(t *testing.T) {
 }
 
 func TestActionMergesTheHighestAttemptOfEachShard(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	const focus = "--focus alloc-upper-band-first --service-cidr 10.96.0.0/24"
 	downloads := downloadedShards(t, focus, "1/2", "2/2")

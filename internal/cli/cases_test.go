@@ -112,6 +112,7 @@ func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
 }
 
 func TestExplainSaysWhichPathsASmallClusterLeavesOut(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	stdout, _, code := conformance(t, t.TempDir(), "explain", "--lang", "en", string(spec.ProxyServiceRemoved))
 	if code != 0 || !strings.Contains(stdout, "external clients to external IPs") || !strings.Contains(stdout, "--outside") {

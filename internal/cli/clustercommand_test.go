@@ -106,7 +106,7 @@ func (m *madeByCommands) leavesNothing(clusters int) {
 
 func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
 	m := newMadeByCommands(t)
-	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--focus", "api-loadbalancer-*", "--service-cidr", "10.96.0.0/24", "--service-cidr", "10.97.0.0/20,fd00::/112")
+	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--focus", "api-loadbalancer-*", "--service-cidr", "10.96.0.0/24", "--service-cidr", "10.97.0.0/25,fd00::/112")
 	if code != report.ExitConformant || stderr != "" {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -118,7 +118,7 @@ func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
 			ranges = append(ranges, c.ServiceCIDR)
 		}
 	}
-	if r.Candidate.Tier != "cluster" || !slices.Contains(ranges, "10.96.0.0/24") || !slices.Contains(ranges, "10.97.0.0/20,fd00::/112") {
+	if r.Candidate.Tier != "cluster" || !slices.Contains(ranges, "10.96.0.0/24") || !slices.Contains(ranges, "10.97.0.0/25,fd00::/112") {
 		t.Errorf("tier %s, ranges %q", r.Candidate.Tier, ranges)
 	}
 	if !r.Candidate.Careful {

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // kube-apiserver leaks the node port of an interrupted update. That must fail no other requirement, and hide no bug.
@@ -23,7 +24,7 @@ func TestLeakedNodePorts(t *testing.T) {
 		request = "alloc-node-port-static-any-band: *either the lower or the upper*"
 		probed  = "alloc-node-port-concurrent-static: *lower-band*"
 	)
-	for _, c := range []struct {
+	for _, c := range effort.Cases([]struct {
 		name         string
 		used, leaked int32
 		faults       []*fault.Fault
@@ -35,7 +36,7 @@ func TestLeakedNodePorts(t *testing.T) {
 		{"dry runs that reserve ports fail no other check", 0, 0, []*fault.Fault{fault.DryRunReserves}, []string{probed}, 0},
 		{"no port of the band can be requested", 0, band, nil, []string{request}, 1},
 		{"the only unused ports have leaked", band - 2, 2, nil, []string{request, probed}, report.ExitUnknown},
-	} {
+	}) {
 		for _, focus := range c.checks {
 			t.Run(c.name+"/"+focus, func(t *testing.T) {
 				faults := fault.Of(c.faults...)

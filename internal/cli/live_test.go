@@ -74,7 +74,7 @@ func TestABaselineCoversItsBugAndNoOther(t *testing.T) {
 func TestASecondRunRefusesAtTheStart(t *testing.T) {
 	t.Parallel()
 	const run = "run --parallel 1 --focus api-port-name* "
-	for _, c := range []struct {
+	for _, c := range effort.Cases([]struct {
 		first, second string
 		refused       bool
 	}{
@@ -82,7 +82,7 @@ func TestASecondRunRefusesAtTheStart(t *testing.T) {
 		{"--shard 1/2", "--shard 2/2", false},
 		{"--shard 1/2 --disposable", "--shard 2/2", true},
 		{"--shard 1/2", "--shard 2/2 --disposable", true},
-	} {
+	}) {
 		var s *standIn
 		var started atomic.Bool
 		ended := make(chan struct{})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
@@ -149,6 +150,7 @@ func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 
 // TestWorkersBuildTheSameReference compares the reports of a reference whose version changes verdicts.
 func TestWorkersBuildTheSameReference(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	var reports [][]byte
 	for _, parallel := range []string{"1", "2"} {

@@ -6,13 +6,14 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 	t.Parallel()
 	const pod, node = spec.ProxyExternalIPFromPod, spec.ProxyExternalIPFromNode
 	const reachable, generated = "proxy-external-ip-reachable: routes*", "proxy-external-ip-reachable: generated: serves*"
-	for _, c := range []struct {
+	for _, c := range effort.Cases([]struct {
 		faults, focus string
 		want          []spec.ID
 	}{
@@ -23,7 +24,7 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 		{"pod-external-ips,far-external-ip", reachable, []spec.ID{node, pod, spec.ProxyExternalIPReachable}}, // the SHOULDs are not reached
 		// Pods reach the external IP of a plain Service, so they must with a Local policy too.
 		{"host-external-ips,local-pod-external-ip", "proxy-external-local-from-cluster: *", []spec.ID{spec.ProxyExternalLocalFromCluster}},
-	} {
+	}) {
 		r, _ := verdictsOf(t, "--parallel", "1", "--fault", c.faults, "--focus", c.focus)
 		var got []spec.ID
 		for _, result := range r.Checks {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
@@ -73,7 +74,7 @@ func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 	expectExit(t, in, 1, "run --fault port-names-repeated --report-dir failed"+oneQuickCheck)
 	putFile(t, filepath.Join(in, "shard/logs/proxy.log"), "log")
 	putFile(t, filepath.Join(in, "claim.yaml"), claimOfTests)
-	for _, c := range writingCommands {
+	for _, c := range effort.Cases(writingCommands) {
 		t.Run(c.row, func(t *testing.T) {
 			if !strings.Contains(manual, "| `"+c.row) {
 				t.Error("docs/reference/files.md has no such row")

@@ -29,6 +29,7 @@ func published(t *testing.T, dir, entry, archive string) {
 
 // TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem is what CI demands of a pull request that adds a report.
 func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	const dir = "../../reports"
 	all, err := openCollection(dir)

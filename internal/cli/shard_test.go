@@ -181,6 +181,7 @@ func decided(t *testing.T, folder string) []byte {
 // TestARunInShardsIsTheRun judges the reference once undivided and once in three shards, and compares the reports. It
 // does so for a conformant reference, and for a proxy whose fault blocks much that is in other shards.
 func TestARunInShardsIsTheRun(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	for name, args := range map[string][]string{
 		"conformant": {"run", "--seed", "7", "--slow=false", "--focus", "alloc-static-*,api-type-*,proxy-dns-srv-*,proxy-ipvs-*,proxy-every-way-4"},

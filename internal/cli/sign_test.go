@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // keyPair makes a pair of minisign keys, and returns the paths of their files.
@@ -50,6 +51,7 @@ func signed(t *testing.T, env []string, secret string) (bundleDir, stderr string
 }
 
 func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	secret, public := keyPair(t)
 	_, other := keyPair(t)

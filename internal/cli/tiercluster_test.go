@@ -44,7 +44,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 	os.WriteFile(filepath.Join(dir, "first"), []byte(`{"current-context":"down","contexts":[{"name":"down","context":{"cluster":"down"}}],`+
 		`"clusters":[{"name":"down","cluster":{"server":"http://127.0.0.1:1"}}]}`), 0o600)
 	env := []string{"KUBECONFIG=" + strings.Join([]string{"first", "missing", s.kubeconfig}, string(filepath.ListSeparator)), "TMPDIR=" + temporaryFolder(t)}
-	for _, c := range []struct {
+	for _, c := range effort.Cases([]struct {
 		args, want string
 		code       int
 	}{
@@ -57,7 +57,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 		{"run --context c --of-kind no-such-cluster --focus alloc-upper-band-first-3", candidate.SetupFailed, report.ExitUnknown},
 		{"doctor", "problem  API server", report.ExitUnknown},
 		{"doctor --context c --focus proxy-tcp-forwarded --agent-image agent", "ok       host network", report.ExitConformant},
-	} {
+	}) {
 		out, errs, code := conformanceWith(t, dir, env, strings.Fields(c.args+" --tier cluster --focus api-session-affinity-timeout-*")...)
 		if code != c.code || !strings.Contains(out+errs, c.want) {
 			t.Errorf("%s: exit code %d, want %d and %q\n%s%s", c.args, code, c.code, c.want, out, errs)

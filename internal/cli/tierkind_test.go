@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
@@ -22,7 +23,7 @@ func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, c := range []struct{ args, want string }{
+	for _, c := range effort.Cases([]struct{ args, want string }{
 		{"run --workers 3", "is for --tier kind"},
 		{"run --tier kind --kind-parallel 0", "at least one cluster"},
 		{"run --tier kind --workers -1", "must be between 0 and"},
@@ -55,7 +56,7 @@ func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
 		{"run --tier kind --kind-cluster a.yaml --kind-cluster a.yaml", "two clusters have the Service CIDR 10.96.0.0/24"},
 		{"run --tier kind --kind-cluster nothing.yaml", "requires a --kind-setup command"},
 		{"run --tier kind --kind-cluster bad.yaml --reuse x", "omit --node-image, --workers, --kind-cluster"},
-	} {
+	}) {
 		t.Run(c.args, func(t *testing.T) {
 			_, stderr, code := conformance(t, dir, strings.Fields(c.args)...)
 			if code != report.ExitUsage || !strings.Contains(stderr, c.want) {

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
@@ -57,6 +58,7 @@ func TestVariantsHideNoFaultInTheirOwnPlace(t *testing.T) {
 }
 
 func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
+	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 // wrongUsage lists commands that are wrong, each with what it prints. The commands are read from it; UPDATE_GOLDEN=1 writes what they print.
@@ -42,6 +43,10 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocks := strings.Split("\n"+strings.TrimSpace(string(golden)), "\n$ conformance ")[1:]
+	update := os.Getenv("UPDATE_GOLDEN") != ""
+	if !update {
+		blocks = effort.Cases(blocks)
+	}
 	printed := make([]string, len(blocks))
 	var wait sync.WaitGroup
 	places := make(chan bool, runtime.NumCPU())
@@ -83,19 +88,16 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	got := strings.Join(printed, "\n")
-	switch {
-	case os.Getenv("UPDATE_GOLDEN") != "":
-		if err := os.WriteFile(wrongUsage, []byte(got), 0o644); err != nil {
+	if update {
+		if err := os.WriteFile(wrongUsage, []byte(strings.Join(printed, "\n")), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	case got != string(golden):
-		for i, block := range blocks {
-			if want := "$ conformance " + strings.TrimSpace(block); strings.TrimSpace(printed[i]) != want {
-				t.Errorf("got\n%swant\n%s", printed[i], want)
-			}
+		return
+	}
+	for i, block := range blocks {
+		if want := "$ conformance " + strings.TrimSpace(block); strings.TrimSpace(printed[i]) != want {
+			t.Errorf("got\n%swant\n%s\nTo accept it: UPDATE_GOLDEN=1 go test -run WrongUsage ./internal/cli", printed[i], want)
 		}
-		t.Errorf("%s is not what the program prints: UPDATE_GOLDEN=1 go test -run WrongUsage ./internal/cli", wrongUsage)
 	}
 }
 

@@ -3,7 +3,7 @@ package effort
 
 import "testing"
 
-// Sweep skips a test that runs whole suites or many faults.
+// Sweep skips a test that runs whole suites, many faults or many shards, or reads whole plans or all bundles.
 func Sweep(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
@@ -17,4 +17,14 @@ func Samples[N int | uint64](n N) N {
 		return max(1, n/8)
 	}
 	return n
+}
+
+// Cases returns the rows of a table that a test tries, if each starts the program. Under -short, that is every eighth.
+func Cases[T any](rows []T) (tried []T) {
+	for i, row := range rows {
+		if !testing.Short() || i%8 == 0 {
+			tried = append(tried, row)
+		}
+	}
+	return tried
 }

@@ -9,9 +9,11 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
 func TestUpdatesArePairedWithProtocolsAndFamilies(t *testing.T) {
+	effort.Sweep(t)
 	for _, g := range Plan() {
 		if g.Kind != Update {
 			continue
