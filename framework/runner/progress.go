@@ -38,7 +38,7 @@ type Progress struct {
 
 const (
 	redraw    = 100 * time.Millisecond
-	plainLine = 15 * time.Second
+	plainLine = time.Minute
 )
 
 // NewProgress starts showing the progress of a run of total results on out.
@@ -132,7 +132,7 @@ func (p *Progress) line(width int) string {
 	if p.unknown > 0 {
 		text += fmt.Sprintf(", %d inconclusive", p.unknown)
 	}
-	text += fmt.Sprintf(", %.0f s", time.Since(p.start).Seconds())
+	text += ", " + time.Since(p.start).Round(time.Second).String()
 	if !p.end.IsZero() && p.done < p.total {
 		text += fmt.Sprintf(", about %.0f min left", max(1, time.Until(p.end).Minutes()))
 	}
