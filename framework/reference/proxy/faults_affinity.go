@@ -13,8 +13,8 @@ import (
 // What can be wrong with session affinity.
 var affinityFaults = []wrong{
 	// Where there is affinity.
-	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled.",
-		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads), func(b *book) {
+	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled, and always for an hour.",
+		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads, spec.ProxyAffinityTimeout), func(b *book) {
 		affinityAsked.In(b).Replace(func(*destination) bool { return true })
 		affinityTimeout.In(b).Replace(func(*corev1.ServiceSpec) time.Duration { return time.Hour })
 	}},
