@@ -248,9 +248,10 @@ nightly:
 
 ## lint: run golangci-lint, actionlint and the prose linter
 # GOLANGCI_LINT and VALE name installed programs. Without them, those of the tools module are built.
+# Each checkout has its own cache. A shared one returns findings with another checkout's paths, where nolint comments are not found.
 GOLANGCI_LINT ?= go tool -modfile=tools/go.mod golangci-lint
 lint: prose
-	$(GOLANGCI_LINT) run ./...
+	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run ./...
 	go run ./hack/assertlint ./suites/...
 	go tool -modfile=tools/go.mod actionlint
 
