@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
@@ -50,6 +51,13 @@ var circumstanceFaults = []wrong{
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops), policyIgnoredIf(internalLocal, func(c *connection) bool {
 		return len(c.dest.port.service.Annotations) > 0 && len(c.dest.port.service.Labels) > 0
 	})},
+	{rulebook.Fault("internal-local-ignored-with-minute-timeout", "internalTrafficPolicy Local is ignored on a Service with a timeoutSeconds of 60.",
+		spec.ProxyInternalLocalDrops), policyIgnoredIf(internalLocal, func(c *connection) bool {
+		config := c.serviceSpec().SessionAffinityConfig
+		return config != nil && config.ClientIP != nil && ptr.Deref(config.ClientIP.TimeoutSeconds, 0) == 60
+	})},
+	{rulebook.Fault("affinity-not-with-generate-name", "Session affinity does not apply to a Service with a generateName.", spec.ProxyAffinityClientIP),
+		noAffinity(func(d *destination) bool { return d.port.service.GenerateName != "" })},
 	{rulebook.Fault("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints),
 		policyIgnoredIf(internalLocal, crowded)},
 	{rulebook.Fault("external-local-ignored-on-crowded-node", "externalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyExternalLocalNodeEndpoints),

@@ -106,7 +106,7 @@ func (e *Environment) BackendsOf(scenarios []Scenario, hostPort func() int) map[
 					count = max(count, UnreadyBackend)
 				}
 				hosts = hosts || state.InHostNetwork(&v)
-				secondPort = secondPort || slices.ContainsFunc(v.Ports, func(p Port) bool { return p.Target != 0 })
+				secondPort = secondPort || slices.ContainsFunc(v.Ports, func(p Port) bool { return p.Target != 0 }) && v.Selector != ""
 			}
 			for _, l := range state.Slices {
 				for _, e := range l.Endpoints {

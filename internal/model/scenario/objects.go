@@ -85,6 +85,10 @@ func (p *Placement) service(v *Service) *corev1.Service {
 		svc.Annotations = map[string]string{"example.com/team": "web"}
 		svc.Labels = labels.Merge(svc.Labels, svc.Annotations)
 	}
+	if v.Managed {
+		added := map[string]string{"example.com/managed-by": "a-tool", "example.com/release": "stable"}
+		svc.GenerateName, svc.Labels, svc.Annotations = "web-", labels.Merge(svc.Labels, added), labels.Merge(svc.Annotations, added)
+	}
 	spec.Selector = v.Selector.Labels()
 	if v.InternalLocal {
 		spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
@@ -189,6 +193,12 @@ func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
 			}
 			svc.Status.LoadBalancer.Ingress = append(svc.Status.LoadBalancer.Ingress, point)
 		}
+	}
+	if v.HostnameIngress {
+		svc.Status.LoadBalancer.Ingress = append(svc.Status.LoadBalancer.Ingress, corev1.LoadBalancerIngress{Hostname: "other-lb.example.com"})
+	}
+	if v.Managed && len(v.Ingress) > 0 {
+		svc.Status.Conditions = []metav1.Condition{{Type: "example.com/Provisioned", Status: metav1.ConditionTrue, Reason: "Provisioned", LastTransitionTime: metav1.Unix(1e9, 0)}}
 	}
 }
 

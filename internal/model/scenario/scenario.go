@@ -109,6 +109,8 @@ type Service struct {
 	PrefixName bool `json:"prefixName,omitempty"`
 	// Labeled gives it a label and an annotation that mean nothing to Kubernetes.
 	Labeled bool `json:"labeled,omitempty"`
+	// Managed gives it what tools and controllers add: a generateName, more labels and annotations, and a condition beside its Ingress.
+	Managed bool `json:"managed,omitempty"`
 	// OtherProxy sets the label service.kubernetes.io/service-proxy-name.
 	OtherProxy bool     `json:"otherProxy,omitempty"`
 	Selector   Selector `json:"selector,omitempty"`
@@ -132,6 +134,8 @@ type Service struct {
 	// Provisioned leaves the load balancer and its status to the implementation. Otherwise the status is Ingress.
 	Provisioned bool      `json:"provisioned,omitempty"`
 	Ingress     []Ingress `json:"ingress,omitempty"`
+	// HostnameIngress adds a last entry that has only a hostname.
+	HostnameIngress bool `json:"hostnameIngress,omitempty"`
 	// Requests sets loadBalancerIP to the first address that the Provisioned Service with this ID got.
 	Requests *int `json:"requests,omitempty"`
 	// SingleAddressPool takes the address of a Provisioned Service from a pool that has only one.
@@ -150,7 +154,7 @@ type Port struct {
 	Protocol corev1.Protocol `json:"protocol"`
 	// Number defaults to one that no other placed scenario uses.
 	Number int32 `json:"number,omitempty"`
-	// Target is the targetPort, and defaults to BackendPort.
+	// Target is the targetPort, and defaults to BackendPort. Without a selector it has no effect, and can be any number.
 	Target int32 `json:"target,omitempty"`
 	// TargetByName refers to it by its PortName.
 	TargetByName bool `json:"targetByName,omitempty"`
@@ -183,6 +187,8 @@ const (
 	HostNetwork Selector = "host"
 	// OnePod has several labels, like the selector of a Service for one member of a StatefulSet.
 	OnePod Selector = "pod"
+	// TwoLabels selects the front half by two labels, as the selectors of most charts do.
+	TwoLabels Selector = "two-labels"
 )
 
 // UnreadyBackend is the last backend that selectors match. Its Pod is not ready.
@@ -208,7 +214,7 @@ func (s Selector) Selects(backend int) bool {
 	if backend >= Backends {
 		return s == HostNetwork
 	}
-	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend) || s == OnePod && backend == 0)
+	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend) || s == OnePod && backend == 0 || s == TwoLabels && halfOf(backend) == FrontHalf)
 }
 
 // Labels returns the selector as a Service has it.
@@ -221,6 +227,8 @@ func (s Selector) Labels() map[string]string {
 		return nil
 	case OnePod:
 		return Labels(0)
+	case TwoLabels:
+		return map[string]string{"app": string(AllBackends), "half": string(FrontHalf)}
 	case AllBackends, HostNetwork:
 		return map[string]string{"app": string(s)}
 	}

@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -18,7 +19,7 @@ type circumstance struct {
 	// when says whether it is valid, given the earlier dimensions.
 	when  func(*draft) bool
 	needs []spec.ID
-	// was is set for a history, and names the circumstance that an update replaces.
+	// was names the circumstance that an update replaces.
 	was string
 	// timed circumstances concern only the rule of affinity timeouts.
 	timed bool
@@ -36,9 +37,14 @@ const (
 	externalLocal  = "spec.externalTrafficPolicy=Local"
 	watchedTimeout = "timeoutSeconds=6"
 
-	updatedToIt = "history=updated to it"
-	recreated   = "history=recreated with it"
-	afterSlices = "history=created after its EndpointSlices"
+	primaryFamily = "spec.ipFamilies=primary"
+	bothFamilies  = "spec.ipFamilies=both"
+
+	updatedToIt      = "history=updated to it"
+	updatedElsewhere = "history=updated in other fields"
+	recreated        = "history=recreated with it"
+	recreatedAlike   = "history=recreated as it was"
+	afterSlices      = "history=created after its EndpointSlices"
 )
 
 var (
@@ -49,11 +55,20 @@ var (
 	draining    = conditions(false, true, true)
 )
 
-// circumstances are applied to a draft in this order.
-var circumstances = [...]struct {
+// circumstanceSet is a dimension with its values.
+type circumstanceSet struct {
 	dimension string
 	values    []circumstance
-}{
+}
+
+// updateOf returns the dimension that says whether a field was updated while the rule was on. One request updates all such fields.
+func updateOf(dimension, was, is string, presupposes ...string) circumstanceSet {
+	updated := circumstance{name: "yes", was: dimension + "=" + was, with: append(with(updatedElsewhere, dimension+"="+is), presupposes...)}
+	return circumstanceSet{"update of " + dimension, []circumstance{{name: "no"}, updated}}
+}
+
+// circumstances are applied to a draft in this order.
+var circumstances = [...]circumstanceSet{
 	{"spec.type", []circumstance{
 		{name: "ClusterIP"},
 		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: needs(spec.ProxyNodePortReachable)},
@@ -81,21 +96,34 @@ var circumstances = [...]struct {
 		{name: "longest", set: eachPort(func(p *scenario.Port) { p.Name = portNames[2](p.Name) })},
 	}},
 	{"spec.ports.appProtocol", []circumstance{{name: "none"}, {name: "custom", set: eachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" })}}},
-	{"spec.externalIPs", []circumstance{{name: "none"}, {name: "one", set: externalIPs(0), needs: external}, {name: "three", set: externalIPs(2, 0, 1), needs: external}}},
+	{"spec.externalIPs", []circumstance{
+		{name: "none"},
+		{name: "one", set: externalIPs(0), needs: external},
+		{name: "two", set: externalIPs(1, 0), with: with(primaryFamily), needs: external},
+		{name: "three", set: externalIPs(2, 0, 1), with: with(primaryFamily), needs: external},
+		{name: "two-of-each-family", set: externalIPs(0, 1), with: with(bothFamilies), needs: external},
+	}},
 	{"status.loadBalancer.ingress.ip", []circumstance{
 		{name: "none"},
 		{name: "one", set: ingress(3), with: with(asLoadBalancer)},
-		{name: "three", set: ingress(3, 1, 2), with: with(asLoadBalancer), when: func(d *draft) bool { return len(d.External) < 2 }},
+		severalIngresses("two", primaryFamily, 3, 2),
+		severalIngresses("three", primaryFamily, 3, 1, 2),
+		severalIngresses("two-of-each-family", bothFamilies, 2, 3),
 	}},
 	{"status.loadBalancer.ingress.ipMode", []circumstance{
 		{name: "default"},
 		{name: "Proxy", set: ipMode(corev1.LoadBalancerIPModeProxy), with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerIPModeProxy)},
 	}},
-	{"status.loadBalancer.ingress.hostname", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, with: with(oneIngress)}}},
+	{"status.loadBalancer.ingress.hostname", []circumstance{
+		{name: "none"},
+		{name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, with: with(oneIngress)},
+		{name: "without-an-ip", set: func(d *draft) { d.HostnameIngress = true }, with: with(oneIngress)},
+	}},
 	{"spec.loadBalancerSourceRanges", []circumstance{
 		{name: "none"},
 		{name: "external-client", set: sources(scenario.FirstExternal), with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerSourceRanges)},
 		{name: "everybody", set: sources(scenario.Everybody), with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerSourceRangesZero)},
+		severalRanges(2), severalRanges(3), severalRanges(4),
 	}},
 	{"spec.allocateLoadBalancerNodePorts", []circumstance{
 		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerWithoutNodePorts)},
@@ -117,7 +145,7 @@ var circumstances = [...]struct {
 		distribution(corev1.ServiceTrafficDistributionPreferSameNode, spec.ProxyTrafficDistributionSameNode),
 	}},
 	{"metadata.name", []circumstance{{name: "short"}, {name: "longest", set: func(d *draft) { d.LongName = true }}}},
-	{"metadata.labels", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Labeled = true }}}},
+	{"metadata.labels", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Labeled = true }}, {name: "managed", set: func(d *draft) { d.Managed = true }}}},
 
 	// A name lists the number of endpoints on each node.
 	{"endpoints.addresses", []circumstance{
@@ -134,11 +162,13 @@ var circumstances = [...]struct {
 	{"spec.selector", []circumstance{
 		{name: "none"},
 		{name: "two-pods", set: selector(scenario.FrontHalf), with: with("endpoints.addresses=1+1+0", "backends=pod-network"), needs: controllers},
+		{name: "two-labels", set: selector(scenario.TwoLabels), with: with("endpoints.addresses=1+1+0", "backends=pod-network"), needs: controllers},
 		{name: "every-node", set: selector(scenario.AllBackends), with: with("endpoints.addresses=2+1+0"), needs: controllers},
 		{name: "host-network", set: selector(scenario.HostNetwork), with: with("backends=host-network"), needs: controllers},
 	}},
 	{"spec.ports.targetPort", []circumstance{
 		{name: "number"},
+		ignoredTarget(80), ignoredTarget(40000),
 		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), with: with("spec.selector=two-pods"), needs: needs(spec.ProxyTargetPortName)},
 		{name: "name-in-host-network", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), with: with("spec.selector=host-network"), needs: needs(spec.ProxyTargetPortName)},
 	}},
@@ -183,16 +213,48 @@ var circumstances = [...]struct {
 		{name: "created with it"},
 		{name: "updated to it"},
 		{name: "recreated with it", needs: needs(spec.ProxyServiceRecreated)},
+		{name: "recreated as it was", needs: needs(spec.ProxyServiceRecreated)},
 		{name: "created after its EndpointSlices", when: manual},
-		{name: "labeled", was: "metadata.labels=none", with: with("metadata.labels=set")},
-		{name: "given more ports", was: "spec.ports=TCP", with: with("spec.ports=three")},
-		{name: "given another type", was: asNodePort, with: with(asLoadBalancer, "spec.allocateLoadBalancerNodePorts=true")},
-		{name: "given other endpoints", was: "endpoints.addresses=0+2+2", with: with("endpoints.addresses=2+0+0")},
-		{name: "switched to internal Cluster", was: internalLocal, with: with("spec.internalTrafficPolicy=Cluster")},
-		{name: "switched to external Cluster", was: externalLocal, with: with("spec.externalTrafficPolicy=Cluster")},
-		{name: "switched to affinity", was: "spec.sessionAffinity=None", with: with(clientIP)},
 		{name: "given a longer timeout", was: "timeoutSeconds=1", timed: true},
+		{name: "updated in other fields"},
 	}},
+	updateOf("spec.type", "NodePort", "LoadBalancer", "spec.allocateLoadBalancerNodePorts=true"),
+	updateOf("spec.ipFamilies", "primary", "both"),
+	updateOf("spec.ports", "TCP", "three"),
+	updateOf("spec.externalIPs", "none", "one"),
+	updateOf("spec.loadBalancerSourceRanges", "none", "external-client"),
+	updateOf("spec.allocateLoadBalancerNodePorts", "false", "true", oneIngress),
+	updateOf("fields of other types", "none", "set"),
+	updateOf("spec.internalTrafficPolicy", "Local", "Cluster"),
+	updateOf("spec.externalTrafficPolicy", "Local", "Cluster"),
+	updateOf("spec.sessionAffinity", "None", "ClientIP"),
+	updateOf("timeoutSeconds", "default", "1800"),
+	updateOf("spec.trafficDistribution", "none", "PreferClose"),
+	updateOf("metadata.labels", "none", "set"),
+	updateOf("endpoints.addresses", "0+2+2", "2+0+0"),
+	updateOf("spec.selector", "none", "two-pods"),
+	updateOf("spec.publishNotReadyAddresses", "false", "true"),
+}
+
+func severalIngresses(name, families string, numbers ...int) circumstance {
+	return circumstance{name: name, set: ingress(numbers...), with: with(asLoadBalancer, families), when: func(d *draft) bool {
+		return !slices.ContainsFunc(d.External, func(n int) bool { return slices.Contains(numbers, n) })
+	}}
+}
+
+// severalRanges lists a number of source ranges, of which only the last lets the clients in.
+func severalRanges(count int) circumstance {
+	return circumstance{name: fmt.Sprint(count), with: with(oneIngress, primaryFamily), needs: needs(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
+		for i := 1; i < count; i++ {
+			d.Sources = append(d.Sources, scenario.Unused(i))
+		}
+		d.Sources = append(d.Sources, scenario.Everybody)
+	}}
+}
+
+// ignoredTarget sets a targetPort that differs from the port of the EndpointSlices, which alone counts without a selector.
+func ignoredTarget(number int32) circumstance {
+	return circumstance{name: fmt.Sprint(number), set: eachPort(func(p *scenario.Port) { p.Target = number }), when: manual, needs: needs(spec.ProxyTargetPortNumber)}
 }
 
 // ports gives a Service a TCP port for each T, and a UDP port for each U.

@@ -20,7 +20,7 @@ func (l *Lifecycle) Ladder(supported func(needs []spec.ID) bool) (all []scenario
 	// add creates a Service with as many of the circumstances as are supported, and returns its number of sessions.
 	add := func(timeout int32, external int, optional ...string) int {
 		s, _ := setting{}.add(clientIP, "endpoints.addresses=2+2+2")
-		for _, name := range append(optional, "spec.ipFamilies=both") {
+		for _, name := range append(optional, bothFamilies) {
 			next, fits := s.add(name)
 			if _, ok := next.state(supported); ok && fits {
 				s = next

@@ -72,6 +72,28 @@ func (p *Planner) Scenarios() (all []scenario.Scenario) {
 	for i, s := range p.settings() {
 		all = append(all, p.scenario(s, i))
 	}
+	return append(all, p.besideTimeouts()...)
+}
+
+// besideTimeouts crosses a traffic policy with each affinity timeout of the ladder. These Services have a single endpoint, so
+// a session that ends changes nothing, and ignoring the policy makes a node without that endpoint answer.
+func (p *Planner) besideTimeouts() (all []scenario.Scenario) {
+	s, _ := setting{}.add(p.Rule.setting, clientIP, "endpoints.addresses=1+0+0")
+	if p.Rule == ExternalLocalRule {
+		s, _ = s.add(asNodePort)
+	}
+	if p.effects(s) == 0 || !p.Supported(needs(spec.ProxyAffinityTimeout)) {
+		return nil
+	}
+	for i, timeout := range slices.Concat([]int32{scenario.ShortTimeout}, shortTimeouts, longTimeouts) {
+		_, on, off, _ := p.stages(s)
+		on.Services[0].AffinityTimeout = timeout
+		on.Probes = slices.DeleteFunc(p.probes(&on, &off, rand.New(rand.NewPCG(uint64(i), 0))), func(probe scenario.Probe) bool { return p.shows(&on, &off, probe) == 0 })
+		control := route(on.Probes[0].From, 0, on.Probes[0].To, 0, 0, on.Probes[0].Family)
+		control.Brief = true
+		on.Probes = append(on.Probes, control)
+		all = append(all, scenario.Scenario{States: []scenario.State{on}})
+	}
 	return all
 }
 
@@ -89,7 +111,7 @@ func (p *Planner) settings() (plan []setting) {
 		}
 	}
 	on, _ := setting{}.add(p.Rule.setting)
-	for _, plain := range [][]string{{}, {asNodePort}, {oneIngress}, {oneExternalIP}, {asNodePort, "spec.ipFamilies=both"}} {
+	for _, plain := range [][]string{{}, {asNodePort}, {oneIngress}, {oneExternalIP}, {asNodePort, bothFamilies}} {
 		s, _ := on.add(plain...)
 		accept(s)
 	}
@@ -144,17 +166,22 @@ func (p *Planner) stages(s setting) (before, on, off scenario.State, ok bool) {
 		return before, on, off, false
 	}
 	off, ok = without.state(p.Supported)
-	switch was := s.of(len(s) - 1).circumstance().was; {
+	switch earlier := s.beforeUpdate(); {
 	case !ok:
 	case s.has(updatedToIt):
 		before, _ = without.state(p.Supported)
 	case s.has(recreated):
 		before, _ = without.state(p.Supported)
 		before.Services[0].Incarnation = 1
+	case s.has(recreatedAlike):
+		before, _ = s.state(p.Supported)
+		before.Services[0].Incarnation = 1
 	case s.has(afterSlices):
 		before.Slices = on.Slices
-	case was != "":
-		before, ok = s.replace(choiceNamed[was]).state(p.Supported)
+	case s.has(updatedElsewhere) && !earlier.has(p.Rule.setting):
+		ok = false
+	case earlier != s:
+		before, ok = earlier.state(p.Supported)
 	}
 	return before, on, off, ok
 }
@@ -233,7 +260,7 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
 		kept := few
-		if plain, _ := (setting{}).add(clientIP, asNodePort, "spec.ipFamilies=both"); s == plain { // a few clients could all get their pod again
+		if plain, _ := (setting{}).add(clientIP, asNodePort, bothFamilies); s == plain { // a few clients could all get their pod again
 			kept = p.sessions(&on, ladderSessions)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}

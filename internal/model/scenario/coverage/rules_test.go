@@ -92,11 +92,39 @@ func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 }
 
 // With one endpoint there is no choice. Nothing promises a spread over terminating endpoints, or where an endpoint without a node is.
+// An update that turns affinity on is the history "updated to it".
 var unobservable = map[*Rule][]string{
-	AffinityRule:      {"endpoints.addresses=1+0+0"},
-	TimeoutRule:       {"endpoints.addresses=1+0+0", "endpoints.conditions=all-terminating"},
+	AffinityRule:      {"endpoints.addresses=1+0+0", "update of spec.sessionAffinity=yes"},
+	TimeoutRule:       {"endpoints.addresses=1+0+0", "update of spec.sessionAffinity=yes", "endpoints.conditions=all-terminating"},
 	InternalLocalRule: {"endpoints.nodeName=unset"},
 	ExternalLocalRule: {"endpoints.nodeName=unset"},
+}
+
+func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
+	for _, rule := range rules {
+		for _, twoNodes := range []bool{false, true} {
+			p, dropped := plannerOf(rule, twoNodes), map[int32]bool{}
+			for _, s := range p.besideTimeouts() {
+				state := &s.States[0]
+				for _, probe := range state.Probes {
+					out, specified := p.Cluster.Against(state, state, probe)
+					if !specified || out.Affinity || out.Expires {
+						t.Errorf("%s: the result of %s is open, or depends on a session", rule.setting, probe)
+					}
+					if drops(&out) {
+						dropped[state.Service(0).AffinityTimeout] = true
+					}
+				}
+			}
+			want := 0
+			if rule == InternalLocalRule || rule == ExternalLocalRule {
+				want = 1 + len(shortTimeouts) + len(longTimeouts)
+			}
+			if len(dropped) != want {
+				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.setting, len(dropped), want)
+			}
+		}
+	}
 }
 
 func TestRulesAreCrossedWithEveryDimension(t *testing.T) {

@@ -66,6 +66,17 @@ func (s setting) replace(c choice) setting {
 	return s
 }
 
+// beforeUpdate returns the setting that the Service had before its update, or s if it has none.
+func (s setting) beforeUpdate() setting {
+	earlier := s
+	for d := range s {
+		if was := s.of(d).circumstance().was; was != "" {
+			earlier = earlier.replace(choiceNamed[was])
+		}
+	}
+	return earlier
+}
+
 // state builds the objects. It returns false if they are invalid or not supported.
 func (s setting) state(supported func([]spec.ID) bool) (scenario.State, bool) {
 	d := &draft{Service: scenario.Service{Families: "4"}, first: readyEndpoint()}
