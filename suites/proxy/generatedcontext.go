@@ -56,20 +56,20 @@ func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
 			context.Notes = append(context.Notes, fmt.Sprintf("all %d probes that failed like this have only this in common: %s", len(all), strings.Join(shared, ", ")))
 		}
 	}
+	var sets [][]string
 	for _, variant := range f.passing {
 		if lastProbe(variant) != lastProbe(f.scenario) || scenario.LosesEndpoints(f.scenario, variant) {
 			continue
 		}
 		needs := recap.Lacking(context, st.rehearse(f.placement, variant))
 		if last := len(f.scenario.States) - 1; last > 0 && reflect.DeepEqual(variant.States, f.scenario.States[last:]) {
-			needs = "the earlier steps"
+			needs = []string{"the earlier steps"}
 		} else if len(variant.States) != last+1 {
 			continue
 		}
-		if needs != "" && !slices.Contains(context.Needs, needs) {
-			context.Needs = append(context.Needs, needs)
-		}
+		sets = append(sets, needs)
 	}
+	context.Needs = recap.Needs(sets)
 	if f.unreduced && len(context.Needs) > 0 { // the report would call it the smallest scenario
 		context.Needs, context.Notes = nil, append(context.Notes, "it passes without "+strings.Join(context.Needs, ", or without "))
 	}

@@ -367,7 +367,7 @@ func (l *Log) service(o *object) verdict.Service {
 
 // Lacking returns the settings of Services and backends that a variant of a context lacks. It is empty if the variant
 // differs in another way.
-func Lacking(whole, variant *verdict.Context) string {
+func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
 			for _, setting := range s.Settings {
@@ -389,11 +389,11 @@ func Lacking(whole, variant *verdict.Context) string {
 		if i := slices.Index(lacking, setting); i >= 0 {
 			lacking = slices.Delete(lacking, i, i+1)
 		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // every port has one, so another is the lack of this one
-			return ""
+			return nil
 		}
 	}
 	if !slices.Equal(backends, keptBackends) || len(whole.Services) != len(variant.Services) {
-		return ""
+		return nil
 	}
 	var distinct []string // several endpoints can have the same settings
 	for _, setting := range lacking {
@@ -401,5 +401,19 @@ func Lacking(whole, variant *verdict.Context) string {
 			distinct = append(distinct, setting)
 		}
 	}
-	return strings.Join(distinct, " and ")
+	return distinct
+}
+
+// Needs describes the sets of settings without which a scenario passes. It leaves out a set that contains another, which says more.
+func Needs(sets [][]string) (needs []string) {
+	contains := func(set, part []string) bool {
+		return !slices.ContainsFunc(part, func(setting string) bool { return !slices.Contains(set, setting) })
+	}
+	for _, set := range sets {
+		redundant := slices.ContainsFunc(sets, func(part []string) bool { return len(part) > 0 && len(part) < len(set) && contains(set, part) })
+		if text := strings.Join(set, " and "); text != "" && !redundant && !slices.Contains(needs, text) {
+			needs = append(needs, text)
+		}
+	}
+	return needs
 }

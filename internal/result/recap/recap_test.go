@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,13 +78,13 @@ func TestOnlyASettingThatIsMissingIsNamed(t *testing.T) {
 	context := func(settings ...string) *verdict.Context {
 		return &verdict.Context{Services: []verdict.Service{{Settings: settings}}}
 	}
-	if got := Lacking(context("a: 1", "b: 2"), context("a: 1")); got != "b: 2" {
+	if got := Lacking(context("a: 1", "b: 2"), context("a: 1")); !slices.Equal(got, []string{"b: 2"}) {
 		t.Errorf("without b: %q", got)
 	}
-	if got := Lacking(context("a: 1", "b: 2", "a: 1", "b: 2"), context()); got != "a: 1 and b: 2" {
+	if got := Lacking(context("a: 1", "b: 2", "a: 1", "b: 2"), context()); !slices.Equal(got, []string{"a: 1", "b: 2"}) {
 		t.Errorf("without two of each: %q", got)
 	}
-	if got := Lacking(context("a: 1", "b: 2"), context("a: 3")); got != "" {
+	if got := Lacking(context("a: 1", "b: 2"), context("a: 3")); len(got) > 0 {
 		t.Errorf("with another a: %q", got)
 	}
 }
@@ -105,4 +106,11 @@ func FuzzRequests(f *testing.F) {
 			t.Error("the deletion is no step")
 		}
 	})
+}
+
+func TestNeedsLeavesOutASetThatContainsAnother(t *testing.T) {
+	got := Needs([][]string{{"a", "b"}, nil, {"b"}, {"c", "d"}, {"b"}})
+	if want := []string{"b", "c and d"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
