@@ -84,3 +84,15 @@ func TestFocusSelectsTheChecksThatDiagnoseARequirement(t *testing.T) {
 		t.Errorf("the requirement is %s", got[spec.ProxyAffinityClientIP])
 	}
 }
+
+func TestThePlanOfARuleDoesNotBlameItForAnotherField(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	r, _ := verdictsOf(t, "--parallel", "1", "--seed", "1", "--focus", "proxy-affinity-client-ip-9", "--fault", "source-ranges-change-refuses")
+	violates := func(id spec.ID) bool {
+		return slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Violates(id) })
+	}
+	if ranges, affinity := violates(spec.ProxyLoadBalancerSourceRanges), violates(spec.ProxyAffinityClientIP); !ranges || affinity {
+		t.Errorf("source ranges failed: %t, session affinity failed: %t; want only the first", ranges, affinity)
+	}
+}

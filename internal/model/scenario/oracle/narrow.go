@@ -77,6 +77,18 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 	return broken
 }
 
+// UsesRule reports whether a Service in some state has the setting that a requirement of session affinity or a traffic policy is about.
+func UsesRule(s scenario.Scenario, rule spec.ID) bool {
+	return slices.ContainsFunc(s.States, func(state scenario.State) bool {
+		return slices.ContainsFunc(state.Services, func(v scenario.Service) bool {
+			return map[spec.ID]bool{
+				spec.ProxyAffinityClientIP: v.Affinity, spec.ProxyAffinityTimeout: v.AffinityTimeout != 0,
+				spec.ProxyInternalLocalNodeEndpoints: v.InternalLocal, spec.ProxyExternalLocalNodeEndpoints: v.ExternalLocal,
+			}[rule]
+		})
+	})
+}
+
 // Reachable returns the requirement that the address of a probe is reachable, whatever else the Service has.
 func Reachable(p scenario.Probe) spec.ID {
 	if p.To == scenario.ToClusterIP {
