@@ -85,14 +85,22 @@ func TestFocusSelectsTheChecksThatDiagnoseARequirement(t *testing.T) {
 	}
 }
 
-func TestThePlanOfARuleDoesNotBlameItForAnotherField(t *testing.T) {
+func TestThePlanOfARuleBlamesOnlyWhatIsBroken(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	r, _ := verdictsOf(t, "--parallel", "1", "--seed", "1", "--focus", "proxy-affinity-client-ip-9", "--fault", "source-ranges-change-refuses")
-	violates := func(id spec.ID) bool {
-		return slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Violates(id) })
-	}
-	if ranges, affinity := violates(spec.ProxyLoadBalancerSourceRanges), violates(spec.ProxyAffinityClientIP); !ranges || affinity {
-		t.Errorf("source ranges failed: %t, session affinity failed: %t; want only the first", ranges, affinity)
+	for name, c := range map[string]struct {
+		check          string
+		broken, intact spec.ID
+	}{
+		"source-ranges-change-refuses":        {"proxy-affinity-client-ip-9", spec.ProxyLoadBalancerSourceRanges, spec.ProxyAffinityClientIP},
+		"later-family-unserved":               {"proxy-external-local-node-endpoints-5", spec.ProxyDualStackAddresses, spec.ProxyExternalLocalNodeEndpoints},
+		"internal-policy-on-external-traffic": {"proxy-internal-local-node-endpoints-4", spec.ProxyInternalPolicyScope, spec.ProxyTerminatingAvoided},
+	} {
+		r, _ := verdictsOf(t, "--parallel", "1", "--seed", "1", "--focus", c.check, "--fault", name)
+		for id, want := range map[spec.ID]bool{c.broken: true, c.intact: false} {
+			if got := slices.ContainsFunc(r.Checks, func(v report.CheckVerdict) bool { return v.Violates(id) }); got != want {
+				t.Errorf("%s: %s failed: %t, want %t", name, id, got, want)
+			}
+		}
 	}
 }

@@ -290,12 +290,11 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 	if f.unreduced = !minimal; f.unreduced {
 		f.note("the scenario was not fully reduced, so the cause may be another of its settings")
 	}
-	if st.together && !oracle.UsesRule(f.scenario, updated) { // the plan of a rule updates other fields too
-		updated = ""
-	}
 	narrow := oracle.Narrow
 	if st.ofHistories {
 		narrow = histories.Narrow
+	} else if st.together {
+		narrow = oracle.NarrowInPlan
 	}
 	if narrower := narrow(f.scenario, f.requirement, updated, minimal); st.supports(narrower) && st.net.CanTest(narrower) {
 		f.requirement = narrower

@@ -232,7 +232,7 @@ var circumstances = [...]circumstanceSet{
 	updateOf("spec.trafficDistribution", "none", "PreferClose"),
 	updateOf("metadata.labels", "none", "set"),
 	updateOf("endpoints.addresses", "0+2+2", "2+0+0"),
-	updateOf("spec.selector", "none", "two-pods"),
+	updateOf("spec.selector", "two-labels", "two-pods"),
 	updateOf("spec.publishNotReadyAddresses", "false", "true"),
 }
 

@@ -77,16 +77,36 @@ func Narrow(s scenario.Scenario, broken, updated spec.ID, minimal bool) spec.ID 
 	return broken
 }
 
-// UsesRule reports whether a Service in some state has the setting that a requirement of session affinity or a traffic policy is about.
-func UsesRule(s scenario.Scenario, rule spec.ID) bool {
-	return slices.ContainsFunc(s.States, func(state scenario.State) bool {
-		return slices.ContainsFunc(state.Services, func(v scenario.Service) bool {
-			return map[spec.ID]bool{
-				spec.ProxyAffinityClientIP: v.Affinity, spec.ProxyAffinityTimeout: v.AffinityTimeout != 0,
-				spec.ProxyInternalLocalNodeEndpoints: v.InternalLocal, spec.ProxyExternalLocalNodeEndpoints: v.ExternalLocal,
-			}[rule]
-		})
-	})
+// NarrowInPlan is Narrow for the plan of session affinity or a traffic policy. A plan varies other fields too, so its rule counts
+// as the updated field only if the scenario still changes it.
+func NarrowInPlan(s scenario.Scenario, broken, rule spec.ID, minimal bool) spec.ID {
+	last := &s.States[len(s.States)-1]
+	p := last.Probes[0]
+	v := last.Service(p.Service)
+	if v == nil {
+		return broken
+	}
+	if minimal && broken == spec.ProxyTerminatingAvoided { // a Local policy falls back to a terminating endpoint, also where it must not apply
+		switch {
+		case v.InternalLocal && !v.ExternalLocal && p.From.External():
+			return spec.ProxyInternalPolicyScope
+		case v.ExternalLocal && !v.InternalLocal && p.To == scenario.ToClusterIP:
+			return spec.ProxyExternalPolicyScope
+		}
+	}
+	setting := func(v *scenario.Service) any {
+		return map[spec.ID]any{
+			spec.ProxyAffinityClientIP: v.Affinity, spec.ProxyAffinityTimeout: v.AffinityTimeout,
+			spec.ProxyInternalLocalNodeEndpoints: v.InternalLocal, spec.ProxyExternalLocalNodeEndpoints: v.ExternalLocal,
+		}[rule]
+	}
+	if !slices.ContainsFunc(s.States, func(state scenario.State) bool {
+		was := state.Service(v.ID)
+		return was != nil && setting(was) != setting(v)
+	}) {
+		rule = ""
+	}
+	return Narrow(s, broken, rule, minimal)
 }
 
 // Reachable returns the requirement that the address of a probe is reachable, whatever else the Service has.
