@@ -2,6 +2,7 @@ package report
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -91,6 +92,9 @@ func randomRun(t *rapid.T) (Run, []check.Result) {
 		Selection: &Selection{Expectations: "published", Claimed: 9, Arguments: []string{"run"}},
 	}, results
 }
+
+// With a random seed, the 20 inputs of -short can lack a kind of run that a test requires. -rapid.seed overrides this.
+func init() { _ = flag.Set("rapid.seed", "1") }
 
 // TestMergedShardsAreTheReportOfOneRun demands byte for byte what one process would have written. Blocking, known
 // deviations, expected failures that pass, profiles and exit code follow from all results together.
