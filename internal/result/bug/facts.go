@@ -38,7 +38,8 @@ const (
 	UnreadyEndpoint     = "answered-by-unready-endpoint"
 	TerminatingEndpoint = "answered-by-terminating-endpoint"
 	WrongEndpoint       = "answered-by-wrong-endpoint"
-	Answered            = "answered" // by a usable endpoint, where no answer is expected
+	PreviousService     = "answered-by-previous-service" // which still exists, and has given the address to another
+	Answered            = "answered"                     // by a usable endpoint, where no answer is expected
 	AffinityLost        = "affinity-lost"
 	AffinityKept        = "affinity-kept"
 	Unbalanced          = "unbalanced"
@@ -72,7 +73,7 @@ var (
 	requests     = []string{"create", "update", "patch", "apply", "delete", "get", "A", "AAAA", "CNAME", "PTR", "SRV", "TXT"}
 	results      = []string{
 		NoAnswer, Refused, Dropped, BrokenConnection, NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Answered,
-		AffinityLost, AffinityKept, Unbalanced, WrongPort, WrongSource,
+		PreviousService, AffinityLost, AffinityKept, Unbalanced, WrongPort, WrongSource,
 		Accepted, Missing, Unexpected, TooHigh, TooLow, WrongValue, NXDomain, Duplicate, Leaked, AlwaysReleasedTwice, Crash,
 	}
 )

@@ -53,9 +53,10 @@ func (p Pattern) Apart(q Pattern) bool {
 // Names reports whether the bug lists a requirement as broken.
 func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || b.Also.Has(string(id)) }
 
-// Covers reports whether a case that failed a requirement shows the bug.
+// Covers reports whether a case that failed a requirement shows the bug. An address that stays with its previous Service is the
+// same bug whichever change moved it, although each kind of change has a requirement of its own.
 func (b Bug) Covers(id spec.ID, f Facts) bool {
-	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident())) && b.Matches(f)
+	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f)
 }
 
 // Describe returns the pattern in one line, in the terms of an expectations file.

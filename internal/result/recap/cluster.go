@@ -39,6 +39,8 @@ type address struct {
 type owner struct {
 	*service
 	kind string
+	// previous had the address before it, or is nil.
+	previous *service
 }
 
 type service struct {
@@ -109,18 +111,26 @@ func (c *Cluster) store(s *service, now *corev1.Service) {
 	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
 	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
 	for _, p := range now.Spec.Ports {
-		c.owners[address{"", p.NodePort, p.Protocol}] = owner{s, "nodePort"}
+		c.claim(address{"", p.NodePort, p.Protocol}, s, "nodePort")
 		for _, ip := range now.Spec.ExternalIPs {
-			c.owners[address{ip, p.Port, p.Protocol}] = owner{s, "externalIP"}
+			c.claim(address{ip, p.Port, p.Protocol}, s, "externalIP")
 		}
 		for _, in := range now.Status.LoadBalancer.Ingress {
-			c.owners[address{cmp.Or(in.IP, in.Hostname), p.Port, p.Protocol}] = owner{s, "loadBalancerIP"}
+			c.claim(address{cmp.Or(in.IP, in.Hostname), p.Port, p.Protocol}, s, "loadBalancerIP")
 		}
 	}
 	for _, ip := range now.Spec.ClusterIPs {
-		c.owners[address{ip: ip}] = owner{s, "clusterIP"}
+		c.claim(address{ip: ip}, s, "clusterIP")
 	}
-	c.owners[address{"", now.Spec.HealthCheckNodePort, corev1.ProtocolTCP}] = owner{s, "healthCheckNodePort"}
+	c.claim(address{"", now.Spec.HealthCheckNodePort, corev1.ProtocolTCP}, s, "healthCheckNodePort")
+}
+
+func (c *Cluster) claim(a address, s *service, kind string) {
+	o := c.owners[a]
+	if o.service != s {
+		o.previous = o.service
+	}
+	c.owners[a] = owner{s, kind, o.previous}
 }
 
 func listed(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (all []endpoint) {

@@ -82,6 +82,8 @@ type Route struct {
 	bug.Facts
 	cluster   *Cluster
 	endpoints []endpoint
+	// previous are the endpoints of a Service that gave up the address in an update.
+	previous []endpoint
 	// node is where the Service is looked up, and local says that a traffic policy keeps the probe there.
 	node  string
 	local bool
@@ -100,6 +102,10 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	}
 	if o.service != nil && !o.deleted {
 		r.addEndpoints(o.service, p)
+	}
+	if was := o.previous; was != nil && !was.deleted && !was.recreated {
+		r.previous, _ = c.endpointsOf(was, p.To.Addr())
+		r.When.Flag("updated", true)
 	}
 	r.When.Set("protocol", string(p.Protocol))
 	r.When.Flag("ipFamily", p.To.Addr().Is6())
@@ -122,23 +128,23 @@ func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
 	r.When.Flag("unreadyEndpoints", some(func(e endpoint) bool { return e.Unready }))
 	r.When.Flag("terminatingEndpoints", some(func(e endpoint) bool { return e.terminating }))
 	r.When.Flag("hints", some(func(e endpoint) bool { return e.hinted }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
-	r.When.Flag("hairpin", len(r.listings(p.From.Pod)) > 0)
+	r.When.Flag("hairpin", len(r.cluster.listings(r.endpoints, p.From.Pod)) > 0)
 	for name, pod := range r.cluster.pods {
-		r.When.Flag("hostNetwork", pod.HostNetwork && len(r.listings(name)) > 0)
+		r.When.Flag("hostNetwork", pod.HostNetwork && len(r.cluster.listings(r.endpoints, name)) > 0)
 	}
 }
 
 // listings returns the endpoints that stand for a pod.
-func (r *Route) listings(name candidate.PodName) []endpoint {
-	pod := r.cluster.pods[name]
-	return slices.DeleteFunc(slices.Clone(r.endpoints), func(e endpoint) bool {
+func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) []endpoint {
+	pod := c.pods[name]
+	return slices.DeleteFunc(slices.Clone(endpoints), func(e endpoint) bool {
 		return pod == nil || !slices.ContainsFunc(e.Addresses, func(a netip.Addr) bool { return slices.Contains(pod.Addresses, a) })
 	})
 }
 
 // objection returns the kind of result that says why a pod should not have answered, or "" if the objects give no reason.
 func (r *Route) objection(pod candidate.PodName) string {
-	listings := r.listings(pod)
+	listings := r.cluster.listings(r.endpoints, pod)
 	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
 	switch {
 	case len(listings) == 0:

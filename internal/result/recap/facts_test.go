@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -42,5 +43,40 @@ func TestACaseHasTheFactsOfItsOwnService(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", to, got, kind)
 			}
 		}
+	}
+}
+
+func TestAnAddressThatStaysWithItsPreviousServiceIsOneBug(t *testing.T) {
+	c := NewCluster()
+	by := map[string]candidate.Outcome{}
+	for i, app := range []string{"old", "new", "foreign"} {
+		pod := candidate.Pod{
+			PodName: candidate.PodName{Namespace: "ns", Name: app}, Labels: map[string]string{"app": app}, Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 1, 0, byte(i)})},
+		}
+		c.FollowPod(transcript.Start, pod)
+		by[app] = candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName}
+	}
+	store := func(app, ip string) {
+		c.Follow(Request{Method: http.MethodPut, Target: "/api/v1/namespaces/ns/services/" + app, Response: fmt.Appendf(nil,
+			`{"metadata":{"namespace":"ns","name":%q},"spec":{"externalIPs":[%q],"ports":[{"port":80}],"selector":{"app":%[1]q}}}`, app, ip)})
+	}
+	facts := func(app string) bug.Facts {
+		route := c.Route(&candidate.Probe{To: netip.MustParseAddrPort("192.0.2.1:80")}, verdict.Place{Kind: verdict.FromPod}, verdict.Place{})
+		route.Observed = route.WrongResult(Expectation{Accepts: func(o candidate.Outcome) bool { return o == by["new"] }}, []candidate.Outcome{by[app]})
+		return route.Facts
+	}
+	store("old", "192.0.2.1")
+	store("old", "192.0.2.2")
+	store("new", "192.0.2.1")
+	entry := bug.Bug{Requirement: spec.ProxyLoadBalancerAddressShared, Pattern: bug.Pattern{When: "updated=true", Observed: bug.PreviousService}}
+	if f := facts("old"); !entry.Covers(spec.ProxyAddressWithdrawn, f) {
+		t.Errorf("the entry does not cover an answer from the previous Service: %+v", f)
+	}
+	if f := facts("foreign"); f.Observed != bug.NonEndpoint || entry.Covers(entry.Requirement, f) {
+		t.Errorf("an answer from a third Service: %+v", f)
+	}
+	c.Follow(Request{Method: http.MethodDelete, Target: "/api/v1/namespaces/ns/services/old"})
+	if f := facts("old"); f.Observed != bug.NonEndpoint {
+		t.Errorf("an answer from a deleted Service: %+v", f)
 	}
 }

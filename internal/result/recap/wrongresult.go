@@ -25,6 +25,17 @@ var precedence = []string{
 
 // WrongResult returns the kind of result of a case that failed.
 func (r *Route) WrongResult(want Expectation, outcomes []candidate.Outcome) string {
+	kind := r.plainResult(want, outcomes)
+	if (kind == bug.NonEndpoint || kind == bug.Unbalanced) && len(r.previous) > 0 && !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool {
+		return len(r.cluster.listings(r.previous, o.Pod)) == 0
+	}) {
+		return bug.PreviousService
+	}
+	return kind
+}
+
+// plainResult is WrongResult without regard to other Services.
+func (r *Route) plainResult(want Expectation, outcomes []candidate.Outcome) string {
 	var kinds []string
 	seen := map[[5]any]bool{}
 	for _, o := range outcomes {
