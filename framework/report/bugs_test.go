@@ -96,7 +96,7 @@ func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 	}
 }
 
-func TestAnEntryInWordsCoversANewerGeneratedCheckOnlyForItsRequirement(t *testing.T) {
+func TestAnEntryInWordsCoversANewerGeneratedCheckOfItsRequirement(t *testing.T) {
 	generated := func(id spec.ID, f bug.Facts) check.Result {
 		r := seeing(id, "generated: newer", f)
 		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
@@ -111,6 +111,20 @@ func TestAnEntryInWordsCoversANewerGeneratedCheckOnlyForItsRequirement(t *testin
 	} {
 		if c.got != c.want {
 			t.Errorf("%s: exit code %d, want %d", name, c.got, c.want)
+		}
+	}
+}
+
+func TestAnEntryInWordsCoversTheSameBreakageUnderAnotherName(t *testing.T) {
+	const file = `deviations: [{requirement: proxy-external-local-node-endpoints, check: "*: a", symptom: reworded, reason: r}]`
+	missesOne := bug.Facts{When: "updated=true", From: "external", To: "loadBalancerIP", Observed: bug.Unbalanced, Breaks: spec.ProxyEveryEndpointSelected}
+	elsewhere, silent := missesOne, missesOne
+	elsewhere.To, silent.Observed = "nodePort", bug.NoAnswer
+	for f, want := range map[bug.Facts]int{missesOne: 0, elsewhere: 1, silent: 1} {
+		newer := seeing(spec.ProxyLoadBalancerReachable, "generated: newer", f)
+		newer.Outcomes[0].Incidental, newer.Failure.Diagnosed = true, true
+		if got := exitCodeWith(t, file, seeing(spec.ProxyExternalLocalNodeEndpoints, "a", missesOne), newer); got != want {
+			t.Errorf("%s to %s exits %d, want %d", f.Observed, f.To, got, want)
 		}
 	}
 }

@@ -171,8 +171,11 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 		if len(then) == 0 {
 			candidates = slices.Concat(bugs, absent)
 			// Words do not say how far a bug reaches. A newer generated check may find it under settings that no earlier check had.
-			if f.check.Failure != nil && f.check.Failure.Diagnosed && slices.ContainsFunc(matched, func(m failure) bool { return m.Requirement == f.Requirement }) {
+			if i := slices.IndexFunc(matched, f.resembles); i >= 0 && f.check.Failure != nil && f.check.Failure.Diagnosed {
 				candidates = append(candidates, r.bugsOf([]failure{f})...)
+				if _, ok := origins[f.Requirement]; !ok {
+					origins[f.Requirement] = origins[matched[i].Requirement]
+				}
 			}
 		}
 		for _, b := range candidates {
@@ -191,6 +194,15 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 		}
 	}
 	return implied
+}
+
+// resembles reports whether another failure is of the same requirement, or has a case that broke what the first case of f did, in
+// the same way and on the same kind of address. Each generated check names such a case after its own subject.
+func (f failure) resembles(other failure) bool {
+	c := f.cases[0]
+	return other.Requirement == f.Requirement || c.Breaks != "" && slices.ContainsFunc(other.cases, func(d bug.Facts) bool {
+		return d.Breaks == c.Breaks && d.Observed == c.Observed && d.To == c.To
+	})
 }
 
 // Provisional reports whether an entry in an earlier format may yet cover a failure, once the run has all its results.

@@ -72,6 +72,9 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	if st.env.AwaitIngress != nil {
 		each = 0 // each attempt would provision a load balancer
 	}
+	if each > 0 {
+		all = st.withoutForcedBackends(ctx, all, deadline)
+	}
 	slices.SortStableFunc(all, func(a, b finding) int {
 		return cmp.Or(b.weight()-a.weight(), a.phase()-b.phase(), a.detour()-b.detour())
 	})

@@ -139,3 +139,29 @@ func (st *stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 	o.Failure = fmt.Sprintf("the client (%s) of %s/%s lost its pod within %s, with an affinity timeout of %.0fs", t.From, t.To, t.Protocol, idle, s.Timeout.Seconds())
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
+
+// withoutForcedBackends replaces the findings that a session did not expire, if their clients lack a choice of backends even without
+// affinity. It stops at the first Service for which that is not so, because the timeout has then failed anyway.
+func (st *stage) withoutForcedBackends(ctx context.Context, all []finding, deadline time.Time) []finding {
+	ginkgo.GinkgoHelper()
+	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
+	for i := slices.IndexFunc(all, kept); i >= 0 && time.Now().Before(deadline); i = slices.IndexFunc(all, kept) {
+		stuck, plain := all[i], scenario.Clone(all[i].scenario)
+		for _, state := range plain.States {
+			for k := range state.Services {
+				state.Services[k].Affinity, state.Services[k].AffinityTimeout = false, 0
+			}
+			for k := range state.Probes {
+				state.Probes[k].Brief = false
+			}
+		}
+		found := st.test(ctx, []scenario.Scenario{plain}, true)
+		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
+			break
+		}
+		all = append(slices.DeleteFunc(all, func(f finding) bool {
+			return kept(f) && f.placement == stuck.placement && lastProbe(f.scenario).To == lastProbe(stuck.scenario).To
+		}), found[0])
+	}
+	return all
+}
