@@ -196,11 +196,11 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 	return implied
 }
 
-// resembles reports whether another failure is of the same requirement, or has a case that broke what the first case of f did, in
-// the same way and on the same kind of address. Each generated check names such a case after its own subject.
+// resembles reports whether another failure is of the requirement of f or of its first case, or has a case that broke that in the
+// same way and on the same kind of address. Each generated check names such a case after its own subject.
 func (f failure) resembles(other failure) bool {
 	c := f.cases[0]
-	return other.Requirement == f.Requirement || c.Breaks != "" && slices.ContainsFunc(other.cases, func(d bug.Facts) bool {
+	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.cases, func(d bug.Facts) bool {
 		return d.Breaks == c.Breaks && d.Observed == c.Observed && d.To == c.To
 	})
 }

@@ -283,6 +283,15 @@ func TestAClientWithoutAChoiceOfBackendsDoesNotFailTheAffinityTimeout(t *testing
 	}
 }
 
+func TestAServiceThatIsNotServedAtAllDoesNotAlsoFailItsHealthCheck(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	r, _ := verdictsOf(t, "--fault", "named-target-never-found", "--seed", "1", "--focus", "proxy-gap-followed-6")
+	if f := r.Checks[0].Failure; f == nil || !slices.Equal(f.Violated, []spec.ID{spec.ProxyTargetPortName}) {
+		t.Errorf("%+v", f)
+	}
+}
+
 func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -206,6 +207,11 @@ func (f *finding) known() bool {
 	return check.KnownInAnyForm(id) || check.KnownBug(id, f.seen.Facts)
 }
 
+// lacksEndpoints reports whether the proxy acted as if the Service had none: nothing answered, or the health check said so.
+func (f *finding) lacksEndpoints() bool {
+	return f.seen.Facts.Observed == bug.NoAnswer || f.seen.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
+}
+
 func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
 }
@@ -256,7 +262,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 				switch g := &m.findings[0]; {
 				case oracle.AboutLifecycle(f.requirement) && !oracle.AboutLifecycle(g.requirement) && len(m.States) > 1: // another failure
 				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
-				case g.seen.Facts.Observed == bug.NoAnswer && f.seen.Facts.Observed != bug.NoAnswer: // another failure, or a proxy that is still catching up
+				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // another failure, or a proxy that is still catching up
 				case g.weight() == f.weight():
 					result = g
 				case g.weight() > f.weight():
