@@ -251,8 +251,8 @@ func TestABugWithoutTheTriggerOfItsFoundationHasItsOwnEntry(t *testing.T) {
 }
 
 func TestAnEntryForAClosedHealthCheckPortCoversNoWrongStatus(t *testing.T) {
-	const file = "deviations: [{requirement: proxy-health-check-local-endpoints, to: healthCheckNodePort, observed: no-answer, reason: r}]"
-	for observed, want := range map[string]int{bug.NoAnswer: 0, bug.Status(200): 1} {
+	const file = "deviations: [{requirement: proxy-health-check-local-endpoints, to: healthCheckNodePort, observed: [answered-by-non-endpoint, no-answer], reason: r}]"
+	for observed, want := range map[string]int{bug.NoAnswer: 0, bug.NonEndpoint: 0, bug.Status(200): 1} {
 		facts := bug.Facts{From: "external", To: "healthCheckNodePort", Observed: observed}
 		if got := exitCodeWith(t, file, seeing(spec.ProxyTerminatingHealthCheckFails, "a", facts)); got != want {
 			t.Errorf("%s exits %d", observed, got)

@@ -92,12 +92,12 @@ func (f Facts) Evident() spec.ID {
 		return spec.ProxyExternalLocalNodeEndpoints
 	case f.Observed == WrongSource && !internal && f.When.Get("externalTrafficPolicy") == "Local":
 		return spec.ProxyExternalLocalClientAddress
+	case (f.Observed == NoAnswer || f.Observed == NonEndpoint) && f.To == "healthCheckNodePort":
+		return spec.ProxyHealthCheckLocalEndpoints
 	case f.Observed == NonEndpoint && f.When.Get("deleted") == "true":
 		return spec.ProxyServiceRemoved
 	case f.Observed == NonEndpoint && f.When.Get("sessionAffinity") == "ClientIP" && f.When.Get("endpointsChanged") == "true":
 		return spec.ProxyAffinityBackendLost
-	case f.Observed == NoAnswer && f.To == "healthCheckNodePort":
-		return spec.ProxyHealthCheckLocalEndpoints
 	}
 	return evident[f.Observed]
 }

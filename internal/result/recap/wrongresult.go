@@ -57,6 +57,8 @@ func (r *Route) wrong(want Expectation, o candidate.Outcome) string {
 	switch {
 	case o.HTTP != nil && o.Pod.Name == "":
 		return bug.Status(o.HTTP.Code)
+	case o.Pod.Name != "" && r.To == "healthCheckNodePort": // which has no endpoints
+		return bug.NonEndpoint
 	case o.Mishap != "", !o.Stranger && slices.Contains([]candidate.Result{candidate.Reset, candidate.Altered, candidate.TooBig}, o.Result):
 		return bug.BrokenConnection
 	case o.Result == candidate.Answered && o.Pod.Name != "":

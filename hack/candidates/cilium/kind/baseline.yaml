@@ -21,8 +21,8 @@ deviations:
 # The first bug of this file can hit any Service, so this entry has no condition. It hides other bugs that leave the port closed.
 - requirement: proxy-health-check-local-endpoints
   to: healthCheckNodePort
-  observed: no-answer
-  reason: A health check node port does not answer if it was busy at first, or if a leaked node port has its number.
+  observed: [answered-by-non-endpoint, no-answer]
+  reason: A health check node port stays closed if it was busy at first. A leaked node port with its number takes its traffic.
 
 # These break only a SHOULD, so the run passes without them. Listing them saves the time to shrink their failures.
 - requirement: proxy-health-check-response
