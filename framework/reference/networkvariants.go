@@ -51,6 +51,10 @@ var (
 	})
 )
 
+var wholeSeconds = variant.Register(variant.Variant{
+	Name: "affinity-whole-seconds", Description: "The session affinity timer counts whole seconds, so a session may end a second early.", Like: "Cilium",
+})
+
 // declaredVariants are choices that an implementation declares.
 var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
 	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea"}): {
@@ -71,6 +75,9 @@ func (w *world) vary(variants variant.Set) {
 	}
 	w.lagging = slices.ContainsFunc([]*variant.Variant{nodesLag, familiesLag, portsLag, eventsMerged}, variants.Has)
 	for _, h := range w.shared {
+		if variants.Has(wholeSeconds) { // the worst case, in which each connection comes just before a tick
+			h.AffinityShortfall = time.Second + time.Nanosecond
+		}
 		turns := map[string]int{}
 		switch {
 		case variants.Has(roundRobin):

@@ -45,6 +45,11 @@ func TestAClusterWithWarningsEndingWatchesAndAnEmulatedVersionPasses(t *testing.
 	expectOutput(t, dir, strings.Fields("doctor"+flags), report.ExitConformant, "v1.35, emulated by v1.37.1", "admission warns")
 }
 
+func TestAnAffinityTimerThatCountsWholeSecondsPasses(t *testing.T) {
+	t.Parallel()
+	expectOutput(t, t.TempDir(), strings.Fields("run --variant affinity-whole-seconds --focus proxy-affinity-timeout-1,proxy-affinity-timeout-2"), report.ExitConformant)
+}
+
 func TestVariantsHideNoFaultInTheirOwnPlace(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][3]string{
@@ -52,6 +57,7 @@ func TestVariantsHideNoFaultInTheirOwnPlace(t *testing.T) {
 		{"admission-warnings", "warning-always", "api-warning-form"},
 		{"watches-end", "watch-all-added", "api-watch-events"},
 		{"several-api-servers", "dry-run-reserves", "alloc-dry-run-create-keeps-nothing"},
+		{"affinity-whole-seconds", "affinity-timeout-in-milliseconds", "proxy-affinity-timeout-1"},
 	} {
 		expectOutput(t, t.TempDir(), []string{"run", "--variant", c[0], "--fault", c[1], "--focus", c[2]}, report.ExitNonConformant, "--variant")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/sessions"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -109,11 +110,12 @@ func (v *visitors) connect(ctx context.Context) (before, now []candidate.Outcome
 	return before, v.met
 }
 
-// longest is how long ago at most a connection was decided when a later one was, shortest how long at least.
+// longest is the most time that a proxy may have counted between two connections.
 func longest(before, after candidate.Outcome) time.Duration {
-	return after.Start.Add(after.Duration).Sub(before.Start) + clockSlack
+	return after.Start.Add(after.Duration).Sub(before.Start) + clockSlack + sessions.Tolerance
 }
 
+// shortest is the least time that has passed between them.
 func shortest(before, after candidate.Outcome) time.Duration {
 	return after.Start.Sub(before.Start.Add(before.Duration))
 }
@@ -217,7 +219,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			forgotten := false
 			onAnyMachine(func(sticky time.Duration) bool {
 				v := newVisitors(ctx, net, stickyName(sticky), stickyTime(int32(sticky/time.Second)))
-				inTime := v.keepIfInTime(ctx, sticky*3/4, sticky)
+				inTime := v.keepIfInTime(ctx, sticky*3/4-sessions.Tolerance, sticky)
 				if !forgotten {
 					v.lose(ctx, sticky+time.Second, sticky)
 					forgotten = true

@@ -34,7 +34,7 @@ func (c *connection) sticky(among []*Endpoint) *Endpoint {
 		return nil
 	}
 	var kept *Endpoint
-	if c.now.Sub(e.used) <= affinityTimeout.In(c.book).Do(c.serviceSpec()) {
+	if c.now.Sub(e.used)+c.AffinityShortfall <= affinityTimeout.In(c.book).Do(c.serviceSpec()) {
 		kept = affinityEndpoint.In(c.book).Do(c.dest.port, among, e.endpoint)
 	}
 	if kept == nil {

@@ -19,6 +19,8 @@ type Node struct {
 	Draining bool
 	// Pick, if set, replaces the random number that selects an endpoint of a Service port.
 	Pick func(p *Packet, port string) int
+	// AffinityShortfall is how long before its timeout a session ends.
+	AffinityShortfall time.Duration
 
 	*book
 	config     candidate.ProxyConfiguration

@@ -17,8 +17,8 @@ const (
 	Budget = 190 * time.Second
 	// falseAlarm bounds the probability that a watch reports a session as stuck although it expires.
 	falseAlarm = 1e-9
-	// tolerance allows for a proxy that counts whole seconds.
-	tolerance = time.Second
+	// Tolerance allows for a proxy that counts whole seconds.
+	Tolerance = time.Second
 	// holds is how often a session is seen to last, if there is time. One that ends too early can get the same backend again.
 	holds = 4
 	// minRounds of expiry are enough to move the clients of a round-robin proxy.
@@ -59,7 +59,7 @@ func (s *Session) holdAfter() time.Duration {
 }
 
 func (s *Session) expireAfter() time.Duration {
-	return s.Timeout + max(s.Timeout/20, min(s.Timeout, 3*tolerance/2))
+	return s.Timeout + max(s.Timeout/20, min(s.Timeout, 3*Tolerance/2))
 }
 
 // Watch is the environment of the sessions.
@@ -149,7 +149,7 @@ func (s *Session) record(backend string, before, after time.Duration) (fresh boo
 	case !s.holding:
 		s.Idle, s.Expired = s.expireAfter(), s.Expired || backend != s.Backend
 		s.Rounds++
-	case after-s.began > s.Timeout-tolerance: // too late to prove anything
+	case after-s.began > s.Timeout-Tolerance: // too late to prove anything
 	case backend == s.Backend:
 		s.Held++
 	default:
