@@ -22,7 +22,7 @@ deviations:
 - requirement: proxy-health-check-local-endpoints
   to: healthCheckNodePort
   observed: [answered-by-non-endpoint, no-answer]
-  reason: A health check node port stays closed if it was busy at first. A leaked node port with its number takes its traffic.
+  reason: A health check node port stays closed if it was busy at first, or has neither node ports nor a load balancer IP beside it. A leaked node port with its number takes its traffic.
 
 # These break only a SHOULD, so the run passes without them. Listing them saves the time to shrink their failures.
 - requirement: proxy-health-check-response
