@@ -275,7 +275,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 func TestAClientWithoutAChoiceOfBackendsDoesNotFailTheAffinityTimeout(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	for fault, want := range map[string]bool{"load-balancer-policy-of-creation": false, "affinity-never-expires": true} {
+	for fault, want := range map[string]bool{"load-balancer-policy-of-creation": false, "affinity-never-expires": true, "affinity-always": true} {
 		r, _ := verdictsOf(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-timeout-6")
 		if f := r.Checks[0].Failure; f == nil || slices.Contains(f.Violated, spec.ProxyAffinityTimeout) != want {
 			t.Errorf("%s: %+v", fault, f)

@@ -159,9 +159,25 @@ func (st *stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
 			break
 		}
+		if len(st.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 { // the proxy may pin clients to a backend on every Service
+			break
+		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {
 			return kept(f) && f.placement == stuck.placement && lastProbe(f.scenario).To == lastProbe(stuck.scenario).To
 		}), found[0])
 	}
 	return all
+}
+
+// ordinary returns a new ClusterIP Service with the ports and endpoints that a scenario ends with, and a probe from a pod.
+func ordinary(s scenario.Scenario) scenario.Scenario {
+	last, p := scenario.Clone(s).States[len(s.States)-1], lastProbe(s)
+	v := last.Service(p.Service)
+	for i := range v.Ports {
+		v.Ports[i].NodePort, v.Ports[i].SameAsNodePort = 0, false
+	}
+	last.Epilogue, last.IdleSeconds = false, 0
+	last.Services = []scenario.Service{{ID: v.ID, Families: v.Families, Ports: v.Ports, Selector: v.Selector, Mirrored: v.Mirrored}}
+	last.Probes = []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP, Service: v.ID, Port: p.Port, Family: p.Family}}
+	return scenario.Scenario{States: []scenario.State{last}}
 }
