@@ -150,6 +150,7 @@ func (st *stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 		for _, state := range plain.States {
 			for k := range state.Services {
 				state.Services[k].Affinity, state.Services[k].AffinityTimeout = false, 0
+				state.Services[k].Distribution = "" // which would make any failure one of a SHOULD
 			}
 			for k := range state.Probes {
 				state.Probes[k].Brief = false
@@ -157,6 +158,9 @@ func (st *stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 		}
 		found := st.test(ctx, []scenario.Scenario{plain}, true)
 		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
+			break
+		}
+		if found[0].weight() < stuck.weight() { // a failed SHOULD would let the run pass
 			break
 		}
 		if len(st.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 { // the proxy may pin clients to a backend on every Service
