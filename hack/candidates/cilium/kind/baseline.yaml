@@ -18,7 +18,7 @@ deviations:
   when: {sessionAffinity: ClientIP, terminatingEndpoints: some}
   observed: affinity-lost
   reason: There is no session affinity while all endpoints are terminating.
-# The first bug of this file can hit any Service, so this entry has no condition. It hides other bugs that leave the port closed.
+# The first bug of this file can hit any Service, so this entry has no condition. It hides other bugs that close the port or lead it to a pod.
 - requirement: proxy-health-check-local-endpoints
   to: healthCheckNodePort
   observed: [answered-by-non-endpoint, no-answer]
