@@ -30,7 +30,10 @@ const maxRuns = 12
 // answered at all. So a client that stays at one backend has one segment, and one whose backends take turns has one, too.
 func segmentsOf(requests []request) (all []Segment) {
 	requests = slices.Clone(requests)
-	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Or(cmp.Compare(a.mark, b.mark), cmp.Compare(a.start, b.start)) })
+	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.mark, b.mark)) })
+	for i := 1; i < len(requests); i++ { // a goroutine may ask for a request before a mark, and send it only after others that follow the mark
+		requests[i].mark = max(requests[i].mark, requests[i-1].mark)
+	}
 	for len(requests) > 0 {
 		n := slices.IndexFunc(requests, func(s request) bool { return s.mark != requests[0].mark })
 		if n < 0 {

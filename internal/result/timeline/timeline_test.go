@@ -70,6 +70,14 @@ func TestSegmentsJoinWhatClientsMetInARow(t *testing.T) {
 }
 
 // Whatever is recorded, no request is lost or told twice, segments are in order, none spans a mark, and their number is bounded.
+func TestARequestThatIsOvertakenFollowsTheLaterMark(t *testing.T) {
+	requests := requestsLike("a|aab")
+	requests[3].mark = 0
+	if got, want := summary(segmentsOf(requests)), "0:a1 1:a2 1:b1"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestSegmentsTellEveryRequestOnce(t *testing.T) {
 	for seed := range uint64(2000) {
 		random := rand.New(rand.NewPCG(seed, 1))
