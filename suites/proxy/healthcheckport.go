@@ -110,6 +110,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 				Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: int(port)}},
 			})
 			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, check.With(func(s *corev1.Service) { s.Spec.HealthCheckNodePort = port })))
+			settled(ctx, net, pods[0], check.Host(node.Name)) // the proxy has tried to open the port while it is in use
 			net.Expect(ctx, "the Service is created", healthAt(net, 0, svc, health(2)), healthAt(net, 1, svc, check.AnsweredBy(program)), healthAt(net, 2, svc, health(0)))
 			net.Remove(ctx, program)
 			net.Expect(ctx, "the host process releases the port", healthAt(net, 1, svc, check.NotBy(program)))
