@@ -405,7 +405,7 @@ type controlPlane struct {
 
 	began      time.Time
 	withoutDNS bool // its Service was set aside
-	disturbed  atomic.Bool
+	spoiled    atomic.Bool // it may have left something behind that affects a later lease
 }
 
 // LentNamespace implements candidate.NamespaceLender.

@@ -261,7 +261,7 @@ func (d *dataPlane) Release() {
 	}
 	gone.Wait()
 	if d.namespace != "" {
-		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.unlessDisturbed(func(ctx context.Context) error {
+		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.unlessSpoiled(func(ctx context.Context) error {
 			return d.cluster.cleanNamespace(ctx, d.namespace, back)
 		}))
 	}

@@ -69,7 +69,7 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 		}
 	}
 	if evidence != "" {
-		cp.disturbed.Store(true)
+		cp.spoiled.Store(true)
 	}
 	return evidence, nil
 }
@@ -77,6 +77,9 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 // Disturbance implements candidate.Disturbable.
 func (d *dataPlane) Disturbance(ctx context.Context, use candidate.Use) (string, error) {
 	evidence, err := d.controlPlane.Disturbance(ctx, use)
+	if use.Failed { // a faulty proxy may keep state under the names of its Services, which later checks use too
+		d.spoiled.Store(true)
+	}
 	if c := d.cluster; use.Failed && c.server != nil {
 		c.lookForLosses(ctx)
 		evidence = cmp.Or(evidence, c.drains.since(d.began), c.deletions.since(d.began))

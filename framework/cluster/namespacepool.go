@@ -119,7 +119,7 @@ func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error 
 	}
 	release := lease.release
 	lease.namespace, lease.release = name, sync.OnceFunc(func() {
-		c.apiNamespaces.giveBack(c, name, lease.unlessDisturbed(func(ctx context.Context) error { return c.asNew(ctx, name) }))
+		c.apiNamespaces.giveBack(c, name, lease.unlessSpoiled(func(ctx context.Context) error { return c.asNew(ctx, name) }))
 		release()
 	})
 	return nil
@@ -140,10 +140,10 @@ func (c *Cluster) asNew(ctx context.Context, name string) error {
 	return nil
 }
 
-// unlessDisturbed keeps the namespace of a disturbed lease from being lent again.
-func (cp *controlPlane) unlessDisturbed(clean func(context.Context) error) func(context.Context) error {
-	if cp.disturbed.Load() {
-		return func(context.Context) error { return errors.New("the lease was disturbed") }
+// unlessSpoiled keeps the namespace of a disturbed or failed check from being lent again.
+func (cp *controlPlane) unlessSpoiled(clean func(context.Context) error) func(context.Context) error {
+	if cp.spoiled.Load() {
+		return func(context.Context) error { return errors.New("its check was disturbed or failed") }
 	}
 	return clean
 }

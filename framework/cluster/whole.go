@@ -103,7 +103,7 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+putBackWithin)
 		defer cancel()
 		_ = c.throughOutages(ctx, func() error {
-			if lease.disturbed.Load() && c.options.Alone { // the check's own cleanup may have failed
+			if lease.spoiled.Load() && c.options.Alone { // the check's own cleanup may have failed
 				return leftovers{client: c.client}.remove(ctx)
 			}
 			return c.putBack(ctx)

@@ -182,3 +182,27 @@ func TestADNSCheckReusesANamespaceOnlyIfNothingCachesNames(t *testing.T) {
 func podIsReady(p corev1.Pod) bool {
 	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
 }
+
+func TestTheNamespaceOfAFailedCheckIsNotLentAgain(t *testing.T) {
+	t.Parallel()
+	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).tier())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	var lent []string
+	for _, failed := range []bool{false, true, false} {
+		lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{LendNamespace: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		lent = append(lent, lease.(candidate.NamespaceLender).LentNamespace())
+		evidence, err := lease.(candidate.Disturbable).Disturbance(t.Context(), candidate.Use{Failed: failed})
+		if lease.Release(); evidence != "" || err != nil {
+			t.Fatal(evidence, err)
+		}
+	}
+	if lent[0] != lent[1] || lent[1] == lent[2] {
+		t.Errorf("the second check failed, and the three got the namespaces %v", lent)
+	}
+}
