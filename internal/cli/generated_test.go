@@ -272,6 +272,15 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 	}
 }
 
+func TestAStepOfAHistoryFailsOneRequirement(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	r, _ := verdictsOf(t, "--fault", "swapped-ports-rejected", "--seed", "1", "--focus", "proxy-loadbalancer-address-shared-3")
+	if f := r.Checks[0].Failure; f == nil || !slices.Equal(f.Violated, []spec.ID{spec.ProxyLoadBalancerAddressShared}) {
+		t.Errorf("%+v", f)
+	}
+}
+
 func TestAClientWithoutAChoiceOfBackendsDoesNotFailTheAffinityTimeout(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

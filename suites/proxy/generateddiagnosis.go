@@ -41,11 +41,11 @@ type cause struct {
 	original *finding
 }
 
-// tookDown reports whether the cause is that a cluster IP did not answer, and f is the same on another address of that Service.
-func (c *cause) tookDown(f *finding) bool {
+// sameStep reports whether f failed after the same step of the same history. A step that a proxy gets wrong usually shows on
+// several addresses, and on the Services that share them.
+func (c *cause) sameStep(f *finding) bool {
 	o := c.original
-	return o != nil && o.unanswered && f.unanswered && o.placement == f.placement && len(o.scenario.States) == len(f.scenario.States) &&
-		lastProbe(o.scenario).To == scenario.ToClusterIP && lastProbe(o.scenario).Service == lastProbe(f.scenario).Service && lastProbe(f.scenario).To != scenario.ToClusterIP
+	return o != nil && o.placement == f.placement && len(o.scenario.States) == len(f.scenario.States)
 }
 
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
@@ -76,8 +76,14 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 	if each > 0 {
 		all = st.withoutForcedBackends(ctx, all, deadline)
 	}
+	detour := func(f *finding) int {
+		if st.ofHistories && f.requirement == st.subject { // the history was written for it
+			return -1
+		}
+		return f.detour()
+	}
 	slices.SortStableFunc(all, func(a, b finding) int {
-		return cmp.Or(b.weight()-a.weight(), a.phase()-b.phase(), a.detour()-b.detour())
+		return cmp.Or(b.weight()-a.weight(), a.phase()-b.phase(), detour(&a)-detour(&b))
 	})
 	// A reported failure stands in for others that it probably causes, and keeps their facts. It never does for one of a higher
 	// level. A known deviation does only for those that it describes, because the run would then pass.
@@ -126,7 +132,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 		known := f.known()
 		symptom, phase := f.requirement, f.phase()
 		alike := func(c cause) bool { return c.symptom == symptom }
-		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase || c.tookDown(&f) }) {
+		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase || c.sameStep(&f) }) {
 			continue
 		}
 		found, reduced := f, false

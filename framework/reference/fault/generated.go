@@ -841,6 +841,7 @@ var StrategicMergeServerError = New("strategic-merge-server-error", "A strategic
 var StrategicMergeWithout = New("strategic-merge-without-directives", "The directives of a strategic merge patch are dropped.", spec.APIStrategicMergePorts)
 var StreamsCut = New("streams-cut", "A stream through a Service stalls after 64 KiB.", spec.ProxyLargeStreams)
 var StrictWarns = New("strict-warns", "fieldValidation Strict is treated as Warn.", spec.APIFieldValidationStrict)
+var SwappedPortsRejected = New("swapped-ports-rejected", "When two Services swap ports on a shared load balancer IP, both updates are ignored on every address.", spec.ProxyLoadBalancerAddressShared)
 var SwappedPortsStale = New("swapped-ports-stale", "When two Services swap ports on a shared load balancer IP, each is still proxied on its old port.", spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate)
 var SyncMetricFrozen = New("sync-metric-frozen", "The sync duration metric records only the first sync.", spec.ProxySyncDurationMetric)
 var SyncMetricMissing = New("sync-metric-missing", "The sync duration metric is missing.", spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod)

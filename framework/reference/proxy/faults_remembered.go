@@ -356,6 +356,32 @@ var rememberedFaults = []wrong{
 			}
 		})
 	})},
+	{rulebook.Fault("swapped-ports-rejected", "When two Services swap ports on a shared load balancer IP, both updates are ignored on every address.",
+		spec.ProxyLoadBalancerAddressShared), remembering(func(b *book, earlier func() *Objects) {
+		afterIndexing(b, func(o *Objects) {
+			rejected := map[types.UID]bool{}
+			for t, ds := range o.byTarget {
+				was := earlier().byTarget[t]
+				if ds[0].kind != LoadBalancer || len(was) == 0 || was[0].port.service.UID == ds[0].port.service.UID {
+					continue
+				}
+				shares := func(i corev1.LoadBalancerIngress) bool { return i.IP == t.address.String() }
+				if other := o.findService(was[0].port.service.UID); other != nil && slices.ContainsFunc(other.Status.LoadBalancer.Ingress, shares) {
+					rejected[ds[0].port.service.UID] = true
+				}
+			}
+			for t, ds := range o.byTarget {
+				if rejected[ds[0].port.service.UID] {
+					delete(o.byTarget, t)
+				}
+			}
+			for t, was := range earlier().byTarget {
+				if rejected[was[0].port.service.UID] {
+					o.byTarget[t] = was
+				}
+			}
+		})
+	})},
 	{rulebook.Fault("secondary-address-masqueraded", "With externalTrafficPolicy Local, the client source IP is preserved only on a node's first IP address.",
 		spec.ProxyExternalLocalClientAddress), func(b *book) {
 		localMasquerades.In(b).Wrap(func(right asking) asking {
