@@ -132,3 +132,25 @@ func TestAQuickRunWithoutTheFillOfTheMaximumPassesOnlyInPart(t *testing.T) {
 	t.Parallel()
 	expectOutput(t, t.TempDir(), []string{"run", "--quick", "--focus", "alloc-example-*", "--parallel", "1"}, report.ExitConformant, "band offsets       passed in part")
 }
+
+// Cilium drops such traffic by default, and no document promises it.
+func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testing.T) {
+	t.Parallel()
+	r, _ := verdictsOf(t, "--seed", "1", "--focus", "proxy-restart-keeps-traffic-1")
+	external := 0
+	for _, e := range r.Checks[0].Evidence {
+		if e.Timeline == nil {
+			continue
+		}
+		for _, lane := range e.Timeline.Lanes {
+			if strings.Contains(lane.Client, "external") {
+				if external++; strings.HasPrefix(lane.To, "10.96.") {
+					t.Errorf("%s sends to %s", lane.Client, lane.To)
+				}
+			}
+		}
+	}
+	if external == 0 {
+		t.Error("no external client sends anything")
+	}
+}

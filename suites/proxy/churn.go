@@ -1,9 +1,12 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
@@ -64,14 +67,19 @@ func losses(ctx context.Context, net *check.Network, change func(), cases ...che
 	failed := map[string]int{}
 	for _, o := range outcomes {
 		if !c.Want.Met([]candidate.Outcome{o}) {
-			failed[fmt.Sprintf("%s %s", o.Result, o.Pod.Name)]++
+			failed[cmp.Or(o.Pod.Name, string(o.Result))]++
 		}
 	}
-	check.Record(fmt.Sprintf("%s from the %s to %s", what, c.From, c.To), "%d in total; unexpected outcomes: %v", len(outcomes), failed)
+	var counts []string
+	for _, outcome := range slices.Sorted(maps.Keys(failed)) {
+		counts = append(counts, fmt.Sprintf("%s (%d)", outcome, failed[outcome]))
+	}
+	unexpected := cmp.Or(strings.Join(counts, ", "), "none")
+	check.Record(fmt.Sprintf("%s from the %s to %s", what, c.From, c.To), "%d in total; unexpected outcomes: %s", len(outcomes), unexpected)
 	if len(failed) > 0 {
 		net.PodsLive(ctx)
 		net.Diagnose(ctx, c.To)
-		lost = append(lost, fmt.Sprintf("%s from the %s to %s, out of %d, that were not %s: %v", what, c.From, c.To, len(outcomes), c.Want.Text, failed))
+		lost = append(lost, fmt.Sprintf("%s from the %s to %s, out of %d, that were not %s: %s", what, c.From, c.To, len(outcomes), c.Want.Text, unexpected))
 	}
 	return lost
 }

@@ -36,15 +36,15 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			// can demand each.
 			net.ExpectNow(ctx, "the proxy is stopped", append(paths(by), held)...)
 			late := net.Expose(ctx, exposed("late", selecting("app")))
-			unbroken(ctx, net, check.ServiceAddress(svc, exposedPort), by, func() {
+			everyShot(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 				net.Expect(ctx, "the proxy is started", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(late, exposedPort), Want: each})
-			}, client, check.Host(node.Name), check.Outside(node.Name))
-			unbroken(ctx, net, check.ServiceAddress(svc, exposedPort), by, func() {
+			}, connections(paths(by))...)
+			everyShot(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 				later := net.Expose(ctx, exposed("later", selecting("app")))
 				net.Expect(ctx, "the proxy is restarted", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(later, exposedPort), Want: each})
-			}, client, check.Host(node.Name), check.Outside(node.Name))
+			}, connections(paths(by))...)
 			net.ExpectNow(ctx, "the proxy has been restarted", append(paths(by), held)...)
 			net.Expect(ctx, "the proxy has been restarted", paths(each)...)
 		})
