@@ -57,10 +57,10 @@ var wholeSeconds = variant.Register(variant.Variant{
 
 // declaredVariants are choices that an implementation declares.
 var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
-	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea"}): {
+	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea", ChangesRules: true}): {
 		spec.AffinityTimer: "fixed",
 	},
-	variant.Register(variant.Variant{Name: "local-policy-rejects", Description: "A node without local endpoints rejects traffic.", Like: "Cilium, Antrea and OVN-Kubernetes"}): {
+	variant.Register(variant.Variant{Name: "local-policy-rejects", Description: "A node without local endpoints rejects traffic.", Like: "Cilium, Antrea and OVN-Kubernetes", ChangesRules: true}): {
 		spec.InternalLocalWithoutEndpoints: "reject", spec.ExternalLocalWithoutEndpoints: "reject",
 	},
 }

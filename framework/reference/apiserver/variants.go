@@ -24,9 +24,10 @@ var (
 		Like:        "a ValidatingAdmissionPolicyBinding with the action Warn",
 	})
 	emulatedVersion = variant.Register(variant.Variant{
-		Name:        "emulated-version",
-		Description: "The API server follows the rules of two minor versions before its own.",
-		Like:        "kube-apiserver with --emulated-version",
+		Name:         "emulated-version",
+		Description:  "The API server follows the rules of two minor versions before its own.",
+		Like:         "kube-apiserver with --emulated-version",
+		ChangesRules: true,
 	})
 )
 

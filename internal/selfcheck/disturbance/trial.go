@@ -51,12 +51,16 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	if !right {
 		return false, err
 	}
+	var rules Plan
+	if t.Variants {
+		rules.Variants = slices.DeleteFunc(variant.Draw(seed), func(v *variant.Variant) bool { return !v.ChangesRules })
+	}
 	faults, verdicts := fault.All(), correct.ByID()
 	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // until one shows in such a run
 		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must {
 			continue
 		}
-		plain, err := t.run(ctx, seed, Plan{}, faults[i])
+		plain, err := t.run(ctx, seed, rules, faults[i])
 		if err != nil {
 			return false, err
 		}
@@ -132,6 +136,9 @@ func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault
 		for _, id := range bug.Breaks {
 			add("--focus", string(id))
 		}
+	}
+	if bug != nil && t.Variants { // only the exit code is compared
+		arguments = append(arguments, "--fail-fast")
 	}
 	add("--suite", t.Suites...)
 	if !t.Disturb {

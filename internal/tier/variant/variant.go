@@ -21,6 +21,8 @@ type Variant struct {
 	Like string
 	// Group, if set, is shared by variants that exclude each other.
 	Group string
+	// ChangesRules is set if the variant changes what is correct, as a version or a declaration does. Some faults are then no bugs.
+	ChangesRules bool
 }
 
 // Set is a combination of variants, sorted by name. The zero value is the plain reference.
