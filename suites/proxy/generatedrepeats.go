@@ -24,10 +24,14 @@ func (st *stage) alreadyFailed() failedMusts {
 	return check.AlreadyFailed()
 }
 
-// repeatedBy returns the requirement that a probe fails again by breaking the given one, or "". A probe that no backend answers
-// on a cluster IP is left to withoutTriggers, because any setting may be at fault. A known deviation repeats nothing.
+// unspecific are requirements that a probe breaks before it is reduced, whichever setting is at fault: no backend answers on a
+// cluster IP, or anything goes wrong on a shared address.
+var unspecific = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
+
+// repeatedBy returns the requirement that a probe fails again by breaking the given one, or "". An unspecific one is left to
+// withoutTriggers. A known deviation repeats nothing.
 func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
-	if len(failed) == 0 || broken == "" || broken == spec.ProxyClusterIPReachable || broken == spec.ProxyEveryWay || check.KnownToBreak(oracle.OutsideCore(p, broken)) {
+	if len(failed) == 0 || broken == "" || slices.Contains(unspecific, broken) || check.KnownToBreak(oracle.OutsideCore(p, broken)) {
 		return ""
 	}
 	if id := oracle.OutsideCore(p, broken); slices.Contains(failed, id) && slices.Contains(failed, broken) {

@@ -103,6 +103,7 @@ var BandOffsetOneLess = New("band-offset-one-less", "The static band is counted 
 var BigServiceStopsSync = New("big-service-stops-sync", "Nodes stop programming changes once a Service has more than 800 endpoints.", spec.ProxyManyEndpoints, spec.ProxyClusterIPReachable)
 var BigServiceUnserved = New("big-service-unserved", "A Service with more than 900 endpoints is not proxied.", spec.ProxyManyEndpoints)
 var BitmapNotShared = New("bitmap-not-shared", "API servers that use a bitmap and those that use IPAddress objects do not see each other's allocations.", spec.AllocRecordMigrates)
+var BothLocalFromInside = New("both-local-from-inside", "If both traffic policies are Local, traffic from inside the cluster to external addresses reaches only local endpoints.", spec.ProxyExternalLocalFromCluster)
 var BroadcastUsable = New("broadcast-usable", "The broadcast address of an IPv4 Service CIDR can be allocated.", spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd, spec.AllocExample16RangeEnd, spec.AllocRangeIPv430)
 var BusyFlowLost = New("busy-udp-flow-lost", "A UDP flow that is never idle does not recover if it started before the Service had endpoints.", spec.ProxyUDPFlowFollowsEndpoints)
 var BusyFlowStale = New("busy-udp-flow-stale", "A UDP flow that is never idle stays pinned to a removed endpoint.", spec.ProxyUDPFlowFollowsEndpoints)

@@ -39,6 +39,16 @@ var policyFaults = []wrong{
 			})
 		}
 	}},
+	{rulebook.Fault("both-local-from-inside", "If both traffic policies are Local, traffic from inside the cluster to external addresses reaches only local endpoints.",
+		spec.ProxyExternalLocalFromCluster), func(b *book) {
+		for _, r := range []*rule.Rule[asking]{externalLocal.In(b), externalTraffic.In(b)} {
+			r.Wrap(func(right asking) asking {
+				return func(c *connection) bool {
+					return right(c) || c.Inside && local(c.serviceSpec(), ClusterIP) && local(c.serviceSpec(), NodePort)
+				}
+			})
+		}
+	}},
 	{rulebook.Fault("internal-local-ignored", "internalTrafficPolicy Local is ignored.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyPoliciesIndependent, spec.ProxyDualStackPolicies),
 		func(b *book) { internalLocal.In(b).Off() }},
