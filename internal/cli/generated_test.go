@@ -317,3 +317,8 @@ func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testin
 		}
 	}
 }
+
+func TestBothLocalPoliciesAreTriedFromInsideTheCluster(t *testing.T) {
+	t.Parallel()
+	expectExit(t, t.TempDir(), 1, "run --fault both-local-from-inside --focus proxy-external-local-from-cluster-1")
+}

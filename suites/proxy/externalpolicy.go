@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
 				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Essential()),
-			When("a Service with both policies Local is created", Service("both", Selects(A0, B0, A1), Exposed, ExternalLocal, InternalLocal)).Then(
+			When("a Service with both policies Local is created", Service("both", Selects(A0, B0, A1), TypeNodePort, ExternalIPs(2), Ingress(3), ExternalLocal, InternalLocal)).Then(
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Of("both")),
 		}})
 })
