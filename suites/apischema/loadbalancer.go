@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 	check.It(spec.APILoadBalancerNodePortsCleared, "clears allocateLoadBalancerNodePorts on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
-			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)
+			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":null,"type":"`+string(kind)+`"}}`)
 			balancerClears(a, balancerAllocatePath, kind)
 			Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(BeNil(), "to type %s", kind)
 		}
@@ -179,7 +179,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassCleared, "clears loadBalancerClass on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
-			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)
+			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":null,"type":"`+string(kind)+`"}}`)
 			balancerClears(a, balancerClassPath, kind)
 			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil(), "to type %s", kind)
 		}
