@@ -57,6 +57,7 @@ func TestVariantsHideNoFaultInTheirOwnPlace(t *testing.T) {
 		{"admission-warnings", "warning-always", "api-warning-form"},
 		{"watches-end", "watch-all-added", "api-watch-events"},
 		{"several-api-servers", "dry-run-reserves", "alloc-dry-run-create-keeps-nothing"},
+		{"connect-time-translation", "last-ipv6-external-ips-kept", "proxy-external-ip-reachable-5"},
 		{"affinity-whole-seconds", "affinity-timeout-in-milliseconds", "proxy-affinity-timeout-1"},
 	} {
 		expectOutput(t, t.TempDir(), []string{"run", "--variant", c[0], "--fault", c[1], "--focus", c[2]}, report.ExitNonConformant, "--variant")

@@ -179,6 +179,7 @@ func (st *stage) run(ctx context.Context, group *coverage.Group) {
 			reduced++
 		}
 		if s, ok := rows[i].Scenario(st.supportsAll); ok {
+			s = coverage.WithExternalClient(s)
 			if group.Dimension() == nil && st.supports(spec.ProxyAffinityTimeout) {
 				s = coverage.WithTimeout(s, i)
 			}

@@ -202,6 +202,22 @@ func WithSamePort(s scenario.Scenario) scenario.Scenario {
 	return s
 }
 
+// WithExternalClient repeats from outside each probe that goes to an external IP from inside the cluster. An implementation
+// need not serve that path, and the probe would then test nothing.
+func WithExternalClient(s scenario.Scenario) scenario.Scenario {
+	s = scenario.Clone(s)
+	for i := range s.States {
+		state := &s.States[i]
+		for _, p := range state.Probes {
+			if p.To == scenario.ToExternal && !p.From.External() && !p.Flow {
+				p.From = scenario.FromOutside
+				addProbes(state, p)
+			}
+		}
+	}
+	return s
+}
+
 // BackendsChangingHands returns scenarios in which a Service loses its backend, and another Service then gains that one
 // or a new one. A proxy that remembers the backend of a source port, by its address or by a number that it reuses,
 // sends the next connection to the other Service.
