@@ -155,3 +155,9 @@ func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testin
 		t.Error("no external client sends anything")
 	}
 }
+
+// With this seed, a node is still programming a recreated Service when it serves a later one.
+func TestNoSessionIsTimedWhileAProxyIsStillSyncing(t *testing.T) {
+	t.Parallel()
+	expectOutput(t, t.TempDir(), strings.Fields("run --slow=false --seed 25 --variant families-lag,nodes-lag,ports-lag --focus proxy-affinity-timeout-6"), report.ExitConformant)
+}

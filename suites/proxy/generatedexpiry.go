@@ -44,6 +44,9 @@ func (st *stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 	ginkgo.GinkgoHelper()
 	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
 		st.sync(ctx) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
+		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil }) {
+			st.sync(ctx) // the first shows only that the proxy has begun to apply the change, and no probe tells a recreated Service from the old one
+		}
 	}
 	start := st.net.Now()
 	seen := st.await(ctx, what, trials)
