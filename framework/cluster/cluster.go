@@ -404,7 +404,7 @@ type controlPlane struct {
 	namespace string // that was lent; empty if none was
 
 	began      time.Time
-	withoutDNS bool // its Service was set aside
+	withoutDNS bool        // its Service was set aside
 	spoiled    atomic.Bool // it may have left something behind that affects a later lease
 }
 
