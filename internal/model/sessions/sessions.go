@@ -21,7 +21,7 @@ const (
 	Tolerance = time.Second
 	// holds is how often a session is seen to last, if there is time. One that ends too early can get the same backend again.
 	holds = 4
-	// minRounds of expiry are enough to move the clients of a round-robin proxy.
+	// minRounds of expiry are enough to move the clients of a round-robin proxy, if no others take turns in between.
 	minRounds = 4
 )
 
@@ -49,6 +49,8 @@ type Session struct {
 	// began is not after the first connection of the session, and used is not before its last one.
 	began, used time.Duration
 	due         time.Duration // 0 once it is finished
+	// sharedRounds is what Rounds was when a session of its pool that has already expired last connected.
+	sharedRounds int
 	// holding says that the next connection is within the timeout. A session is holdOnly or expireOnly if there is no time for both.
 	holding, holdOnly, expireOnly bool
 }
@@ -96,8 +98,15 @@ func (w *Watch) Run(all []Session) {
 		before := w.Now()
 		backends := w.connect(all, due)
 		after := w.Now()
+		shared := map[any]bool{}
 		for _, i := range due {
 			all[i].schedule(start+Budget, all[i].record(backends[i], before, after))
+			shared[all[i].Pool] = shared[all[i].Pool] || all[i].Expired
+		}
+		for i := range all {
+			if s := &all[i]; shared[s.Pool] {
+				s.sharedRounds = s.Rounds
+			}
 		}
 		markStuck(all, groups)
 	}
@@ -195,7 +204,10 @@ func groupsOf(all []Session) (groups [][]int) {
 func markStuck(all []Session, groups [][]int) {
 	limit := falseAlarm / float64(len(groups))
 	for _, members := range groups {
-		if slices.ContainsFunc(members, func(i int) bool { s := &all[i]; return s.Expired || s.due > 0 && s.Rounds < minRounds }) {
+		if slices.ContainsFunc(members, func(i int) bool {
+			s := &all[i]
+			return s.Expired || s.due > 0 && s.Rounds-s.sharedRounds < minRounds
+		}) {
 			continue
 		}
 		chance := 1.0

@@ -73,6 +73,37 @@ func TestCorrectProxiesPass(t *testing.T) {
 	}
 }
 
+// Each of six nodes deals two backends to three clients. If the third has moved, its turns fall between those of the group.
+func TestRoundRobinPassesIfAnotherClientTakesTurnsInBetween(t *testing.T) {
+	const timeout = 6 * time.Second
+	for seed := range uint64(2000) {
+		all, now := make([]Session, 18), time.Duration(0)
+		var turns [6]int
+		var pinned [18]string
+		var since [18]time.Duration
+		for i := range all {
+			all[i] = Session{Timeout: timeout, Choices: 2, Pool: i / 3, Groups: []any{i%3 == 2}}
+		}
+		w := Watch{Now: func() time.Duration { return now }, Sleep: func(d time.Duration) { now += d }, Random: rand.New(rand.NewPCG(seed, 0))}
+		w.Connect = func(due []int) (answers []string) {
+			for _, i := range due {
+				if pinned[i] == "" || now-since[i] > timeout {
+					turns[i/3]++
+					pinned[i] = fmt.Sprint(turns[i/3] % 2)
+				}
+				since[i], answers = now, append(answers, pinned[i])
+			}
+			return answers
+		}
+		for i := range all { // as the probes before a watch do
+			w.Connect([]int{i})
+		}
+		if w.Run(all); slices.ContainsFunc(all, func(s Session) bool { return s.Stuck }) {
+			t.Fatalf("seed %d: %+v", seed, all)
+		}
+	}
+}
+
 func TestWrongTimeoutsFailOnTheirSide(t *testing.T) {
 	for _, shape := range shapes {
 		missed := 0
