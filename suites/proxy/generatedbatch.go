@@ -179,8 +179,8 @@ func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe
 			for _, m := range active {
 				// Another client may take an address between its release and the request for it.
 				state := &m.States[index]
-				if m.rejected = !st.apply(ctx, m.placement, index, counts && !state.Epilogue && !state.Contends()); m.rejected && counts {
-					st.skipped += len(state.Probes)
+				if m.rejected = !st.apply(ctx, m.placement, index, counts && !st.derived && !state.Epilogue && !state.Contends()); m.rejected && counts {
+					st.skipped += max(1, len(state.Probes))
 				} else if counts {
 					st.handOvers += histories.HandOvers(m.Scenario, index)
 				}

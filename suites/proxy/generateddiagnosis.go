@@ -69,7 +69,7 @@ func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (
 			all[0].requirement = spec.ProxyDualStackAddresses
 		}
 	}
-	st.timesSessions = false // shrinking does not wait for timeouts
+	st.derived, st.timesSessions = true, false // shrinking does not wait for timeouts
 	if st.env.AwaitIngress != nil {
 		each = 0 // each attempt would provision a load balancer
 	}

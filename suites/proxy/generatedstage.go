@@ -41,6 +41,8 @@ type stage struct {
 	ofHistories bool
 	// together runs all scenarios in as few batches as the external addresses allow, and timesSessions watches their affinity timeouts.
 	together, timesSessions bool
+	// derived says that the scenarios are no longer the planned ones, but edits of them that the API server may reject.
+	derived bool
 	// families are those of the plain Services that show that the proxies have caught up. A proxy may sync each on its own.
 	families string
 	// copies is how often shrinking runs each scenario side by side. A race needs several.
