@@ -18,6 +18,11 @@ deviations:
   when: {sessionAffinity: ClientIP, terminatingEndpoints: some}
   observed: affinity-lost
   reason: There is no session affinity while all endpoints are terminating.
+- requirement: proxy-external-local-from-cluster
+  when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local}
+  to: loadBalancerIP
+  observed: [no-answer, unbalanced]
+  reason: If both traffic policies are Local, in-cluster traffic to a load balancer IP reaches only local endpoints.
 # The first bug of this file can hit any Service, so this entry has no condition. It hides other bugs that close the port or lead it to a pod.
 - requirement: proxy-health-check-local-endpoints
   to: healthCheckNodePort
