@@ -166,7 +166,7 @@ func (st *stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 		if found[0].weight() < stuck.weight() { // a failed SHOULD would let the run pass
 			break
 		}
-		if len(st.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 { // the proxy may pin clients to a backend on every Service
+		if skipped := st.skipped; len(st.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 || st.skipped > skipped { // the proxy may pin clients to a backend on every Service
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {
