@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +27,7 @@ type madeByCommands struct {
 	t                *testing.T
 	dir, temp        string
 	create, teardown string
+	alive            *os.File // a pipe that stays open as long as a process of a started run does
 }
 
 // newMadeByCommands returns the commands; the environment of the test tells them the program and the folder.
@@ -96,6 +98,14 @@ func (m *madeByCommands) report() *report.Report {
 // leavesNothing demands that so many clusters were removed, and that there is no trace of any.
 func (m *madeByCommands) leavesNothing(clusters int) {
 	m.t.Helper()
+	if m.alive != nil { // the child of a killed run still writes its report
+		if err := m.alive.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+			m.t.Fatal(err)
+		}
+		if _, err := io.Copy(io.Discard, m.alive); err != nil {
+			m.t.Errorf("a process of the run is left: %v", err)
+		}
+	}
 	if left := m.processes(); len(left) > 0 || m.gone() != clusters {
 		m.t.Errorf("clusters are left: %v; %d teardowns, want %d", left, m.gone(), clusters)
 	}
@@ -190,6 +200,13 @@ func (m *madeByCommands) started(until string, more ...string) (*exec.Cmd, *byte
 	cmd.Dir = m.dir
 	said := &bytes.Buffer{}
 	cmd.Stdout, cmd.Stderr = said, said
+	alive, inherited, err := os.Pipe()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer inherited.Close()
+	m.t.Cleanup(func() { _ = alive.Close() })
+	m.alive, cmd.ExtraFiles = alive, []*os.File{inherited}
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}
