@@ -210,7 +210,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		tells("a Service is created")
 		former := app.Spec.ClusterIP
 		net.Unexpose(ctx, app.Name)
-		other := net.Expose(ctx, exposed("other", check.WithClusterIP(former))) // so that the next one has another address
+		// The next Service of that name must get another address. If this request is rejected, some other Service holds the old one.
+		net.Create(ctx, exposed("holder", check.WithClusterIP(former)))
+		other := net.Expose(ctx, exposed("other"))
 		begins(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "OTHER", other)
 			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of a Service that was deleted")

@@ -100,8 +100,10 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Needs(spec.ThreeNodes), check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := lopsided(ctx, net, "app")
-			first := net.Expose(ctx, exposed("first", selecting("app"), balanced(), externalLocal))
-			port, node := first.Spec.HealthCheckNodePort, net.Nodes()[1]
+			// Another Service could be allocated a port of the dynamic band while the host process has it.
+			port, node := net.FreeNodePorts(ctx, 1)[0], net.Nodes()[1]
+			onPort := check.With(func(s *corev1.Service) { s.Spec.HealthCheckNodePort = port })
+			first := net.Expose(ctx, exposed("first", selecting("app"), balanced(), externalLocal, onPort))
 			net.Expect(ctx, "a Service is created", healthAt(net, 1, first, health(1)))
 			net.Unexpose(ctx, first.Name)
 			check.Deciding(func() { net.Expect(ctx, "the Service is deleted", healthAt(net, 1, first, noHealth(first))) }, spec.ProxyHealthCheckPortCloses)
@@ -109,7 +111,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 				PodName: candidate.PodName{Name: net.Name("program")}, Node: node.Name, HostNetwork: true,
 				Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: int(port)}},
 			})
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, check.With(func(s *corev1.Service) { s.Spec.HealthCheckNodePort = port })))
+			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, onPort))
 			settled(ctx, net, pods[0], check.Host(node.Name)) // the proxy has tried to open the port while it is in use
 			net.Expect(ctx, "the Service is created", healthAt(net, 0, svc, health(2)), healthAt(net, 1, svc, check.AnsweredBy(program)), healthAt(net, 2, svc, health(0)))
 			net.Remove(ctx, program)

@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 	check.It(spec.ProxyNftablesUnallocatedAddressDropped, "drops traffic to an unallocated IP in the Service CIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-			a := unallocated(ctx, net, net.CIDR())
+			a := unallocated(ctx, net, net.CIDR(), forUnallocatedTraffic)
 			free := once(eachWay(netip.AddrPortFrom(a, exposedPort), check.Dropped(), clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))
 			net.Expect(ctx, "no Service has "+a.String(), free...)
 			if allocated(ctx, net)[a.String()] {

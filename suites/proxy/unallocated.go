@@ -26,16 +26,25 @@ func allocated(ctx context.Context, net *check.Network) map[string]bool {
 	return taken
 }
 
+// bandHalf is a half of the static band. Checks that run concurrently and need an address to stay free each have their own.
+type bandHalf int64
+
+const (
+	forUnallocatedTraffic bandHalf = iota
+	forDeletedServices
+)
+
 // unallocated returns an address of a Service range that no Service has. It is one that the server does not choose by itself while others
 // are left.
-func unallocated(ctx context.Context, net *check.Network, cidr netip.Prefix) netip.Addr {
+func unallocated(ctx context.Context, net *check.Network, cidr netip.Prefix, half bandHalf) netip.Addr {
 	ginkgo.GinkgoHelper()
 	bands, taken := check.BandsOf(cidr), allocated(ctx, net)
 	if bands.Offset == 0 {
 		check.Abort("Service CIDR %s has no static band", cidr)
 	}
+	size := max(1, int64(bands.Offset)/2)
 	for range 100 {
-		if a := check.AddressPlus(bands.First, big.NewInt(net.Rand().Int64N(int64(bands.Offset)))); !taken[a.String()] {
+		if a := check.AddressPlus(bands.First, big.NewInt(int64(half)*size+net.Rand().Int64N(size))); !taken[a.String()] {
 			return a
 		}
 	}
@@ -52,5 +61,5 @@ func onStaticAddress(ctx context.Context, net *check.Network) check.ServiceOptio
 	if len(ranges) == 0 || check.BandsOf(ranges[0]).Offset == 0 {
 		return check.With(func(*corev1.Service) {})
 	}
-	return check.WithClusterIP(unallocated(ctx, net, ranges[0]).String())
+	return check.WithClusterIP(unallocated(ctx, net, ranges[0], forDeletedServices).String())
 }
