@@ -231,13 +231,14 @@ func (st *stage) startBackends(ctx context.Context, scenarios []scenario.Scenari
 	st.env.Backends = pods
 }
 
-// apply reports whether the API server accepted a state. If required is set, a rejection makes the check unknown.
+// apply reports whether the API server accepted a state. If required is set, a rejection makes the check unknown,
+// unless another Service was allocated a node port between its choice and the request for it.
 func (st *stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) bool {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
 	check.Must(err)
-	for _, err := range rejected {
-		if required {
+	for id, err := range rejected {
+		if required && !p.LostNodePort(id, st.net.NodePortsInUse(ctx)) {
 			check.Abort("a setup request of the check was rejected: %v", err)
 		}
 	}

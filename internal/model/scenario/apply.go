@@ -74,6 +74,18 @@ func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*api
 	return rejected, nil
 }
 
+// LostNodePort reports whether the Service with an ID requests a node port that is in use outside of this placement.
+func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
+	others := maps.Clone(inUse)
+	for _, svc := range p.stored {
+		for _, port := range svc.Spec.Ports {
+			delete(others, port.NodePort)
+		}
+	}
+	v := p.state.Service(id)
+	return v != nil && slices.ContainsFunc(v.Ports, func(port Port) bool { return others[p.nodePorts[port.NodePort]] })
+}
+
 // ApplyWith is Apply for a caller that sends the requests itself. write returns a Service as it is stored, and nil for anything else.
 func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
 	p.former = maps.Clone(p.stored)

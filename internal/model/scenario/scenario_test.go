@@ -160,3 +160,29 @@ func TestTheOrderOfDeletion(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnotherServiceExplainsARejectedNodePort(t *testing.T) {
+	const requested, other = 31000, 31001
+	state := `{"services":[{"id":0,"type":"NodePort","families":"4","ports":[{"protocol":"TCP","number":80,"nodePort":1},{"protocol":"TCP","number":81}]}]}`
+	for _, c := range []struct {
+		name        string
+		holds, used int32
+		lost        bool
+	}{
+		{"another Service has the port", other, requested, true},
+		{"the port is free", other, other, false},
+		{"the Service itself has the port", requested, requested, false},
+	} {
+		e := environment()
+		e.FreeNodePort = func() int32 { return requested }
+		p := e.Place(0, mustParse(t, `{"states":[`+state+`]}`))
+		p.ApplyWith(0, func(w Write) *corev1.Service {
+			stored := w.Object.(*corev1.Service).DeepCopy()
+			stored.Spec.Ports[0].NodePort = c.holds
+			return stored
+		})
+		if lost := p.LostNodePort(0, map[int32]bool{c.used: true}); lost != c.lost {
+			t.Errorf("%s: lost is %t", c.name, lost)
+		}
+	}
+}
