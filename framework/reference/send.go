@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -219,6 +220,7 @@ func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) 
 func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
 	node := from.entry
+	var addressed *host // set if the client's node serves a node port on behalf of the node that has the address
 	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inside, Host: from.pod == nil && from.inside, Unconnected: p.Unconnected}
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
@@ -227,7 +229,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	if decision.Answer == proxy.Pass && w.atConnect(from) && w.hostAt(p.To.Addr()) != nil && !w.hostAt(p.To.Addr()).Own { // the node port of any node
 		own := packet
 		own.To = netip.AddrPortFrom(node.Address(p.To.Addr()), p.To.Port())
-		decision = node.Decide(d.now, &own, w.random, d.openTo)
+		decision, addressed = node.Decide(d.now, &own, w.random, d.openTo), w.hostAt(p.To.Addr())
 	}
 	switch {
 	case !w.atConnect(from):
@@ -279,7 +281,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	default:
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	if decision.Answer == proxy.Forward && !wayOpen.In(w.book).Do(&way{from: from, entry: node, at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
+	if decision.Answer == proxy.Forward && !wayOpen.In(w.book).Do(&way{from: from, entry: cmp.Or(addressed, node), at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	if decision.Answer == proxy.Forward && backend.Outside && !outsideReached.In(w.book).Do(from) {

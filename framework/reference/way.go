@@ -11,7 +11,7 @@ import (
 // way is that of a connection which a proxy has sent to an endpoint.
 type way struct {
 	from  *sender
-	entry *host // whose proxy it was
+	entry *host // whose node port it is, or else whose proxy translated the address
 	at    netip.Addr
 	to    *pod
 	kind  proxy.Kind // of the address

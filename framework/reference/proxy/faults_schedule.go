@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"slices"
+
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
@@ -22,10 +24,8 @@ var scheduleFaults = []wrong{
 		spec.ProxyIptablesNoRetry), func(b *book) { // it looks whether the endpoint is there, and takes another one if it is not
 		anyEndpoint.In(b).Wrap(func(right choosing) choosing {
 			return func(c *connection, among []*Endpoint) *Endpoint {
-				for range 20 {
-					if e := right(c, among); c.open(e.Address) >= 0 {
-						return e
-					}
+				if live := slices.DeleteFunc(slices.Clone(among), func(e *Endpoint) bool { return c.open(e.Address) < 0 }); len(live) > 0 {
+					among = live
 				}
 				return right(c, among)
 			}
