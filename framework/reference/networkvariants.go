@@ -42,6 +42,7 @@ var (
 		Name:        "connect-time-translation",
 		Description: "Sockets in the cluster get their backend when they connect. They are rejected with EHOSTUNREACH, keep their address, and reach no external IP.",
 		Like:        "Cilium with socket load balancing",
+		Subsumes:    []string{"local-pod-external-ip"},
 	})
 	roundRobin = variant.Register(variant.Variant{
 		Name: "round-robin", Group: "choice of backend", Description: "Backends take turns.", Like: "kube-proxy in ipvs mode",

@@ -10,9 +10,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/selfcheck/disturbance"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	"github.com/service-conformance/conformance/internal/tier/variant"
@@ -58,9 +60,32 @@ func TestVariantsHideNoFaultInTheirOwnPlace(t *testing.T) {
 		{"watches-end", "watch-all-added", "api-watch-events"},
 		{"several-api-servers", "dry-run-reserves", "alloc-dry-run-create-keeps-nothing"},
 		{"connect-time-translation", "last-ipv6-external-ips-kept", "proxy-external-ip-reachable-5"},
+		{"connect-time-translation", "pod-node-port-around", "proxy-nodeport-reachable"},
+		{"connect-time-translation", "local-host-balancer", "proxy-external-local-from-cluster-1"},
+		{"hashed-backends", "dead-endpoint-retried", "proxy-iptables-no-retry"},
 		{"affinity-whole-seconds", "affinity-timeout-in-milliseconds", "proxy-affinity-timeout-1"},
 	} {
 		expectOutput(t, t.TempDir(), []string{"run", "--variant", c[0], "--fault", c[1], "--focus", c[2]}, report.ExitNonConformant, "--variant")
+	}
+}
+
+func TestTheBehaviorOfASubsumedFaultIsStillReported(t *testing.T) {
+	t.Parallel()
+	const bug = "local-pod-external-ip"
+	variants, err := variant.Parse("connect-time-translation")
+	if err != nil || !variants.Subsumes(bug) || variants.Subsumes("local-host-balancer") {
+		t.Fatalf("%s must subsume %s, and no fault of load balancer IPs: %v", variants, bug, err)
+	}
+	dir := t.TempDir()
+	expectOutput(t, dir, []string{
+		"run", "--variant", variants.String(), "--fault", bug, "--report-dir", "out", "--focus", "proxy-external-local-from-cluster-1,proxy-external-ip-from-pod",
+	}, report.ExitConformant)
+	r, err := report.Open(filepath.Join(dir, "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := r.ByID()[spec.ProxyExternalIPFromPod].Verdict; got != check.NonConformant {
+		t.Errorf("Pods reach no external IP, but %s is %s", spec.ProxyExternalIPFromPod, got)
 	}
 }
 

@@ -51,13 +51,14 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	if !right {
 		return false, err
 	}
-	var rules Plan
+	var drawn variant.Set
 	if t.Variants {
-		rules.Variants = slices.DeleteFunc(variant.Draw(seed), func(v *variant.Variant) bool { return !v.ChangesRules })
+		drawn = variant.Draw(seed)
 	}
+	rules := Plan{Variants: slices.DeleteFunc(slices.Clone(drawn), func(v *variant.Variant) bool { return !v.ChangesRules })}
 	faults, verdicts := fault.All(), correct.ByID()
 	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // until one shows in such a run
-		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must {
+		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must || drawn.Subsumes(faults[i].Name) {
 			continue
 		}
 		plain, err := t.run(ctx, seed, rules, faults[i])

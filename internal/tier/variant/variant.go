@@ -23,6 +23,8 @@ type Variant struct {
 	Group string
 	// ChangesRules is set if the variant changes what is correct, as a version or a declaration does. Some faults are then no bugs.
 	ChangesRules bool
+	// Subsumes names the faults that change nothing with this variant, because it does the same in more cases.
+	Subsumes []string
 }
 
 // Set is a combination of variants, sorted by name. The zero value is the plain reference.
@@ -79,6 +81,11 @@ func (s Set) groupOf(v *Variant) Set {
 
 // Has reports whether a variant is enabled.
 func (s Set) Has(v *Variant) bool { return slices.Contains(s, v) }
+
+// Subsumes reports whether a fault changes nothing with these variants.
+func (s Set) Subsumes(fault string) bool {
+	return slices.ContainsFunc(s, func(v *Variant) bool { return slices.Contains(v.Subsumes, fault) })
+}
 
 // Names returns the names of the variants.
 func (s Set) Names() (names []string) {
