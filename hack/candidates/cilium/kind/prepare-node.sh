@@ -15,9 +15,17 @@ if ! [ -e $root/cgroup.type ] || echo "$pids" | grep -qx 0 || ! echo "$pids" | g
   exit 1
 fi
 
-# The agent would set kernel.timer_migration and, irreversibly, kernel.unprivileged_bpf_disabled for the whole host.
+# The agent would set kernel.timer_migration and, irreversibly, kernel.unprivileged_bpf_disabled for the whole host. A read-only
+# mount is not enough, because the chart asks for a writable one and recent versions of runc remount it. So plain files take the
+# place of both settings. They have the values that the agent wants, and its hostPath volume includes them.
 mount --bind /proc/sys/kernel /proc/sys/kernel
 mount -o remount,bind,ro /proc/sys/kernel
+for setting in timer_migration=0 unprivileged_bpf_disabled=1; do
+  name=${setting%=*}
+  [ -e "/proc/sys/kernel/$name" ] || continue
+  echo "${setting#*=}" >"/run/sysctl-$name"
+  mount --bind "/run/sysctl-$name" "/proc/sys/kernel/$name"
+done
 
 # Keep CoreDNS from forwarding test names to Docker's resolver. The node itself can still pull images.
 nft -f - <<END
