@@ -247,6 +247,7 @@ const (
 	APILoadBalancerNodePortsDisabled      ID = "api-loadbalancer-node-ports-disabled"
 	APILoadBalancerNodePortsExplicit      ID = "api-loadbalancer-node-ports-explicit"
 	APILoadBalancerNodePortsDisabledLater ID = "api-loadbalancer-node-ports-disabled-later"
+	APILoadBalancerNodePortsRemoved       ID = "api-loadbalancer-node-ports-removed"
 	APILoadBalancerNodePortsType          ID = "api-loadbalancer-node-ports-type"
 	APILoadBalancerNodePortsCleared       ID = "api-loadbalancer-node-ports-cleared"
 	APIHealthCheckNodePortApplies         ID = "api-health-check-node-port-applies"

@@ -1,0 +1,157 @@
+package writes
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// addresses has the rules of the cluster IPs and IP families.
+func (c *comparison) addresses() {
+	old, sent, got := c.old, c.sent, c.got
+	if !hasClusterIP(got) {
+		c.wiped("spec.clusterIP", old.ClusterIP, sent.ClusterIP, got.ClusterIP, spec.APIClusterIPCleared, spec.APITypeExternalName)
+		c.wiped("spec.clusterIPs", old.ClusterIPs, sent.ClusterIPs, got.ClusterIPs, spec.APIClusterIPCleared, spec.APITypeExternalName)
+		c.wiped("spec.ipFamilies", old.IPFamilies, sent.IPFamilies, got.IPFamilies, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
+		c.wiped("spec.ipFamilyPolicy", old.IPFamilyPolicy, sent.IPFamilyPolicy, got.IPFamilyPolicy, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
+		return
+	}
+	before := len(c.differences)
+	for _, rule := range []func(){c.primaryAddress, c.familyPolicy, c.familyCount, c.familyOrder, c.addressList} {
+		if len(c.differences) == before { // each builds on those before it
+			rule()
+		}
+	}
+}
+
+func (c *comparison) primaryAddress() {
+	const field = "spec.clusterIP"
+	switch old, sent, got := c.old.ClusterIP, c.sent.ClusterIP, c.got.ClusterIP; {
+	case old != "" && hasClusterIP(c.old) && c.old.Type != c.got.Type:
+		c.expect(field, old, got, asBefore, spec.APITypeChangeKeepsClusterIP, spec.APITypeChange, spec.AllocWellKnownStays)
+	case old != "" && hasClusterIP(c.old):
+		c.expect(field, old, got, asBefore, spec.APIClusterIPImmutable, spec.AllocWellKnownStays, spec.APIClusterIPKept)
+	case sent == corev1.ClusterIPNone:
+		c.expect(field, sent, got, asRequested, c.orFromExternalName(spec.APIClusterIPNone)...)
+	case FamilyOf(sent) != "":
+		c.expect(field, canonical(sent), canonical(got), asRequested, c.orFromExternalName(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
+	case sent == "" && FamilyOf(got) == "":
+		c.expect(field, "an allocated address", got, "", c.orFromExternalName(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
+	}
+}
+
+func (c *comparison) orFromExternalName(onCreate ...spec.ID) []spec.ID {
+	if c.Old == nil {
+		return onCreate
+	}
+	return append([]spec.ID{spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange}, onCreate...)
+}
+
+func (c *comparison) headless() bool { return c.got.ClusterIP == corev1.ClusterIPNone }
+
+// anyFamily is true of a Service that may have families which the cluster lacks.
+func (c *comparison) anyFamily() bool { return c.headless() && len(c.sent.Selector) == 0 }
+
+func (c *comparison) familyPolicy() {
+	const field = "spec.ipFamilyPolicy"
+	switch old, sent, got := c.old.IPFamilyPolicy, c.sent.IPFamilyPolicy, c.got.IPFamilyPolicy; {
+	case sent != nil:
+		c.given(field, old, sent, got)
+	case old != nil:
+		c.expect(field, old, got, asBefore, spec.APIIPFamilyPolicyKept)
+	case c.anyFamily():
+		c.expect(field, new(corev1.IPFamilyPolicyRequireDualStack), got, byDefault, spec.APIHeadlessSelectorlessFamilies)
+	default:
+		c.expect(field, new(corev1.IPFamilyPolicySingleStack), got, byDefault, spec.APIIPFamilyPolicyDefault)
+	}
+}
+
+func (c *comparison) familyCount() {
+	policy, had := *c.got.IPFamilyPolicy, len(c.old.IPFamilies)
+	expect := func(n int, breaks ...spec.ID) {
+		if len(c.got.IPFamilies) != n {
+			if c.headless() {
+				breaks = append(breaks, spec.APIHeadlessFamilies)
+			}
+			c.expect("spec.ipFamilies", []string{1: "one family", 2: "both families"}[n], c.got.IPFamilies, "with ipFamilyPolicy "+string(policy), breaks...)
+		}
+	}
+	switch {
+	case policy == corev1.IPFamilyPolicySingleStack && had == 2:
+		expect(1, spec.APIDualStackDowngrade)
+	case policy == corev1.IPFamilyPolicySingleStack:
+		expect(1, spec.APIIPFamiliesDefault, spec.APISingleStack)
+	case had == 1 && same(c.old.IPFamilyPolicy, &policy):
+		// The cluster was single-stack when the Service got this policy. Only a write that touches these fields may add a family.
+		if c.old.Type == c.got.Type && c.sent.IPFamilyPolicy != nil && same(c.old.IPFamilies, c.sent.IPFamilies) && len(c.sent.ClusterIPs) < 2 {
+			c.expect("spec.ipFamilies", c.old.IPFamilies, c.got.IPFamilies, asBefore, spec.APIDualStackEnabledExisting)
+		}
+	case c.anyFamily():
+		expect(2, spec.APIHeadlessSelectorlessFamilies)
+	case len(c.Families) < 2: // the cluster may have a Service CIDR that the run does not know
+	case had == 1:
+		expect(2, spec.APIDualStackUpgrade, spec.APIDualStackCompletesFamilies)
+	case had == 2:
+		expect(2, spec.APIDualStackPolicyChange)
+	case policy == corev1.IPFamilyPolicyPreferDualStack:
+		expect(2, spec.APIPreferDualStack, spec.APIDualStackCompletesFamilies)
+	default:
+		expect(2, spec.APIRequireDualStack, spec.APIDualStackCompletesFamilies)
+	}
+}
+
+func (c *comparison) familyOrder() {
+	const field = "spec.ipFamilies[0]"
+	switch got := at(c.got.IPFamilies, 0); {
+	case len(c.old.IPFamilies) > 0 && !c.headless():
+		c.expect(field, c.old.IPFamilies[0], got, asBefore, spec.APIIPFamiliesPrimaryImmutable)
+	case len(c.sent.IPFamilies) > 0:
+		c.expect(field, c.sent.IPFamilies[0], got, asRequested, spec.APIIPFamiliesChosen)
+	case len(c.old.IPFamilies) > 0: // kube-apiserver resets those of a headless Service, which has a check of its own
+	case FamilyOf(c.sent.ClusterIP) != "":
+		c.expect(field, FamilyOf(c.sent.ClusterIP), got, "that of the cluster IP", spec.APIClusterIPsMatchFamilies)
+	case len(c.Families) > 0:
+		c.expect(field, c.Families[0], got, byDefault, spec.APIIPFamiliesDefault)
+	}
+}
+
+func (c *comparison) addressList() {
+	const field = "spec.clusterIPs"
+	got := c.got.ClusterIPs
+	var families []corev1.IPFamily
+	for _, ip := range got {
+		families = append(families, FamilyOf(ip))
+	}
+	switch {
+	case at(got, 0) != c.got.ClusterIP, c.headless():
+		c.expect(field, []string{c.got.ClusterIP}, got, "like spec.clusterIP", spec.APIClusterIPsAssigned, spec.APIClusterIPsFromClusterIP)
+	case FamilyOf(c.got.ClusterIP) == "": // a spelling that only earlier versions accept
+	case !slices.Equal(families, c.got.IPFamilies):
+		c.expect(field, fmt.Sprint("addresses of ", text(c.got.IPFamilies)), got, "like spec.ipFamilies", spec.APIClusterIPsMatchFamilies)
+	case len(got) < 2:
+	case len(c.old.ClusterIPs) == 2:
+		c.expect(field, c.old.ClusterIPs, got, asBefore, c.orTypeChange(spec.APIClusterIPsSecondaryImmutable, spec.APIDualStackPolicyChange)...)
+	default:
+		c.expect(field+"[1]", canonical(cmp.Or(at(c.sent.ClusterIPs, 1), got[1])), canonical(got[1]), asRequested, spec.APIClusterIPsChosen, spec.APIDualStackUpgrade)
+	}
+}
+
+// at returns an element, or the zero value if the list is shorter.
+func at[T any](list []T, i int) (element T) {
+	if i >= 0 && i < len(list) {
+		return list[i]
+	}
+	return element
+}
+
+func canonical(ip string) string {
+	if addr, err := netip.ParseAddr(ip); err == nil {
+		return addr.String()
+	}
+	return ip
+}

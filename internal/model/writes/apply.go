@@ -1,0 +1,108 @@
+package writes
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+	"sigs.k8s.io/structured-merge-diff/v6/merge"
+	"sigs.k8s.io/structured-merge-diff/v6/typed"
+)
+
+// mergeSchema has the merge strategies that the API reference gives for the spec. Other maps merge by key, and other lists are atomic.
+const mergeSchema = `
+types:
+- name: service
+  map:
+    elementType: {namedType: any}
+    fields:
+    - name: spec
+      type:
+        map:
+          elementType: {namedType: any}
+          fields:
+          - {name: selector, type: {map: {elementType: {scalar: string}, elementRelationship: atomic}}}
+          - {name: ports, type: {list: {elementType: {namedType: port}, elementRelationship: associative, keys: [port, protocol]}}}
+- name: port
+  map:
+    elementType: {namedType: any}
+    fields:
+    - {name: port, type: {scalar: numeric}}
+    - {name: protocol, type: {scalar: string}, default: TCP}
+- name: any
+  scalar: untyped
+  list: {elementType: {namedType: any}, elementRelationship: atomic}
+  map: {elementType: {namedType: any}}
+`
+
+var mergeParser = sync.OnceValues(func() (*typed.Parser, error) { return typed.NewParser(mergeSchema) })
+
+// apply returns the result of a server-side apply. stored is the JSON of old, whose managedFields say who owns what.
+func apply(old *corev1.Service, stored, configuration []byte, manager string) ([]byte, error) {
+	parser, err := mergeParser()
+	if err != nil {
+		return nil, err
+	}
+	parse := func(text []byte) (*typed.TypedValue, error) {
+		var object map[string]any
+		text, err := yaml.ToJSON(text)
+		if err := cmp.Or(err, json.Unmarshal(text, &object)); err != nil {
+			return nil, err
+		}
+		return parser.Type("service").FromUnstructured(object)
+	}
+	live, err := parse(stored)
+	if err != nil {
+		return nil, err
+	}
+	applied, err := parse(configuration)
+	if err != nil {
+		return nil, err
+	}
+	owners := fieldpath.ManagedFields{}
+	if old != nil {
+		if owners, err = ownersOf(old.ManagedFields); err != nil {
+			return nil, err
+		}
+	}
+	updater := (&merge.UpdaterBuilder{Converter: oneVersion{}, ReturnInputOnNoop: true}).BuildUpdater()
+	result, _, err := updater.Apply(live, applied, "v1", owners, manager, true)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(result.AsValue().Unstructured())
+}
+
+func ownersOf(entries []metav1.ManagedFieldsEntry) (fieldpath.ManagedFields, error) {
+	owners := fieldpath.ManagedFields{}
+	for i, entry := range entries {
+		text, err := json.Marshal(entry.FieldsV1)
+		if err != nil {
+			return nil, err
+		}
+		fields := &fieldpath.Set{}
+		if err := fields.FromJSON(bytes.NewReader(text)); err != nil {
+			return nil, err
+		}
+		name, applied := entry.Manager, entry.Operation == metav1.ManagedFieldsOperationApply
+		if !applied || entry.Subresource != "" { // another owner, even if it has the same name
+			name = fmt.Sprint(name, "\x00", i)
+		}
+		owners[name] = fieldpath.NewVersionedSet(fields, "v1", applied)
+	}
+	return owners, nil
+}
+
+type oneVersion struct{}
+
+func (oneVersion) Convert(v *typed.TypedValue, _ fieldpath.APIVersion) (*typed.TypedValue, error) {
+	return v, nil
+}
+
+func (oneVersion) IsMissingVersionError(error) bool { return false }

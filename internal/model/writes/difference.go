@@ -1,0 +1,57 @@
+package writes
+
+import (
+	"encoding/json"
+	"reflect"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Difference is a field whose stored value is not that of the model.
+type Difference struct {
+	// Breaks are the requirements that it breaks, the most specific first.
+	Breaks []spec.ID
+	Field  string
+	// Want and Got are empty for a field that is unset. Why is the reason for Want.
+	Want, Got, Why string
+}
+
+// Changed returns the fields of the spec that differ between two states of a Service.
+func Changed(old, now *corev1.Service, why string, breaks ...spec.ID) []Difference {
+	var c comparison
+	before, after := reflect.ValueOf(old.Spec), reflect.ValueOf(now.Spec)
+	for i := range before.NumField() {
+		name, _, _ := strings.Cut(before.Type().Field(i).Tag.Get("json"), ",")
+		if name != "internalTrafficPolicy" || hasClusterIP(&old.Spec) { // see policies
+			c.expect("spec."+name, before.Field(i).Interface(), after.Field(i).Interface(), why, breaks...)
+		}
+	}
+	return c.differences
+}
+
+func (c *comparison) expect(field string, want, got any, why string, breaks ...spec.ID) {
+	if !same(want, got) {
+		c.differences = append(c.differences, Difference{breaks, field, text(want), text(got), why})
+	}
+}
+
+func unset(value any) bool {
+	v := reflect.ValueOf(value)
+	return !v.IsValid() || v.IsZero() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
+}
+
+func same(a, b any) bool { return unset(a) && unset(b) || reflect.DeepEqual(a, b) }
+
+func text(value any) string {
+	if unset(value) {
+		return ""
+	}
+	data, _ := json.Marshal(value) // it was decoded from JSON
+	if string(data) == `""` {
+		return string(data)
+	}
+	return strings.NewReplacer(`":`, ": ", `"`, "", ",", ", ").Replace(string(data))
+}

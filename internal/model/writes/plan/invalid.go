@@ -1,0 +1,123 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// literalVerbs send lists as they are. The others would merge two ports with the same key.
+var literalVerbs = []Verb{Update, MergePatch, JSONPatch}
+
+// invalid returns a change that the server must reject. what completes "a Service with".
+func invalid(field, what string, id spec.ID, when condition, edits ...edit) *Change {
+	c := change(what, ids(id), when, edits...).by(append([]Verb{Create}, literalVerbs...)...)
+	c.Field, c.Invalid = "spec."+field, true
+	return c
+}
+
+// invalidPort makes the first port invalid, and one that it adds.
+func invalidPort(field, what string, id spec.ID, spoil func(*corev1.ServicePort)) []*Change {
+	return []*Change{
+		invalid("ports."+field, what+" in its first port", id, always, func(s *corev1.Service, _ *Env) { spoil(&s.Spec.Ports[0]) }).by(literalVerbs...),
+		invalid("ports."+field, what+" in its last port", id, always, addPort, func(s *corev1.Service, _ *Env) { spoil(last(s)) }).by(Create),
+	}
+}
+
+func setClusterIP(s *corev1.Service, ip string) {
+	if s.Spec.ClusterIP = ip; len(s.Spec.ClusterIPs) > 0 {
+		s.Spec.ClusterIPs[0] = ip
+	}
+}
+
+// invalidValues are rejected by validation alone, so a dry run shows them.
+var invalidValues = slices.Concat(
+	invalidPort("port", "the number 65536", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 65536, intstr.FromInt32(80) }),
+	invalidPort("port", "the number 0", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 0, intstr.FromInt32(80) }),
+	invalidPort("protocol", "the protocol udp", spec.APIPortProtocolValues, func(p *corev1.ServicePort) { p.Protocol = "udp" }),
+	invalidPort("name", "a dot in the name", spec.APIPortNameSyntax, func(p *corev1.ServicePort) { p.Name = "a.b" }),
+	invalidPort("targetPort", "the targetPort 65536", spec.APITargetPortNumber, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromInt32(65536) }),
+	invalidPort("targetPort", "a targetPort of 16 letters", spec.APITargetPortName, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromString(strings.Repeat("a", 16)) }),
+	invalidPort("appProtocol", "two slashes in the appProtocol", spec.APIAppProtocolSyntax, func(p *corev1.ServicePort) { p.AppProtocol = new("a/b/c") }),
+	[]*Change{
+		invalid("ports.name", "a first port without a name", spec.APIPortNameOptional, always, addPort, set(func(s *corev1.ServiceSpec) { s.Ports[0].Name = "" })),
+		invalid("ports.name", "a UDP port without a name", spec.APIPortNameOptional, always, copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "", corev1.ProtocolUDP })),
+		invalid("ports.name", "one name for two port numbers", spec.APIPortNamesUnique, always, addPort, copyPort(func(p *corev1.ServicePort) { p.Port++ })),
+		invalid("ports.name", "one name for two protocols", spec.APIPortNamesUnique, always, copyPort(func(p *corev1.ServicePort) { p.Protocol = corev1.ProtocolUDP })),
+		invalid("ports", "the same port and protocol twice", spec.APIPortsDistinct, always, addPort,
+			copyPort(func(p *corev1.ServicePort) { p.Name, p.TargetPort = "again", intstr.FromInt32(81) })),
+		invalid("selector", "a space in a selector value", spec.APISelectorSyntax, not(isExternalName), set(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "a b"} })),
+		invalid("sessionAffinity", "the sessionAffinity Cookie", spec.APISessionAffinityValues, always,
+			set(func(s *corev1.ServiceSpec) { s.SessionAffinity, s.SessionAffinityConfig = "Cookie", nil })),
+		invalid("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 0", spec.APISessionAffinityTimeoutPositive, always, affinity(0)),
+		invalid("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 86401", spec.APISessionAffinityTimeoutMaximum, always, affinity(86401)),
+		invalid("internalTrafficPolicy", "the internalTrafficPolicy local", spec.APIInternalTrafficPolicyValues, not(isExternalName),
+			internalPolicy(new(corev1.ServiceInternalTrafficPolicy("local")))),
+		invalid("externalTrafficPolicy", "the externalTrafficPolicy local", spec.APIExternalTrafficPolicyValues, hasAddress, set(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "local" })),
+		invalid("ipFamilyPolicy", "the ipFamilyPolicy DualStack", spec.APIIPFamilyPolicyValues, not(isExternalName), familyPolicy("DualStack")),
+		invalid("ipFamilies", "the same IP family twice", spec.APIIPFamiliesAtMostTwo, not(isExternalName), preferDualStack, families(0, 0)),
+		invalid("ipFamilyPolicy", "two IP families and SingleStack", spec.APIIPFamiliesPolicy, not(isExternalName), singleStack, families(0, 1)).by(Create).dualStack(),
+		invalid("externalName", "upper case in externalName", spec.APIExternalNameSyntax, always, toExternalName, set(func(s *corev1.ServiceSpec) { s.ExternalName = "Example.org" })),
+		invalid("externalName", "type ExternalName and no externalName", spec.APIExternalNameRequired, always, toExternalName, set(func(s *corev1.ServiceSpec) { s.ExternalName = "" })),
+		invalid("allocateLoadBalancerNodePorts", "allocateLoadBalancerNodePorts on another type", spec.APILoadBalancerNodePortsType, not(isLoadBalancer), allocateNodePorts(false)),
+		invalid("loadBalancerClass", "a loadBalancerClass on another type", spec.APILoadBalancerClassType, not(isLoadBalancer), class("example.org/other")),
+		invalid("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, both(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, class("a b")),
+		invalid("healthCheckNodePort", "a health check node port that it does not need", spec.APIHealthCheckNodePortUnneeded, not(hasHealthCheck), requestHealthCheck).by(Create),
+		invalid("ports.nodePort", "a node port on type ClusterIP", spec.APINodePortUnneeded, isClusterIP, addPort, requestNodePort).by(Create),
+	},
+)
+
+// invalidAllocations ask for what a Service cannot have. A dry run need not notice that, and the rejection must leave it what it had.
+var invalidAllocations = []*Change{
+	invalid("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), otherClusterIP).by(literalVerbs...),
+	invalid("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, both(not(isExternalName), not(isNodePort)), toNodePort, otherClusterIP).by(literalVerbs...),
+	invalid("clusterIP", "another cluster IP and type ClusterIP", spec.APIClusterIPImmutable, isExposed, toClusterIP, otherClusterIP).by(literalVerbs...),
+	invalid("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, both(hasAddress, not(isDualStack)), requireDualStack, otherClusterIP).by(literalVerbs...).dualStack(),
+	invalid("clusterIP", "another cluster IP and one family less", spec.APIClusterIPImmutable, both(hasAddress, isDualStack), singleStack, otherClusterIP,
+		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(literalVerbs...),
+	invalid("clusterIP", "None in place of its cluster IP", spec.APIClusterIPImmutable, hasAddress, toClusterIP, headless,
+		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(literalVerbs...),
+	invalid("clusterIPs", "another secondary cluster IP", spec.APIClusterIPsSecondaryImmutable, both(hasAddress, isDualStack), requestSecondaryIP).by(literalVerbs...),
+	invalid("ipFamilies", "its families swapped", spec.APIIPFamiliesPrimaryImmutable, both(hasAddress, isDualStack), set(func(s *corev1.ServiceSpec) {
+		slices.Reverse(s.IPFamilies)
+		slices.Reverse(s.ClusterIPs)
+		s.ClusterIP = cmp.Or(s.ClusterIPs...)
+	})).by(literalVerbs...),
+	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.APIClusterIPOutOfRange, both(hasAddress, not(isDualStack)), outsideClusterIP).by(Create),
+	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.AllocStaticOutOfRange, isExternalName, toClusterIP, outsideClusterIP).by(literalVerbs...),
+	invalid("ports.nodePort", "a node port above the range", spec.APINodePortOutOfRange, isExposed, func(s *corev1.Service, e *Env) { last(s).NodePort = int32(e.NodePorts.Last + 1) }),
+	invalid("ports.nodePort", "one node port for two TCP ports", spec.APINodePortDistinct, isExposed, addPort, requestNodePort, addPort, requestNodePort),
+	invalid("healthCheckNodePort", "a health check node port above the range", spec.APIHealthCheckNodePortOutOfRange, isExposed, toLoadBalancer, local,
+		func(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort = int32(e.NodePorts.Last + 1) }).by(Create),
+	invalid("healthCheckNodePort", "one number as node port and health check node port", spec.APIHealthCheckNodePortInUse, both(isExposed, not(hasHealthCheck)),
+		toLoadBalancer, local, addPort, requestNodePort, requestHealthCheck),
+	invalid("healthCheckNodePort", "its node port as health check node port", spec.APIHealthCheckNodePortInUse, both(hasNodePort, not(hasHealthCheck)), toLoadBalancer, local,
+		func(s *corev1.Service, _ *Env) { s.Spec.HealthCheckNodePort = cmp.Or(last(s).NodePort, -1) }).by(literalVerbs...),
+	invalid("ports.nodePort", "its health check node port as node port", spec.APIHealthCheckNodePortAssigned, hasHealthCheck,
+		func(s *corev1.Service, _ *Env) { last(s).NodePort = cmp.Or(s.Spec.HealthCheckNodePort, -1) }).by(literalVerbs...),
+	invalid("healthCheckNodePort", "another health check node port", spec.APIHealthCheckNodePortImmutable, hasHealthCheck, requestHealthCheck).by(literalVerbs...),
+	invalid("loadBalancerClass", "another loadBalancerClass", spec.APILoadBalancerClassImmutable, isLoadBalancer, class("service-conformance/other")).by(literalVerbs...),
+	{Name: "the name and values of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
+		edit: func(s *corev1.Service, e *Env) { s.Name, s.Spec = e.Stored.Name, *e.Stored.Spec.DeepCopy() }},
+	{Name: "the name of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
+		edit: func(s *corev1.Service, e *Env) { s.Name = e.Stored.Name }},
+}
+
+func otherClusterIP(s *corev1.Service, e *Env)   { setClusterIP(s, e.IP(New, e.family(s, 0))) }
+func outsideClusterIP(s *corev1.Service, e *Env) { setClusterIP(s, outside[e.family(s, 0)]) }
+
+func class(name string) edit { return set(func(s *corev1.ServiceSpec) { s.LoadBalancerClass = &name }) }
+
+// copyPort appends a changed copy of the first port, without its node port.
+func copyPort(alter func(*corev1.ServicePort)) edit {
+	return func(s *corev1.Service, _ *Env) {
+		s.Spec.Ports = append(s.Spec.Ports, s.Spec.Ports[0])
+		last(s).NodePort = 0
+		alter(last(s))
+	}
+}

@@ -1,0 +1,96 @@
+package plan
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+)
+
+// Kind is a kind of Service, by what it holds.
+type Kind struct {
+	Name string
+	// Needs are the requirements by which such a Service can be created. A rejection breaks the first.
+	Needs       []spec.ID
+	DualStack   bool
+	Terminating bool
+	edits       []edit
+}
+
+// The kinds that checks name.
+var (
+	ClusterIP    = &Kind{Name: "a ClusterIP Service", Needs: ids(spec.APITypeClusterIP)}
+	ExternalName = &Kind{Name: "an ExternalName Service", Needs: ids(spec.APITypeExternalName), edits: []edit{toExternalName}}
+	NodePort     = &Kind{Name: "a NodePort Service", Needs: ids(spec.APITypeNodePort), edits: []edit{toNodePort}}
+	LoadBalancer = &Kind{Name: "a LoadBalancer Service with two ports", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, selector, addPort}}
+	HealthCheck  = &Kind{Name: "a LoadBalancer Service with a health check node port", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, local}}
+	NoNodePorts  = &Kind{
+		Name: "a LoadBalancer Service without node ports", Needs: ids(spec.APILoadBalancerNodePortsDisabled), edits: []edit{toLoadBalancer, local, allocateNodePorts(false)},
+	}
+	Terminating = &Kind{Name: "a terminating NodePort Service", Needs: ids(spec.AllocFinalizerKeeps), Terminating: true, edits: []edit{toNodePort}}
+	DualStack   = &Kind{Name: "a RequireDualStack Service", Needs: ids(spec.APIRequireDualStack), DualStack: true, edits: []edit{requireDualStack}}
+	OtherFamily = &Kind{Name: "a Service of the secondary IP family", Needs: ids(spec.APIIPFamiliesChosen), DualStack: true, edits: []edit{families(1)}}
+
+	// TerminatingClusterIP stands in for Terminating where node ports are not claimed.
+	TerminatingClusterIP = &Kind{Name: "a terminating ClusterIP Service", Needs: ids(spec.AllocFinalizerKeeps), Terminating: true}
+)
+
+// Kinds are those of the plan.
+var Kinds = []*Kind{
+	ClusterIP,
+	{Name: "a Service with external IPs", Needs: ids(spec.APIExternalTrafficPolicyDefault), edits: []edit{externalIP, selector, local}},
+	{Name: "a headless Service", Needs: ids(spec.APIClusterIPNone), edits: []edit{headless, selector}},
+	{Name: "a headless Service without a selector", Needs: ids(spec.APIHeadlessSelectorlessFamilies), edits: []edit{headless}},
+	ExternalName,
+	NodePort,
+	{Name: "a Service whose TCP and UDP ports share a node port", Needs: ids(spec.APINodePortShared), edits: []edit{toNodePort, local, addPort, addSharedPorts}},
+	LoadBalancer,
+	HealthCheck,
+	NoNodePorts,
+	{
+		Name: "a LoadBalancer Service with only a requested node port", Needs: ids(spec.APILoadBalancerNodePortsExplicit),
+		edits: []edit{toLoadBalancer, allocateNodePorts(false), addPort, func(s *corev1.Service, e *Env) { last(s).NodePort = e.Port("own") }},
+	},
+	Terminating,
+	OtherFamily,
+	DualStack,
+	{
+		Name: "a PreferDualStack LoadBalancer Service with the secondary IP family first", Needs: ids(spec.APIIPFamiliesChosen), DualStack: true,
+		edits: []edit{toLoadBalancer, local, preferDualStack, families(1, 0)},
+	},
+	{Name: "a dual-stack headless Service", Needs: ids(spec.APIHeadlessFamilies), DualStack: true, edits: []edit{headless, selector, preferDualStack}},
+}
+
+// Manifest returns a Service of this kind as its owner would write it, without a name.
+func (k *Kind) Manifest(e *Env) *corev1.Service {
+	s := &corev1.Service{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
+		// No proxy follows it.
+		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"service.kubernetes.io/service-proxy-name": "service-conformance-none"}},
+		Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, Ports: []corev1.ServicePort{{Name: "web", Port: 80}}},
+	}
+	if k.Terminating {
+		s.Finalizers = []string{"conformance.example.org/hold"}
+	}
+	all(k.edits...)(s, e)
+	return s
+}
+
+// RequestValues makes a manifest request every value that the server would otherwise choose.
+func RequestValues(s *corev1.Service, e *Env) {
+	if hasAddress(s) {
+		s.Spec.ClusterIP = e.IP("own", e.family(s, 0))
+		if isDualStack(s) {
+			s.Spec.ClusterIPs = []string{s.Spec.ClusterIP, e.IP("own", e.family(s, 1))}
+		}
+	}
+	for i := range s.Spec.Ports {
+		if p := &s.Spec.Ports[i]; allocates(s) && p.NodePort == 0 {
+			p.NodePort = e.Port(p.Name)
+		}
+	}
+	if writes.NeedsHealthCheck(&s.Spec) {
+		s.Spec.HealthCheckNodePort = e.Port("health check")
+	}
+}

@@ -1,0 +1,165 @@
+// Package plan lists the writes that the generated API checks send: every kind of Service, by every change of what it holds, by
+// every verb. Package writes says what each must store.
+package plan
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Case is one write to a new Service.
+type Case struct {
+	Kind   *Kind
+	Change *Change
+	Verb   Verb
+	// Obstacle keeps a valid change from being persisted.
+	Obstacle Obstacle
+	// Options says that the Service has the Options, and Static that it has requested its values from the lower bands.
+	Options, Static bool
+	// EveryRival has each value requested in every way, and not just in one.
+	EveryRival bool
+	// Turn selects that one.
+	Turn int
+}
+
+// DualStack reports whether the case needs a dual-stack cluster.
+func (c Case) DualStack() bool { return c.Kind.DualStack || c.Change.DualStack }
+
+// Features returns the optional features that the case uses, other than dual-stack.
+func (c Case) Features() (features []string) {
+	use := func(feature string, used bool) {
+		if used && spec.IsOptional(feature) && feature != spec.FeatureDualStack && !slices.Contains(features, feature) {
+			features = append(features, feature)
+		}
+	}
+	manifest := c.Kind.Manifest(Placeholders())
+	for _, s := range []*corev1.Service{manifest, c.Change.Of(manifest, PlaceholdersFor(manifest))} {
+		use(spec.FeatureExternalName, isExternalName(s))
+		use(spec.FeatureHeadlessService, isHeadless(s))
+		use(spec.FeatureNodePort, isExposed(s) || last(s).NodePort != 0 || c.Obstacle == PortInUse)
+		use(spec.FeatureLoadBalancer, isLoadBalancer(s))
+		use(spec.FeatureHealthCheckNodePort, hasHealthCheck(s))
+		use(spec.FeatureExternalIPs, hasExternalIPs(s))
+	}
+	use(spec.Default().Get(c.Change.Needs[0]).Feature, c.Change.Field != "")
+	use(spec.FeatureServerSideApply, c.Verb == Apply)
+	use(spec.FeatureDryRun, c.Obstacle == DryRun)
+	return features
+}
+
+// Persists reports whether a correct server stores the write.
+func (c Case) Persists() bool { return c.Obstacle == None && !c.Change.Invalid }
+
+// GainsAddress reports whether the case is an update that allocates a cluster IP.
+func (c Case) GainsAddress() bool {
+	before := c.Kind.Manifest(Placeholders())
+	after := c.Change.Of(before, PlaceholdersFor(before))
+	return c.Persists() && c.Verb != Create && hasAddress(after) && (!hasAddress(before) || isDualStack(after) && !isDualStack(before))
+}
+
+// applicable returns a case for each change that applies to a kind, still without a verb. Verbs, obstacles and rivals take turns by
+// position and not by seed, so that a baseline holds for every seed.
+func applicable(k *Kind, changes []*Change) (cases []Case) {
+	manifest := k.Manifest(Placeholders())
+	for _, change := range changes {
+		if change.AppliesTo(manifest) {
+			cases = append(cases, Case{Kind: k, Change: change, Options: true, Turn: slices.Index(Kinds, k) + len(cases)})
+		}
+	}
+	return cases
+}
+
+// with completes a case with an obstacle, and with the verb whose turn it is.
+func (c Case) with(o Obstacle, verbs ...Verb) Case {
+	c.Verb, c.Obstacle = verbs[c.Turn%len(verbs)], o
+	return c
+}
+
+// Cases returns the valid changes of a kind. Each is sent by every verb as a dry run, and persisted by one verb, or by all if
+// persistAll is set. It also meets obstacles.
+func Cases(k *Kind, persistAll bool) (cases []Case) {
+	manifest := k.Manifest(Placeholders())
+	for _, c := range applicable(k, Changes) {
+		verbs := c.Change.Verbs()
+		for _, verb := range verbs {
+			cases = append(cases, c.with(DryRun, verb))
+			if first := verb == c.with(None, verbs...).Verb; first || persistAll || c.Change == Deletion {
+				persisted := c.with(None, verb)
+				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(contested, k)
+				cases = append(cases, persisted)
+			}
+		}
+		if c.Change == Deletion {
+			cases = append(cases, c.with(StaleVersion, Delete))
+			continue
+		}
+		// kube-apiserver validates after it has allocated, so the first two obstacles make it undo its work.
+		cases = append(cases, c.with(InvalidField, literalVerbs...))
+		if isExposed(c.Change.Of(manifest, PlaceholdersFor(manifest))) {
+			cases = append(cases, c.with(PortInUse, Update, MergePatch))
+		}
+		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // a write of the status can change metadata
+			cases = append(cases, c.with(early[c.Turn%len(early)], MergePatch, Update))
+		}
+	}
+	for _, c := range applicable(k, optionChanges) {
+		cases = append(cases, c.with(DryRun, UpdateVerbs...))
+	}
+	return cases
+}
+
+// InvalidCases returns the requests for a kind that must be rejected, each as a create and as an update where both make sense.
+func InvalidCases(k *Kind) (cases []Case) {
+	for o, changes := range [][]*Change{None: invalidAllocations, DryRun: invalidValues} {
+		for _, c := range applicable(k, changes) {
+			verbs := c.Change.Verbs()
+			if verbs[0] == Create {
+				cases, verbs = append(cases, c.with(Obstacle(o), Create)), verbs[1:]
+			}
+			if len(verbs) > 0 {
+				cases = append(cases, c.with(Obstacle(o), verbs...))
+			}
+		}
+	}
+	return cases
+}
+
+// Validations returns the requirements of InvalidCases.
+func Validations() (all []spec.ID) {
+	for _, c := range slices.Concat(invalidValues, invalidAllocations) {
+		all = append(all, c.Needs...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// WithoutDryRuns replaces the dry runs of each change with one real write.
+func WithoutDryRuns(cases []Case) (kept []Case) {
+	for _, c := range cases {
+		if verbs := c.Change.Verbs(); c.Obstacle == DryRun && (c.Change.Field != "" || c.Verb == verbs[(c.Turn+1)%len(verbs)]) {
+			c.Obstacle = None
+		}
+		if c.Obstacle != DryRun {
+			kept = append(kept, c)
+		}
+	}
+	return kept
+}
+
+// contested are kinds that together hold every sort of value, in every state.
+var contested = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
+
+// Unpersisted returns the cases in which a change meets each obstacle.
+func Unpersisted(k *Kind, change *Change) (cases []Case) {
+	for o, verbs := range [][]Verb{
+		InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
+		WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
+	} {
+		for _, v := range verbs {
+			cases = append(cases, Case{Kind: k, Change: change, Verb: v, Obstacle: Obstacle(o)})
+		}
+	}
+	return append(cases, Case{Kind: k, Change: change, Verb: MergePatch, Obstacle: DryRun})
+}

@@ -1,0 +1,108 @@
+package plan
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/internal/model/writes"
+)
+
+func TestEveryKindMeetsEveryChangeByEveryVerb(t *testing.T) {
+	for _, change := range Changes {
+		kinds := 0
+		for _, k := range Kinds {
+			if !change.AppliesTo(k.Manifest(Placeholders())) {
+				continue
+			}
+			kinds++
+			verbs := func(persistAll bool, is func(Case) bool) int {
+				seen := map[Verb]bool{}
+				for _, c := range Cases(k, persistAll) {
+					if c.Change == change && is(c) {
+						seen[c.Verb] = true
+					}
+				}
+				return len(seen)
+			}
+			dryRuns, rejected := verbs(false, func(c Case) bool { return c.Obstacle == DryRun }), verbs(false, func(c Case) bool { return c.Obstacle > DryRun })
+			if all := len(change.Verbs()); dryRuns != all || rejected == 0 || verbs(false, Case.Persists) == 0 || verbs(true, Case.Persists) != all {
+				t.Errorf("%s: %s lacks a verb or an outcome", k.Name, change.Name)
+			}
+		}
+		if kinds == 0 {
+			t.Errorf("%s applies to no kind", change.Name)
+		}
+	}
+}
+
+func states(c Case) (before, after *corev1.Service) {
+	before = c.Kind.Manifest(Placeholders())
+	return before, c.Change.Of(before, PlaceholdersFor(before))
+}
+
+// The tables are complete in the terms of the API: each verb makes a Service gain, keep and lose each sort of value, and each type
+// changes to each other.
+func TestEveryTransitionIsPersisted(t *testing.T) {
+	sorts := map[string]condition{
+		"a cluster IP": hasAddress, "a secondary cluster IP": both(hasAddress, isDualStack), "a node port": both(isExposed, hasNodePort), "a health check node port": hasHealthCheck,
+	}
+	seen, typeChanges := map[string]bool{}, map[string]bool{}
+	for _, k := range Kinds {
+		for _, c := range slices.DeleteFunc(Cases(k, false), func(c Case) bool { return !c.Persists() }) {
+			before, after := states(c)
+			typeChanges[fmt.Sprint(before.Spec.Type, after.Spec.Type)] = true
+			for sort, has := range sorts {
+				seen[fmt.Sprint(sort, has(before), has(after), c.Verb)] = true
+			}
+		}
+	}
+	if len(typeChanges) != 4*4 {
+		t.Errorf("changes of type: %v", typeChanges)
+	}
+	for sort := range sorts {
+		for what, has := range map[string][2]bool{"gains": {false, true}, "keeps": {true, true}, "loses": {true, false}} {
+			for _, verb := range UpdateVerbs {
+				if !seen[fmt.Sprint(sort, has[0], has[1], verb)] {
+					t.Errorf("no %s %s %s", verb, what, sort)
+				}
+			}
+		}
+	}
+}
+
+// A field that Kubernetes adds to the spec fails this test until the plan changes it.
+func TestEveryFieldOfTheSpecChanges(t *testing.T) {
+	changed := map[string]bool{}
+	for _, k := range Kinds {
+		for _, c := range applicable(k, slices.Concat(Changes, Options, optionChanges)) {
+			before, after := states(c)
+			for _, d := range writes.Changed(before, after, "") {
+				changed[d.Field] = true
+			}
+		}
+	}
+	if want := reflect.TypeFor[corev1.ServiceSpec]().NumField(); len(changed) != want {
+		t.Errorf("%d of %d fields change: %v", len(changed), want, changed)
+	}
+}
+
+func TestEveryRivalRequestsTheValue(t *testing.T) {
+	e := Placeholders()
+	for _, v := range []writes.Value{{Port: e.Port(New)}, {IP: netip.MustParseAddr(e.IP(New, corev1.IPv4Protocol))}, {IP: netip.MustParseAddr(e.IP(New, corev1.IPv6Protocol))}} {
+		for _, way := range WaysToRequest(v, corev1.IPv4Protocol) {
+			e.Stored = way.Kind.Manifest(e)
+			request, err := way.Request(e.Stored, e)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if w, err := request.Resolve(e.Stored); err != nil || !slices.Contains(writes.Held(w.Requested), v) {
+				t.Errorf("%s does not request %s: %v", request.Body, v, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package plan
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+)
+
+// A way to obtain a value is a Case. With the verb Create, the change is part of the manifest. Otherwise it follows the creation.
+
+var (
+	withClusterIP   = change("request a cluster IP", ids(spec.APIClusterIPChosen), always, requestClusterIP)
+	withHealthCheck = change("request a health check node port", ids(spec.APIHealthCheckNodePortChosen), always, requestHealthCheck)
+	withUDP         = change("request a node port for UDP", portChange, always, flipProtocols, requestNodePort)
+	besideTCP       = change("request a node port for UDP, beside TCP on the same port", portChange, always, func(s *corev1.Service, e *Env) { last(s).NodePort = e.Port("beside") },
+		copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "udp", corev1.ProtocolUDP }), requestNodePort)
+	asItIs = change("leave every value to the server", ids(spec.APIClusterIPAssigned), always)
+)
+
+func way(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
+
+// WaysToRequest returns the requests by which a Service can name a value as Env's New one, the plainest first. Those that
+// take only a create come before the others.
+func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
+	switch writes.FamilyOf(v.IP.String()) {
+	case "":
+		return []Case{
+			way(NodePort, ChangeNodePort, Create), way(NodePort, withUDP, Create), way(NoNodePorts, withHealthCheck, Create),
+			way(LoadBalancer, ChangeNodePort, Create), way(NoNodePorts, ChangeNodePort, Create), way(NodePort, besideTCP, Create), way(HealthCheck, withHealthCheck, Create),
+			way(NodePort, ChangeNodePort, Update), way(NodePort, AddRequestedPort, StrategicPatch), way(NodePort, withUDP, JSONPatch), way(NodePort, besideTCP, MergePatch),
+			way(NoNodePorts, ChangeNodePort, Apply), way(ClusterIP, ToRequestedNodePort, MergePatch), way(ExternalName, ToRequestedNodePort, Replace),
+			way(LoadBalancer, ToRequestedHealthCheck, MergePatch), way(ClusterIP, ToRequestedHealthCheck, Update),
+		}
+	case primary:
+		return []Case{
+			way(ClusterIP, withClusterIP, Create), way(NodePort, withClusterIP, Create), way(LoadBalancer, withClusterIP, Create),
+			way(ExternalName, ToRequestedIP, MergePatch), way(ExternalName, ToRequestedIP, Apply), way(OtherFamily, UpgradeRequested, Update),
+		}
+	}
+	return []Case{
+		way(OtherFamily, withClusterIP, Create), way(ClusterIP, UpgradeRequested, MergePatch), way(NodePort, UpgradeRequested, Update),
+		way(ExternalName, change(ToRequestedIP.Name, fromAlias, always, toClusterIP, families(1), requestClusterIP).dualStack(), Update),
+	}
+}
+
+// Pool is a range that the server allocates from.
+type Pool int
+
+// The pools.
+const (
+	PrimaryCIDR Pool = iota
+	SecondaryCIDR
+	NodePortRange
+)
+
+// WaysToAllocate returns the requests that make the server choose a value of a pool, the plainest first.
+func WaysToAllocate(p Pool) []Case {
+	dualStack := []Case{way(DualStack, asItIs, Create), way(ExternalName, ToDualStack, Update), way(DualStack, change("reverse the families", upgrade, always, families(1, 0)), Create)}
+	switch p {
+	case PrimaryCIDR:
+		return slices.Concat([]Case{
+			way(ClusterIP, asItIs, Create), way(NodePort, asItIs, Create), way(HealthCheck, asItIs, Create),
+			way(ExternalName, ToClusterIP, Update), way(ExternalName, ToNodePort, Update), way(OtherFamily, Upgrade, Update),
+		}, dualStack)
+	case SecondaryCIDR:
+		return slices.Concat([]Case{
+			way(OtherFamily, asItIs, Create), way(ClusterIP, Upgrade, Update), way(NodePort, Upgrade, Update), way(ExternalName, ToOtherFamily, Update),
+		}, dualStack)
+	}
+	return []Case{
+		way(NodePort, asItIs, Create), way(LoadBalancer, asItIs, Create), way(HealthCheck, asItIs, Create), way(NoNodePorts, asItIs, Create),
+		way(NodePort, change("use UDP", portChange, always, flipProtocols), Create),
+		way(ClusterIP, ToNodePort, Update), way(ClusterIP, ToHealthCheck, Update), way(ExternalName, ToLoadBalancer, Update),
+		way(NodePort, AddPort, Update), way(LoadBalancer, PolicyToLocal, Update), way(NoNodePorts, EnableNodePorts, Update), way(NoNodePorts, ToNodePort, Update),
+	}
+}
+
+// Resemblance is how much a rival looks like the owner of a value. Every rival has its labels, and a port with its name and number.
+type Resemblance int
+
+// The resemblances.
+const (
+	// Neighbor is in the owner's namespace, and has a name that starts with the owner's.
+	Neighbor Resemblance = iota
+	// Namesake has the owner's name in another namespace.
+	Namesake
+	// Clone is a copy from a backup: it sends the owner's UID and selector, and has its name generated from the owner's.
+	Clone
+
+	Resemblances = iota
+)

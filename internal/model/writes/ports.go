@@ -1,0 +1,98 @@
+package writes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+const anyNodePort = "an allocated node port"
+
+// ports has the rules of spec.ports and of the health check node port.
+func (c *comparison) ports() {
+	c.healthCheck()
+	sent, got := c.sent.Ports, c.got.Ports
+	if len(sent) != len(got) {
+		if hasClusterIP(c.got) { // an ExternalName Service has no use for them
+			c.given("spec.ports", c.old.Ports, sent, got)
+		}
+		return
+	}
+	if want, names := portNames(sent), portNames(got); !slices.Equal(want, names) && slices.Equal(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(names))) {
+		c.expect("spec.ports", want, names, "in this order", spec.APIPortsList)
+		sent = slices.SortedFunc(slices.Values(sent), func(a, b corev1.ServicePort) int { return slices.Index(names, a.Name) - slices.Index(names, b.Name) })
+	}
+	oldNames := portNames(c.old.Ports)
+	for i := range sent {
+		before := len(c.differences)
+		c.port(at(c.old.Ports, slices.Index(oldNames, sent[i].Name)), sent[i], got[i])
+		for k := before; k < len(c.differences); k++ {
+			c.differences[k].Field = fmt.Sprintf("spec.ports[%d].%s", i, c.differences[k].Field)
+		}
+	}
+}
+
+func portNames(ports []corev1.ServicePort) (names []string) {
+	for _, p := range ports {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// port compares one entry. old is the one that had its name.
+func (c *comparison) port(old, sent, got corev1.ServicePort) {
+	c.given("name", old.Name, sent.Name, got.Name)
+	c.given("port", old.Port, sent.Port, got.Port)
+	c.given("appProtocol", old.AppProtocol, sent.AppProtocol, got.AppProtocol)
+	c.defaulted("protocol", old.Protocol, sent.Protocol, got.Protocol, corev1.ProtocolTCP, spec.APIPortProtocolDefault)
+	if sent.TargetPort.IntVal == 0 && sent.TargetPort.StrVal == "" {
+		c.expect("targetPort", intstr.FromInt32(got.Port), got.TargetPort, byDefault, spec.APITargetPortDefault)
+	} else {
+		c.given("targetPort", old.TargetPort, sent.TargetPort, got.TargetPort, spec.APITargetPortKinds)
+	}
+	c.nodePort(old.NodePort, sent.NodePort, got.NodePort)
+}
+
+func (c *comparison) nodePort(old, sent, got int32) {
+	const field = "nodePort"
+	moved := func(p corev1.ServicePort) bool { return p.NodePort == old }
+	switch {
+	case !hasNodePorts(c.got):
+		if hasNodePorts(c.old) || sent == 0 {
+			c.wiped(field, old, sent, got, spec.APINodePortCleared, spec.APITypeClusterIP)
+		}
+	case sent != 0 && !allocatesNodePorts(c.got):
+		c.expect(field, sent, got, asRequested, spec.APILoadBalancerNodePortsExplicit)
+	case sent != 0 && sent == old && c.old.Type != c.got.Type:
+		c.expect(field, sent, got, asBefore, spec.APITypeChange)
+	case sent != 0:
+		c.given(field, old, sent, got, spec.APINodePortChosen)
+	case !allocatesNodePorts(c.got) && old != 0 && old == got:
+		c.expect(field, nil, got, "because the request removed it", spec.APILoadBalancerNodePortsRemoved)
+	case !allocatesNodePorts(c.got):
+		c.expect(field, nil, got, "because allocateLoadBalancerNodePorts is false", spec.APILoadBalancerNodePortsDisabled)
+	case got == 0:
+		c.expect(field, anyNodePort, got, "", c.orTypeChange(spec.APINodePortAssigned)...)
+	case old != 0 && allocatesNodePorts(c.old) && !slices.ContainsFunc(c.sent.Ports, moved):
+		c.expect(field, old, got, asBefore, c.orTypeChange(spec.APINodePortKept)...)
+	}
+}
+
+func (c *comparison) healthCheck() {
+	const field = "spec.healthCheckNodePort"
+	switch old, sent, got := c.old.HealthCheckNodePort, c.sent.HealthCheckNodePort, c.got.HealthCheckNodePort; {
+	case !NeedsHealthCheck(c.got):
+		c.wiped(field, old, sent, got, spec.APIHealthCheckNodePortCleared, spec.APIHealthCheckNodePortApplies)
+	case old != 0 && NeedsHealthCheck(c.old):
+		c.expect(field, old, got, asBefore, spec.APIHealthCheckNodePortImmutable)
+	case got == 0:
+		c.expect(field, anyNodePort, got, "", c.orTypeChange(spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortApplies)...)
+	default:
+		c.expect(field, cmp.Or(sent, got), got, asRequested, spec.APIHealthCheckNodePortChosen)
+	}
+}
