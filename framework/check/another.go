@@ -27,6 +27,7 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	Must(err)
 	other.spaces = []string{cp.Namespace()}
 	other.journal, other.serial, other.server = cp.journal, cp.serial, "second API server"
+	other.invariants = cp.invariants
 	return other
 }
 

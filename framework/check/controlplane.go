@@ -60,6 +60,8 @@ type ControlPlane struct {
 	dryRunsLeak   atomic.Bool     // a dry run has left its node port allocated
 	others        *foreignMetadata
 	exposure      exposure
+	invariants    *invariants
+	givenIPs      sync.Map // by FreeClusterIPs
 }
 
 func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, what *candidate.Description) (*ControlPlane, error) {
@@ -76,6 +78,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
 		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{},
 	}
+	cp.invariants = newInvariants(cp, what)
 	cp.others = newForeignMetadata(admission(), cp.owns)
 	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !admission().Nothing() { // a real cluster
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper {
@@ -258,6 +261,7 @@ func (cp *ControlPlane) live(lent string) {
 func (cp *ControlPlane) ArrangeIPAddress(ctx context.Context, address *networkingv1.IPAddress) error {
 	if store, ok := cp.lease.(candidate.IPAddressStore); ok && ctx.Err() == nil {
 		cp.journal.obstruct(tooManyRequests)
+		cp.invariants.bands.rangesChanged.Store(true)
 		return store.StoreIPAddress(address)
 	}
 	_, err := candidate.Create(ctx, cp.client.NetworkingV1().IPAddresses(), address)

@@ -36,7 +36,7 @@ func (r *running) explain(failures []Outcome) {
 		case r.declared.Traffic:
 			o.Context = r.cp.contextOf(o.Observations)
 		default:
-			o.Context = r.cp.requestsBefore(o)
+			o.Context = r.cp.requestsBefore(r.cp.journal, o)
 		}
 	}
 }
@@ -113,8 +113,7 @@ func (e *entry) request() recap.Request {
 }
 
 // requestsBefore returns the context of a failure of an API check: its requests up to the wrong response, and the ranges.
-func (cp *ControlPlane) requestsBefore(o *Outcome) *verdict.Context {
-	j := cp.journal
+func (cp *ControlPlane) requestsBefore(j *journal, o *Outcome) *verdict.Context {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all, at := j.requests(o.Evidence, false)

@@ -157,6 +157,8 @@ type Finding struct {
 	Context *verdict.Context
 
 	cases []CaseSeen
+	// journal has the requests that led to a Violation.
+	journal *journal
 	// confirmed says that nothing had disturbed the check when it made the finding.
 	confirmed bool
 }

@@ -106,6 +106,15 @@ func (j *journal) end() {
 	j.ended = true
 }
 
+// rewind goes back to an earlier state, unless that is nil.
+func (j *journal) rewind(earlier *journal) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if earlier != nil {
+		j.entries, j.mismatch, j.obstacle = earlier.entries, earlier.mismatch, earlier.obstacle
+	}
+}
+
 // aside begins what is no step of the check, such as a control. The function that it returns ends it, and forgets all
 // of it but the pods, which later steps may use.
 func (j *journal) aside() (end func()) {
@@ -221,9 +230,11 @@ func (t *recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) 
 		contentType: q.Header.Get("Content-Type"), accept: q.Header.Get("Accept"), getBody: q.GetBody,
 	})
 	j.sent(e)
+	observed := t.cp.invariants.observe(q, e)
 	response, err := t.next.RoundTrip(q)
 	if err != nil {
 		j.answered(e, &http.Response{}, nil)
+		observed(0, nil)
 		return nil, err
 	}
 	if e.watches() {
@@ -235,6 +246,7 @@ func (t *recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) 
 	response.Body.Close()
 	response.Body = read
 	j.answered(e, response, read.data)
+	observed(response.StatusCode, read.data)
 	return response, nil
 }
 

@@ -7,10 +7,12 @@ import (
 	"sync"
 
 	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -125,6 +127,19 @@ func Deciding(demands func(), ids ...spec.ID) {
 		}
 		l.deciding, l.assertions = outer, before
 	})
+}
+
+// Separately is Deciding for assertions that the rest of the check does not build on. If an Expect fails, the check goes on after the
+// block, so that a known deviation there hides nothing that follows.
+func Separately(assertions func(), id spec.ID) {
+	ginkgo.GinkgoHelper()
+	Deciding(func() {
+		if err := gomega.InterceptGomegaFailure(assertions); err != nil {
+			f := Finding{Requirement: id, Message: gomegatext.Plain(err.Error())}
+			note(func(l *ledger) { f.Observations, l.cases = l.cases, nil })
+			failLater(f)
+		}
+	}, id)
 }
 
 // Shown credits requirements that the assertions of another block have shown as well.

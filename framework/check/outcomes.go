@@ -150,6 +150,9 @@ func (r *running) describe(failures []Outcome, end Outcome, location string) *Fa
 		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
 	}
 	if r.cp != nil {
+		if end.State != verdict.Violated && !r.declared.Traffic {
+			r.cp.journal.rewind(r.findings[0].journal)
+		}
 		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
 	}
 	if end.State != verdict.Violated {

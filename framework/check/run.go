@@ -70,7 +70,7 @@ func configure(runs []Setup) {
 	inTurn = slices.Clone(runs)
 	for i := range inTurn {
 		s := &inTurn[i]
-		s.unserved = &sync.Map{}
+		s.unserved, s.violated, s.givenIPs = &sync.Map{}, &sync.Map{}, &sync.Map{}
 		if s.RunID == "" {
 			s.RunID = strings.ToLower(rand.Text()[:6])
 		}
@@ -201,6 +201,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 		Must(fmt.Errorf("control plane at %s: %w", lease.Access().URL, err))
 	}
 	defer cp.journal.end()
+	defer cp.invariants.conclude()                                                          // if the check ends early
 	note(func(l *ledger) { l.pastSetUp = false })                                           // preparing the control plane is no change of the check
 	defer note(func(l *ledger) { current.failedInSetUp = !l.pastSetUp && !l.usedDeciding }) // before the cleanup deletes anything
 	if d.Traffic {
@@ -215,6 +216,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	} else {
 		body.(Body)(ctx, cp)
 	}
+	cp.invariants.conclude()
 	current.finish()
 }
 

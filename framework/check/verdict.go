@@ -268,4 +268,6 @@ type Setup struct {
 
 	admission *candidate.Admission // of the candidate
 	unserved  *sync.Map            // the optional paths that it does not serve, as keys
+	violated  *sync.Map            // the violations of invariants that this worker has reported
+	givenIPs  *sync.Map            // the addresses that FreeClusterIPs has given to its checks
 }

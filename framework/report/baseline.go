@@ -27,6 +27,7 @@ func (r *Report) Baseline() ([]byte, error) {
 }
 
 const emptyBaseline = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
+format: 2
 extends: built-in
 deviations: []
 `

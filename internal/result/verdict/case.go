@@ -26,6 +26,8 @@ type Case struct {
 	// Facts identify the bug that the case shows. Similar has those of further failed probes that the case stands for.
 	Facts   bug.Facts   `json:"facts,omitzero"`
 	Similar []bug.Facts `json:"similar,omitempty"`
+	// Breaks is set if the model of API writes found the case, and lists every requirement that it breaks.
+	Breaks []spec.ID `json:"breaks,omitempty"`
 	// Line is what the case adds to Outcome.Cases.
 	Line string `json:"-"`
 }

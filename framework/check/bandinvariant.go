@@ -1,0 +1,134 @@
+package check
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// bandInvariant holds that every value which the server chooses is in the upper band while that has room. It counts as taken
+// whatever may be, so the last few values of a band are left to the checks that fill it.
+type bandInvariant struct {
+	cp    *ControlPlane
+	pools []*bandedPool
+	// rangesChanged is set once the check has written an IPAddress or a ServiceCIDR.
+	rangesChanged atomic.Bool
+	// unaccounted bounds what is held by writes that are under way, or has leaked from those that were not stored.
+	unaccounted atomic.Int64
+	mu          sync.Mutex
+}
+
+// bandedPool is a Service CIDR or the node port range.
+type bandedPool struct {
+	breaks       spec.ID
+	upperBand    string
+	size         int
+	lower, upper func(writes.Value) bool
+	// taken has each value of the upper band that was ever seen in use, because a server may be slow to notice a release.
+	taken    map[writes.Value]bool
+	violated bool
+}
+
+// sharedHeadroom is how many values the other clients of a control plane may release between an allocation and the look at their Services.
+const sharedHeadroom = 128
+
+func (b *bandInvariant) watch(cp *ControlPlane) {
+	b.cp = cp
+	b.rangesChanged.Store(len(cp.further) > 0)
+	for _, cidr := range cp.lease.ServiceCIDRs() {
+		bands := BandsOf(cidr)
+		size, _ := bands.DynamicCount().Float64()
+		b.pools = append(b.pools, &bandedPool{
+			breaks: spec.AllocUpperBandFirst, upperBand: fmt.Sprint(bands.DynamicFirst, "-", bands.Last), size: int(min(size, math.MaxInt32)), taken: map[writes.Value]bool{},
+			lower: func(v writes.Value) bool { return bands.InStatic(v.IP) }, upper: func(v writes.Value) bool { return bands.InDynamic(v.IP) },
+		})
+	}
+	first, last := cp.NodePorts()
+	start := first + NodePortBand(first, last)
+	b.pools = append(b.pools, &bandedPool{
+		breaks: spec.AllocNodePortUpperBandFirst, upperBand: fmt.Sprint(start, "-", last), size: last - start + 1, taken: map[writes.Value]bool{},
+		lower: func(v writes.Value) bool { return first <= int(v.Port) && int(v.Port) < start }, upper: func(v writes.Value) bool { return start <= int(v.Port) },
+	})
+}
+
+// mayHold adds or subtracts the most that a request allocates from one pool.
+func (b *bandInvariant) mayHold(body []byte, sign int) {
+	b.unaccounted.Add(int64(sign * (1 + bytes.Count(body, []byte(`"port"`)))))
+}
+
+func (b *bandInvariant) take(values ...writes.Value) {
+	for _, p := range b.pools {
+		for _, v := range values {
+			if p.upper(v) {
+				p.taken[v] = true
+			}
+		}
+	}
+}
+
+// check looks at the values that the server chose for a write.
+func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w writes.Write) (found []Violation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.take(writes.Held(stored)...)
+	for _, v := range writes.HeldOnlyBy(stored, w.Old, w.Requested) {
+		for _, p := range b.pools {
+			if !p.lower(v) || p.violated || v.IP.IsValid() && (b.rangesChanged.Load() || namesOddAddress(w.Requested)) {
+				continue
+			}
+			if p.violated = b.hasRoom(p) && b.countOthers(ctx) && b.hasRoom(p); p.violated {
+				found = append(found, Violation{
+					Breaks: []spec.ID{p.breaks}, Kind: bug.WrongValue, Subject: "what the API server chose for Service " + stored.Name,
+					Expected: "a value of the upper band " + p.upperBand + ", which has free ones", Observed: v.String() + ", in the lower band",
+				})
+			}
+		}
+	}
+	return found
+}
+
+// namesOddAddress reports whether a request spells its cluster IP so that the stored one may look like the server's choice.
+func namesOddAddress(requested *corev1.Service) bool {
+	return requested.Spec.ClusterIP != "" && writes.FamilyOf(requested.Spec.ClusterIP) == ""
+}
+
+func (b *bandInvariant) hasRoom(p *bandedPool) bool {
+	headroom := p.size / 4 // for what earlier checks have made the server leak
+	if !b.cp.exclusive {
+		headroom = max(headroom, sharedHeadroom)
+	}
+	return p.size-len(p.taken)-int(b.unaccounted.Load()) > headroom
+}
+
+// countOthers adds what all Services and IPAddress objects hold, and reports whether it could. A correct server gives no cause
+// for these requests until a band is full.
+func (b *bandInvariant) countOthers(ctx context.Context) bool {
+	services, err := b.cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return false
+	}
+	for i := range services.Items {
+		b.take(writes.Held(&services.Items[i])...)
+	}
+	addresses, err := b.cp.client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return apierrors.IsNotFound(err)
+	}
+	for i := range addresses.Items {
+		ip, _ := netip.ParseAddr(addresses.Items[i].Name) // any other name is in no band
+		b.take(writes.Value{IP: ip})
+	}
+	return true
+}

@@ -1,0 +1,94 @@
+package check
+
+import (
+	"context"
+	"math/big"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// FreeClusterIPs returns n free addresses of a family that the check may request, release and request again. Like FreeNodePorts,
+// it takes them from this worker's share of the lower band, from which neither the server nor another check allocates. It gives a
+// check no address twice. Once the share is used up, it goes on with RandomClusterIP.
+func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFamily, n int) (free []netip.Addr) {
+	ginkgo.GinkgoHelper()
+	cidr := cp.configuredCIDR(family)
+	used, own := cp.AddressesInUse(ctx, cidr), cp.ownClusterIPs(cidr)
+	for i := 0; len(free) < n; i++ {
+		if i >= len(own) {
+			own = append(own, cp.RandomClusterIP(family))
+		}
+		if i == BandsOf(cidr).Offset+64*n {
+			Abort("the check needs %d more free addresses in %s, but the Service CIDR is too full", n-len(free), cidr)
+		}
+		// An IPAddress without a Service is a reservation or a leak.
+		if _, given := cp.givenIPs.LoadOrStore(own[i], true); !given && !used[own[i]] && cp.AddressObject(ctx, own[i].String()) == "" {
+			free = append(free, own[i])
+			setup.givenIPs.Store(own[i], true)
+		}
+	}
+	return free
+}
+
+// ownClusterIPs returns this worker's share of the lower band, those last that an earlier check has had: a server or a proxy may
+// still be busy with their release. Checks name the first, the tenth and the last address of the band, so these are in no share.
+func (cp *ControlPlane) ownClusterIPs(cidr netip.Prefix) []netip.Addr {
+	b := BandsOf(cidr)
+	if b.Offset == 0 {
+		return nil
+	}
+	var fresh, reused []netip.Addr
+	for _, offset := range cp.shareOf(spec.PortRange{First: 2, Last: b.Offset - 1}) {
+		addr := AddressPlus(b.Network, big.NewInt(int64(offset)))
+		if _, given := setup.givenIPs.Load(addr); given {
+			reused = append(reused, addr)
+		} else if offset != 10 {
+			fresh = append(fresh, addr)
+		}
+	}
+	return append(fresh, reused...)
+}
+
+// RandomClusterIP returns an address of the upper band without a request. Another Service may have it or get it at any time. It suits
+// checks that need many addresses or may leak them, and that tolerate a rejection.
+func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
+	ginkgo.GinkgoHelper()
+	b := BandsOf(cp.configuredCIDR(family))
+	size, _ := b.DynamicCount().Float64()
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // an allocator with a bitmap ends at 65536
+}
+
+// RequestFreeClusterIP sends a request for one of FreeClusterIPs, and returns the address and the response. It tries others after a
+// rejection, because a server without IPAddress objects does not show what it has leaked, and a small share is soon used up.
+func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.IPFamily, request func(ip string) Response) (ip string, response Response) {
+	ginkgo.GinkgoHelper()
+	for unexplained := 0; unexplained < 3; {
+		addr := cp.FreeClusterIPs(ctx, family, 1)[0]
+		if ip, response = addr.String(), request(addr.String()); response.Accepted() {
+			break
+		}
+		if namespace, _, used := strings.Cut(cp.AddressOwners(ctx, cp.configuredCIDR(family))[addr], "/"); !used || cp.owns(namespace) {
+			unexplained++
+		}
+	}
+	return ip, response
+}
+
+// configuredCIDR is CIDROf, even if the cluster has further ServiceCIDR objects.
+func (cp *ControlPlane) configuredCIDR(family corev1.IPFamily) netip.Prefix {
+	ginkgo.GinkgoHelper()
+	cidrs := cp.lease.ServiceCIDRs()
+	i := slices.IndexFunc(cidrs, func(c netip.Prefix) bool { return c.Addr().Is4() == (family == corev1.IPv4Protocol) })
+	if i < 0 {
+		LeaveUnjudged("--service-cidr set to the cluster's Service CIDR", "the Service CIDR is unknown")
+	}
+	return cidrs[i]
+}

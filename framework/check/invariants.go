@@ -1,0 +1,216 @@
+package check
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"mime"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// invariants compares every Service that a check writes or reads with the model in package writes, whatever the check is about.
+type invariants struct {
+	cp      *ControlPlane
+	cluster writes.Cluster
+	bands   bandInvariant
+
+	mu         sync.Mutex
+	services   map[types.NamespacedName]*tracked
+	violations []Violation
+}
+
+// tracked is what the responses have said about one Service.
+type tracked struct {
+	stored *corev1.Service // nil if that is unknown
+	// unchangedBy is the requirement that the last write breaks if a read returns something else.
+	unchangedBy spec.ID
+	// begun and ended count the writes. One that got no response never ends, because the server may still store it.
+	begun, ended int
+}
+
+func newInvariants(cp *ControlPlane, what *candidate.Description) *invariants {
+	m := &invariants{cp: cp, services: map[types.NamespacedName]*tracked{}}
+	for _, cidr := range cp.lease.ServiceCIDRs() {
+		m.cluster.Families = append(m.cluster.Families, writes.FamilyOf(cidr.Addr().String()))
+	}
+	m.cluster.PolicyOfExternalIPs = hasVersion(what, ">=1.29")
+	m.bands.watch(cp)
+	return m
+}
+
+func hasVersion(what *candidate.Description, constraint string) bool {
+	admits, err := spec.ParseVersions(constraint)
+	return constraint == "" || err == nil && !spec.UnreadableVersion(what.Version) && admits(what.Version)
+}
+
+// Model returns what the model of writes knows about the cluster. Its Go type is not a stable API.
+func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
+
+// serviceTarget has the groups namespace, name and subresource.
+var serviceTarget = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
+
+// observe is called before a request is sent, and its result with the response, whose code is 0 if there is none.
+func (m *invariants) observe(q *http.Request, e *entry) func(code int, body []byte) {
+	write, query := q.Method != http.MethodGet, q.URL.Query()
+	target := serviceTarget.FindStringSubmatch(q.URL.Path)
+	if m != nil && write && strings.Contains(q.URL.Path, "/networking.k8s.io/") {
+		m.bands.rangesChanged.Store(true)
+	}
+	if m == nil || target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(cleaningUp{}) != nil {
+		return func(int, []byte) {}
+	}
+	x := &observed{invariants: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, status: target[3] != ""}
+	if q.GetBody != nil {
+		if body, err := q.GetBody(); err == nil {
+			x.body, _ = io.ReadAll(body) // from memory
+		}
+	}
+	x.method = q.Method
+	if x.contentType, _, _ = mime.ParseMediaType(q.Header.Get("Content-Type")); x.contentType == runtime.ContentTypeProtobuf {
+		x.contentType, x.body = runtime.ContentTypeJSON, protobufToJSON(x.body)
+	}
+	x.begin()
+	return func(code int, body []byte) { x.end(q.Context(), code, body) }
+}
+
+// observed is one request about a Service.
+type observed struct {
+	*invariants
+	entry               *entry
+	method, contentType string
+	body                []byte
+	query               url.Values
+	name                types.NamespacedName
+	status              bool
+
+	service *tracked
+	before  tracked
+}
+
+func (x *observed) allocates() bool {
+	return x.method != http.MethodGet && x.method != http.MethodDelete
+}
+
+func (x *observed) begin() {
+	if x.allocates() {
+		x.bands.mayHold(x.body, 1)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.service = x.services[x.name]; x.service == nil {
+		x.service = &tracked{}
+	}
+	if x.name.Name != "" {
+		x.services[x.name] = x.service
+	}
+	if x.before = *x.service; x.method != http.MethodGet {
+		x.service.begun++
+	}
+}
+
+// track records a response, and returns the Service as it was before the request. That is unknown if another write overlapped it.
+func (x *observed) track(code int, now *corev1.Service) (old *corev1.Service) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	t, own := x.service, 0
+	if x.method != http.MethodGet {
+		if own = 1; code != 0 && code <= http.StatusInternalServerError {
+			t.ended++
+		}
+	}
+	if x.before.begun != x.before.ended || t.begun != x.before.begun+own || t.begun != t.ended {
+		t.stored = nil
+		return nil
+	}
+	switch {
+	case code == http.StatusInternalServerError: // which may be a timeout of the storage
+		t.stored = nil
+	case x.query.Has("dryRun"):
+		t.unchangedBy = spec.APIDryRunUpdate
+	case code >= http.StatusBadRequest:
+		t.unchangedBy = spec.APIPatchValidation
+	case x.method == http.MethodDelete:
+		delete(x.services, x.name)
+	default:
+		t.stored, t.unchangedBy = now, spec.APISpecPreserved
+		if x.method == http.MethodPost && now != nil {
+			x.services[types.NamespacedName{Namespace: now.Namespace, Name: now.Name}] = t
+		}
+	}
+	if old = x.before.stored; old == nil || now == nil || old.UID != now.UID || code == http.StatusCreated {
+		return nil
+	}
+	return old
+}
+
+func (x *observed) end(ctx context.Context, code int, body []byte) {
+	var now *corev1.Service
+	if code/100 == 2 && x.method != http.MethodDelete {
+		now = decodeService(body)
+	}
+	old := x.track(code, now)
+	switch {
+	case now == nil, old == nil && (code != http.StatusCreated || x.status):
+	case x.method == http.MethodGet || x.status:
+		if id := x.before.unchangedBy; !writes.Provisioned(&old.Spec) { // a provider may write to the spec
+			if x.status {
+				id = spec.APIStatusKeepsSpec
+			}
+			x.differs(now, writes.Changed(old, now, "as before", id))
+		}
+	default:
+		request := writes.Request{Method: x.method, ContentType: x.contentType, Body: x.body, FieldManager: x.query.Get("fieldManager")}
+		w, err := request.Resolve(old)
+		if err != nil { // whether a malformed request is rejected has checks of its own
+			return
+		}
+		x.differs(now, x.cluster.Compare(w, now))
+		if !x.query.Has("dryRun") {
+			for _, v := range x.bands.check(ctx, now, w) {
+				x.add(x.entry, v)
+			}
+			x.bands.mayHold(x.body, -1)
+		}
+	}
+}
+
+// decodeService returns nil for anything but a Service in JSON or protobuf.
+func decodeService(body []byte) *corev1.Service {
+	if !bytes.HasPrefix(body, []byte("{")) {
+		body = protobufToJSON(body)
+	}
+	if svc := new(corev1.Service); json.Unmarshal(body, svc) == nil && svc.Kind == "Service" {
+		return svc
+	}
+	return nil
+}
+
+func (x *observed) differs(svc *corev1.Service, differences []writes.Difference) {
+	for _, d := range differences {
+		v := Violation{
+			Breaks: d.Breaks, Field: d.Field, Kind: bug.WrongValue, Subject: d.Field + " of Service " + svc.Name,
+			Expected: strings.TrimSuffix(cmp.Or(d.Want, "unset")+", "+d.Why, ", "), Observed: cmp.Or(d.Got, "unset"),
+		}
+		if d.Got == "" {
+			v.Kind = bug.Missing
+		} else if d.Want == "" {
+			v.Kind = bug.Unexpected
+		}
+		x.add(x.entry, v)
+	}
+}

@@ -1,0 +1,167 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/gomegatext"
+	"github.com/service-conformance/conformance/internal/result/recap"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// Violation is a response that contradicts the model of writes.
+type Violation struct {
+	// Breaks are the requirements that it breaks, the most specific first. It is reported under one of the highest level.
+	Breaks []spec.ID
+	// Field and Kind identify the bug. An empty Kind means that the status code is wrong.
+	Field, Kind string
+	// Subject, Expected and Observed are for people. An empty Observed stands for the response.
+	Subject, Expected, Observed string
+
+	// requests are those of the check up to the wrong response.
+	requests []*entry
+}
+
+// Key is the same for violations that show the same bug.
+func (v *Violation) Key() string {
+	return fmt.Sprint(v.Breaks[0], " ", recap.FieldName(v.Field), " ", v.Kind)
+}
+
+// Trial runs one case of a check that has many. It returns the violations that the invariants and Violated have recorded
+// meanwhile, which count only if they are passed to Report. Its requests appear in no other failure.
+func (cp *ControlPlane) Trial(run func()) (found []Violation) {
+	m, forget := cp.invariants, cp.journal.aside()
+	earlier := m.swap(nil)
+	defer func() { // also if the check ends, so that what was seen still counts
+		rest := m.swap(nil)
+		m.swap(append(earlier, rest...))
+	}()
+	run()
+	forget()
+	return m.swap(nil)
+}
+
+func (m *invariants) swap(violations []Violation) []Violation {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	violations, m.violations = m.violations, violations
+	return violations
+}
+
+// Violated records what is wrong with a response.
+func (cp *ControlPlane) Violated(a Response, v Violation) {
+	cp.journal.mu.Lock()
+	e := cp.journal.entryOf(a)
+	cp.journal.mu.Unlock()
+	a.Warnings = nil
+	v.Observed = cmp.Or(v.Observed, a.observation().Text)
+	cp.invariants.add(e, v)
+}
+
+func (m *invariants) add(wrong *entry, v Violation) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if slices.ContainsFunc(m.violations, func(w Violation) bool { return w.Key() == v.Key() }) || v.requirement() == "" {
+		return
+	}
+	j := m.cp.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	v.requests = slices.Clone(j.entries[:cmp.Or(slices.Index(j.entries, wrong)+1, len(j.entries))])
+	m.violations = append(m.violations, v)
+}
+
+func levelOf(id spec.ID) int {
+	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(id).Level)
+}
+
+// requirement returns the one to report, or "" if the rule does not bind the implementation.
+func (v *Violation) requirement() (best spec.ID) {
+	r, rule := current, spec.Default().Get(v.Breaks[0])
+	if r == nil || spec.IsOptional(rule.Feature) && !usable(rule.Feature) || !hasVersion(new(setup.Candidate.Describe()), rule.Versions) {
+		return ""
+	}
+	rank := func(id spec.ID) int {
+		if slices.Contains(r.declared.Requirements, id) {
+			return 2*levelOf(id) + 1
+		}
+		return 2 * levelOf(id)
+	}
+	for _, id := range v.Breaks {
+		if setup.unclaimed(id) == "" && (best == "" || rank(id) > rank(best)) {
+			best = id
+		}
+	}
+	return best
+}
+
+// selected reports whether the run asks about what the violation breaks. --skip, a --focus on another requirement of a generated
+// check, and a run of the proxy suite alone do not.
+func (v *Violation) selected() bool {
+	d := *current.declared
+	if slices.Contains(d.Requirements, v.requirement()) || setup.Select == nil {
+		return true
+	}
+	if d.Requirements, d.mayFail = slices.Concat(d.Requirements, v.Breaks), nil; d.Traffic {
+		d.Suite = string(spec.Default().Get(v.requirement()).Area)
+	}
+	return setup.Select(d)
+}
+
+// Report fails the requirement that a violation of a Trial breaks, and lets the check go on.
+func (cp *ControlPlane) Report(v Violation) {
+	if v.requirement() != "" && v.selected() {
+		failLater(cp.finding(v))
+	}
+}
+
+func (cp *ControlPlane) finding(v Violation) Finding {
+	wrong := v.requests[len(v.requests)-1]
+	cp.journal.mu.Lock()
+	request := wrong.request()
+	cp.journal.mu.Unlock()
+	c := verdict.Case{
+		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Facts: request.Facts(v.Field),
+		Expected: verdict.Observation{Text: v.Expected}, Observed: verdict.Observation{Text: v.Observed},
+	}
+	f := Finding{Requirement: v.requirement(), Message: gomegatext.Describe(v.Subject, v.Expected, v.Observed)}
+	f.journal = &journal{entries: v.requests, mismatch: mismatch{entry: wrong, message: f.Message}, obstacle: cp.journal.obstacle}
+	switch c.Facts.Value = ""; {
+	case v.Kind == "" && request.Accepted(), v.Kind == bug.Duplicate:
+		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Accepted), []transcript.Condition{matches(transcript.Status, "^[45]")}
+	case !request.Accepted():
+		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Status(request.Code)), []transcript.Condition{matches(transcript.Status, "^2")}
+	default:
+		c.Facts.Observed = v.Kind
+	}
+	f.Observations = []verdict.Case{c}
+	f.Context = cp.requestsBefore(f.journal, &Outcome{Requirement: f.Requirement, Evidence: f.Message})
+	return f
+}
+
+// conclude reports what the invariants have seen beside the check's own assertions. If one of those has failed, it has described the
+// bug better, unless the violation is of a higher level. Each worker reports a bug once, or a wrong default would fail every check.
+func (m *invariants) conclude() {
+	failedAt := -1
+	note(func(l *ledger) {
+		if l.cases != nil && !current.declared.Traffic {
+			failedAt = levelOf(slices.MaxFunc(current.subject(), func(a, b spec.ID) int { return levelOf(a) - levelOf(b) }))
+		}
+	})
+	for _, v := range m.swap(nil) {
+		if levelOf(v.requirement()) <= failedAt || !v.selected() || !current.declared.builtIn() {
+			continue
+		}
+		f := m.cp.finding(v)
+		facts := &f.Observations[0].Facts
+		facts.When, facts.Request = "", "" // they depend on which check comes first
+		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.undisturbed() {
+			setup.violated.Store(fmt.Sprint(f.Requirement, *facts), true)
+			failLater(f)
+		}
+	}
+}
