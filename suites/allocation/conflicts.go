@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
@@ -23,7 +24,7 @@ const racers = 32
 var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocDuplicateRefused, "rejects a clusterIP that is statically assigned to a Service in any namespace",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			first := createOnChosen(ctx, cp, primaryRange(cp))
+			first := createOnChosen(ctx, cp, ranges.Primary(cp))
 			refuseTaken(ctx, cp, first.Spec.ClusterIP)
 			refuseTaken(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
 		})
@@ -45,7 +46,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 
 	check.It(spec.AllocFirstAddressKubernetes, "assigns the first address of the Service CIDR to the kubernetes Service and to no other",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			first := check.BandsOf(primaryRange(cp)).First.String()
+			first := check.BandsOf(ranges.Primary(cp)).First.String()
 			own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			Expect(check.Field(own, "spec.clusterIP")).To(Equal(first))
@@ -70,7 +71,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocConcurrentStatic, "assigns a clusterIP that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			var answers []check.Response
-			ip, _ := onFreeAddress(ctx, cp, func(ip string) check.Response {
+			ip, _ := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
 				answers = race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), check.WithClusterIP(ip)) })
 				return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 			})
@@ -125,7 +126,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocFailureNamed, "mentions IP allocation in the error for a clusterIP in use or outside the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
-			outside := primaryRange(cp).Addr().Prev().String()
+			outside := ranges.Primary(cp).Addr().Prev().String()
 			for _, ip := range []string{taken, outside} {
 				speakOfAllocation(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip))))
 			}
@@ -245,7 +246,7 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 		Expect(a).To(check.BeAccepted())
 		ip := a.Service.Spec.ClusterIP
 		other, taken := owner[ip]
-		Expect(taken, heldTwice("cluster IP", ip, other.name, k.name)).To(BeFalse(), "%s belongs to %s/%s and was also allocated to %s/%s", ip, other.namespace, other.name, k.namespace, k.name)
+		Expect(taken, ranges.HeldTwice("cluster IP", ip, other.name, k.name)).To(BeFalse(), "%s belongs to %s/%s and was also allocated to %s/%s", ip, other.namespace, other.name, k.namespace, k.name)
 		holds[k], owner[ip] = ip, k
 	}
 	var keys []key
@@ -264,7 +265,7 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 			if cp.CIDR().IsValid() && random.IntN(3) == 0 { // an address that is free to be named
 				named := createOnChosen(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
 				ip := named.Spec.ClusterIP
-				Expect(owner, heldTwice("cluster IP", ip, owner[ip].name, named.Name)).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
+				Expect(owner, ranges.HeldTwice("cluster IP", ip, owner[ip].name, named.Name)).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
 				k := key{named.Namespace, named.Name}
 				holds[k], owner[ip] = ip, k
 				keys = append(keys, k)

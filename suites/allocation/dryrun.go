@@ -11,12 +11,13 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := nodePorts(createOnChosenPort(ctx, cp))[0]
+			port := ranges.NodePorts(createOnChosenPort(ctx, cp))[0]
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			ip := freeAddress(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
@@ -33,7 +34,7 @@ var _ = ginkgo.Describe("dry run", func() {
 					return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())
 				})
 			}
-			_, a := onFreeAddress(ctx, cp, func(ip string) check.Response {
+			_, a := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
 				svc := check.Service("tried", check.WithClusterIP(ip))
 				if port != 0 {
 					onNodePort(port)(svc)
@@ -59,14 +60,14 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a cluster IP on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosen(ctx, cp, primaryRange(cp))
+			svc := createOnChosen(ctx, cp, ranges.Primary(cp))
 			away := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"example.org"}}`, check.DryRun())
 			Expect(away).To(check.BeAccepted())
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.ClusterIP", svc.Spec.ClusterIP))
 
 			cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
-			_, back := onFreeAddress(ctx, cp, func(free string) check.Response {
+			_, back := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(free string) check.Response {
 				back := cp.MergePatch(ctx, "alias", `{"spec":{"type":"ClusterIP","clusterIP":"`+free+`","externalName":null,"ports":[{"port":80}]}}`, check.DryRun())
 				if !back.Accepted() {
 					return back
@@ -82,7 +83,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			svc := createOnChosenPort(ctx, cp)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 
 			cp.Arrange(ctx, check.Service("internal"))
 			// Whether the dry run is accepted is a requirement of its own. The port must stay free either way.
@@ -98,12 +99,12 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Delete(ctx, svc.Name, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name)).To(check.BeAccepted())
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(nodePorts(svc)[0])))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocDryRunOutOfRangeRefused, "rejects a dry-run create with a clusterIP outside the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			outside := primaryRange(cp).Addr().Prev().String()
+			outside := ranges.Primary(cp).Addr().Prev().String()
 			Expect(cp.Create(ctx, check.Service("tried", check.WithClusterIP(outside)), check.DryRun())).To(check.BeRefused())
 		})
 
@@ -115,14 +116,14 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := nodePorts(createOnChosenPort(ctx, cp))[0]
+			port := ranges.NodePorts(createOnChosenPort(ctx, cp))[0]
 			Expect(onAnyServer(Not(check.BeAccepted()), func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
 		})
 
 	// Several kube-apiservers are known to fail this check. The one above still fails a server that never looks.
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use on every API server",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := nodePorts(createOnChosenPort(ctx, cp))[0]
+			port := ranges.NodePorts(createOnChosenPort(ctx, cp))[0]
 			for range 2 * mostServers {
 				Expect(cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())).To(check.BeRefusedNodePort())
 			}

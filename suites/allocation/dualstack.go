@@ -8,10 +8,10 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 // A race that a server may lose is run often enough for a loss to show: by raceClients clients, raceRounds times each. One
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			if !cp.Has(spec.ExhaustibleRange) {
 				for _, cidr := range cp.CIDRs() {
 					if check.BandsOf(cidr).Offset > 0 {
-						freeAddresses(ctx, cp, cidr).haveRoom()
+						ranges.RoomIn(ctx, cp, cidr).Need()
 					}
 				}
 			}
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 
 	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves both cluster IPs free when a dual-stack create is rejected for its nodePort", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ips := []string{freeAddressOf(ctx, cp, cp.CIDRs()[0]), freeAddressOf(ctx, cp, cp.CIDRs()[1])}
+			ips := []string{freeAddress(ctx, cp), cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()}
 			both := []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.WithClusterIPs(ips...)}
 			Expect(cp.Create(ctx, check.Service("refused", append(both, onNodePort(80))...))).To(check.BeRefusedNodePort())
 			Expect(cp.Create(ctx, check.Service("next", both...))).To(check.BeAccepted())
@@ -109,30 +109,6 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 			})
 		})
 
-	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			Expect(check.Field(dual, "spec.clusterIPs")).To(HaveLen(2))
-			object := cp.AddressObject(ctx, dual.Spec.ClusterIPs[1])
-			a := cp.MergePatch(ctx, "dual", `{"spec":{"ipFamilyPolicy":"SingleStack"}}`)
-			Expect(a).To(check.BeAccepted())
-			Expect(check.Field(a.Service, "spec.clusterIPs")).To(HaveExactElements(dual.Spec.ClusterIPs[0]))
-			refuseTaken(ctx, cp, dual.Spec.ClusterIPs[0])
-			becomesFree(ctx, cp, dual.Spec.ClusterIPs[1], object, check.WithFamilies(cp.OtherFamily()))
-		})
-
-	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", check.DualStack(), check.Aside(spec.AllocFreedStaysFree),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			var objects []types.UID
-			for _, ip := range dual.Spec.ClusterIPs {
-				objects = append(objects, cp.AddressObject(ctx, ip))
-			}
-			Expect(cp.Delete(ctx, "dual")).To(check.BeAccepted())
-			for i, ip := range dual.Spec.ClusterIPs {
-				becomesFree(ctx, cp, ip, objects[i], check.WithFamilies(familyOf(ip)))
-			}
-		})
 })
 
 // orders is how often a create with two addresses is tried. A server may leave to chance which one it allocates first.
@@ -146,9 +122,9 @@ func leaveFree(ctx context.Context, cp *check.ControlPlane, family corev1.IPFami
 	cidr := cp.CIDROf(family)
 	confirming := false
 	for left := orders; left > 0; left-- {
-		free := randomAddress(cp, cidr).String()
+		free := cp.RandomClusterIP(family).String()
 		if confirming {
-			svc := createOnChosen(ctx, cp, cidr, check.WithFamilies(family))
+			svc := cp.Arrange(ctx, check.Service(cp.Name("probe"), check.WithFamilies(family)))
 			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 			free = svc.Spec.ClusterIP
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 var _ = ginkgo.Describe("dynamic allocation", func() {
@@ -19,7 +20,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			created := cp.Create(ctx, check.Service("a"))
 			Expect(created).To(check.BeAccepted())
 			ip := created.Service.Spec.ClusterIP
-			Expect(clusterIP(created).IsValid(), hasClusterIP(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
+			Expect(ranges.ClusterIP(created).IsValid(), hasClusterIP(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
 			Expect(check.Field(created.Service, "spec.clusterIPs")).To(HaveExactElements(ip))
 			read := cp.Get(ctx, "a")
 			Expect(read).To(check.BeAccepted())
@@ -41,7 +42,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, t := range []corev1.ServiceType{"", corev1.ServiceTypeClusterIP} {
 				a := cp.Create(ctx, check.Service(cp.Name("typed"), check.OfType(t)))
 				Expect(a).To(check.BeAccepted(), "type %q", t)
-				Expect(clusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
+				Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
 			}
 		})
 
@@ -52,7 +53,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 				if !a.Accepted() { // that there is the type is another requirement
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
-				Expect(clusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
+				Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
 			})
 	}
 
@@ -61,15 +62,15 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			body := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"empty"},"spec":{"clusterIP":"","selector":{"app":"empty"},"ports":[{"port":80}]}}`
 			a := cp.Do(ctx, "POST", cp.Path(""), "application/json", []byte(body))
 			Expect(a).To(check.BeAccepted())
-			Expect(clusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
+			Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
 		})
 
 	check.It(spec.AllocDynamicInRange, "allocates cluster IPs from within the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cidr := primaryRange(cp)
+			cidr := ranges.Primary(cp)
 			for range 8 {
-				addr := clusterIP(cp.Create(ctx, check.Service(cp.Name("dynamic"))))
-				Expect(cidr.Contains(addr), inCIDR(addr, cidr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
+				addr := ranges.ClusterIP(cp.Create(ctx, check.Service(cp.Name("dynamic"))))
+				Expect(cidr.Contains(addr), ranges.InCIDR(addr, cidr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
 			}
 		})
 
@@ -83,9 +84,9 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 				}
 				Expect(cp.Create(ctx, check.Service(cp.Name("static"), check.WithClusterIP(ip)))).To(check.BeAccepted())
 			}
-			f := fillRange(ctx, cp)
-			check.Deciding(f.beFree, spec.AllocDynamicFree)
-			check.Deciding(f.beComplete, spec.AllocDynamicSkipsStatic)
+			f := ranges.Fill(ctx, cp)
+			check.Deciding(f.ExpectFree, spec.AllocDynamicFree)
+			check.Deciding(f.ExpectComplete, spec.AllocDynamicSkipsStatic)
 		})
 
 	check.It(spec.AllocConcurrentDynamic, "allocates distinct cluster IPs to 64 Services created concurrently",
@@ -98,8 +99,8 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			owner := map[netip.Addr]string{}
 			for _, a := range answers {
 				Expect(a).To(check.BeAccepted())
-				addr := clusterIP(a)
-				Expect(owner[addr], heldTwice("cluster IP", addr, owner[addr], a.Service.Name)).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
+				addr := ranges.ClusterIP(a)
+				Expect(owner[addr], ranges.HeldTwice("cluster IP", addr, owner[addr], a.Service.Name)).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
 				owner[addr] = a.Service.Name
 			}
 		})
@@ -114,3 +115,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			}
 		})
 })
+
+func hasClusterIP(a check.Response) *check.Subject {
+	return check.As("spec.clusterIP").Got(a).Expected("an allocated address").Observed("none")
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 // small is a range with five addresses besides that of the Service "kubernetes". It has no bands.
@@ -76,15 +77,15 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			for addr := b.DynamicFirst; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 				cp.Arrange(ctx, check.Service(cp.Name("upper"), check.Unserved(), check.WithClusterIP(addr.String())))
 			}
-			Expect(clusterIPOf(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "when the upper band is full")
+			Expect(ranges.ClusterIPOf(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "when the upper band is full")
 			Expect(cp.Delete(ctx, "upper-1")).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the upper band", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("again"))
 				g.Expect(a).To(check.BeAccepted())
-				if !b.InDynamic(clusterIP(a)) { // the freed address is not known to be free yet
+				if !b.InDynamic(ranges.ClusterIP(a)) { // the freed address is not known to be free yet
 					g.Expect(cp.Delete(ctx, "again")).To(check.BeAccepted())
 				}
-				g.Expect(clusterIPOf(a)).To(check.BeInBand(check.Upper, cp.CIDR()))
+				g.Expect(ranges.ClusterIPOf(a)).To(check.BeInBand(check.Upper, cp.CIDR()))
 			})
 		})
 })

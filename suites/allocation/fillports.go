@@ -10,7 +10,14 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
+
+var _ = ginkgo.Describe("the default node port range", func() {
+	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
+		check.Aside(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused, spec.AllocNodePortExhaustedOthersUnaffected, spec.AllocNodePortRefusedCreateLeaksNothing),
+		check.Long(), check.Timeout(ranges.SlowFillTimeout), fillDefaultPorts)
+})
 
 // portsPerService lets 18 Services exhaust the upper band of the default node port range.
 const portsPerService = 149
@@ -21,11 +28,13 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 	used := cp.NodePortsInUse(ctx)
 	free := func(ports []int) []int { return slices.DeleteFunc(ports, func(p int) bool { return used[int32(p)] }) }
 	lower, upper := free(portsFrom(30000, 86)), free(portsFrom(30086, 2768-86))
-	needing := func(n int) *corev1.Service { return check.Service(cp.Name("fill"), check.Unserved(), manyPorts(n)) }
+	needing := func(n int) *corev1.Service {
+		return check.Service(cp.Name("fill"), check.Unserved(), ranges.WithNodePorts(n))
+	}
 
 	var ports []int
 	for part := range slices.Chunk(upper, portsPerService) {
-		ports = append(ports, nodePorts(cp.Arrange(ctx, needing(len(part))))...)
+		ports = append(ports, ranges.NodePorts(cp.Arrange(ctx, needing(len(part))))...)
 	}
 	wholeUpperBand(ctx, cp, ports, upper)
 
@@ -37,7 +46,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 		if refusal = cp.Create(ctx, late); !refusal.Accepted() {
 			break
 		}
-		last, ports = refusal.Service, append(ports, nodePorts(refusal.Service)...)
+		last, ports = refusal.Service, append(ports, ranges.NodePorts(refusal.Service)...)
 	}
 	check.Deciding(func() {
 		Expect(last, check.As("a create after the upper band of the node port range was used up").Got(refusal).Expected("a node port of the lower band").Observed("%s", refusal)).NotTo(BeNil(), "a node port is allocated after the upper band is exhausted: %s", refusal)
@@ -83,7 +92,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))
-	Expect(slices.Compact(slices.Clone(sorted)), check.As("distinct node ports").After(allocatedPorts, len(ports)).Expected("%d", len(ports)).Observed("%d", len(slices.Compact(slices.Clone(sorted))))).To(HaveLen(len(ports)), "distinct node ports allocated")
+	Expect(slices.Compact(slices.Clone(sorted)), check.As("distinct node ports").After(ranges.AfterPorts, len(ports)).Expected("%d", len(ports)).Observed("%d", len(slices.Compact(slices.Clone(sorted))))).To(HaveLen(len(ports)), "distinct node ports allocated")
 	other := slices.DeleteFunc(sorted, func(port int) bool { return slices.Contains(upper, port) })
 	var free []int
 	for _, port := range upper {
@@ -91,5 +100,5 @@ func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []
 			free = append(free, port)
 		}
 	}
-	Expect(free, check.As("free node ports in the upper band when %v of the lower band were allocated", other).After(allocatedPorts, len(ports))).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
+	Expect(free, check.As("free node ports in the upper band when %v of the lower band were allocated", other).After(ranges.AfterPorts, len(ports))).To(BeEmpty(), "node ports in the upper band that were still free when %v were allocated", other)
 }

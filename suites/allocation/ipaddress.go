@@ -3,6 +3,7 @@ package allocation
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"math/big"
 	"net/netip"
 	"time"
@@ -16,28 +17,24 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 const (
-	ipAddresses = "/apis/networking.k8s.io/v1/ipaddresses"
-
 	// repaired bounds the repair of what an administrator has broken.
 	repaired = 30 * time.Second
 	// defaultRestored bounds how long the default ServiceCIDR may be away: kube-apiserver looks every 10 seconds.
 	defaultRestored = 30 * time.Second
-	// cidrEnds bounds the end of a ServiceCIDR that nothing depends on: kube-controller-manager keeps it ten seconds after its deletion (deletionGracePeriod
-	// in servicecidrs_controller.go, v1.37.1).
-	cidrEnds = 30 * time.Second
 )
 
 var _ = ginkgo.Describe("IPAddress", func() {
 	check.It(spec.AllocIPAddressPerClusterIP, "creates an IPAddress for the cluster IP of a Service and deletes it with the Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for _, svc := range []*corev1.Service{cp.Arrange(ctx, check.Service("dynamic")), createOnChosen(ctx, cp, primaryRange(cp))} {
+			for _, svc := range []*corev1.Service{cp.Arrange(ctx, check.Service("dynamic")), createOnChosen(ctx, cp, ranges.Primary(cp))} {
 				referTo(ctx, cp, svc, svc.Spec.ClusterIP)
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 				check.Converge(ctx, "deletion of the IPAddress", reuse, func(g Gomega) {
-					g.Expect(check.StatusCode(cp.Do(ctx, "GET", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil))).To(Equal(404))
+					g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+svc.Spec.ClusterIP, "", nil))).To(Equal(404))
 				})
 			}
 		})
@@ -52,13 +49,13 @@ var _ = ginkgo.Describe("IPAddress", func() {
 
 	check.It(spec.AllocIPAddressReserves, "allocates no Service an address that an IPAddress reserves until that object is deleted", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			reserve(ctx, cp, "10.96.0.4", foreign())
+			reserve(ctx, cp, "10.96.0.4", ranges.Foreign())
 			refuseTaken(ctx, cp, "10.96.0.4")
 			for range 4 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("dynamic")))).To(check.BeAccepted())
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
-			Expect(cp.Do(ctx, "DELETE", ipAddresses+"/10.96.0.4", "", nil)).To(check.BeAccepted())
+			Expect(cp.Do(ctx, "DELETE", ranges.IPAddresses+"/10.96.0.4", "", nil)).To(check.BeAccepted())
 			check.Converge(ctx, "allocation of an address that is no longer reserved", reuse, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late"))
 				g.Expect(a).To(check.BeAccepted())
@@ -70,18 +67,18 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needToCreateIPAddresses(ctx, cp)
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
-			Expect(cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(ip, foreign()))).To(check.BeRefusedWith(409, metav1.StatusReasonAlreadyExists))
+			Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(ip, ranges.Foreign()))).To(check.BeRefusedWith(409, metav1.StatusReasonAlreadyExists))
 		})
 
 	check.It(spec.AllocIPAddressName, "requires the name of an IPAddress to be an IP address in canonical form",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needToCreateIPAddresses(ctx, cp)
 			for _, name := range []string{"a", "10.96.0", "010.0.0.1", "fd00:0::1", "::ffff:10.0.0.1"} {
-				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign()), check.DryRun())
+				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, ranges.Foreign()), check.DryRun())
 				Expect(a).To(check.BeInvalid("metadata.name"), "name %q", name)
 			}
 			for _, name := range []string{"192.0.2.10", "2001:db8::10"} {
-				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign()), check.DryRun())
+				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, ranges.Foreign()), check.DryRun())
 				Expect(a).To(check.BeAccepted(), "name %q", name)
 			}
 		})
@@ -89,22 +86,22 @@ var _ = ginkgo.Describe("IPAddress", func() {
 	check.It(spec.AllocIPAddressParent, "requires an IPAddress to have a complete and immutable parentRef",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needToCreateIPAddresses(ctx, cp)
-			name := randomAddress(cp, netip.MustParsePrefix("192.0.2.0/24")).String()
+			name := fmt.Sprint("192.0.2.", 17+cp.Rand().IntN(238))
 			for _, incomplete := range []func(*networkingv1.IPAddress){
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef = nil },
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef.Name = "" },
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef.Resource = "" },
 			} {
-				a := cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, foreign(), incomplete), check.DryRun())
-				Expect(a).To(check.BeInvalid(), "request body %s", ipAddress(name, foreign(), incomplete))
+				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, ranges.Foreign(), incomplete), check.DryRun())
+				Expect(a).To(check.BeInvalid(), "request body %s", ipAddress(name, ranges.Foreign(), incomplete))
 			}
 			var options []check.RequestOption
 			if cp.Has(spec.ManageServiceCIDRs) {
-				reserve(ctx, cp, name, foreign())
+				reserve(ctx, cp, name, ranges.Foreign())
 			} else {
 				name, options = cp.Arrange(ctx, check.Service("parent")).Spec.ClusterIP, append(options, check.DryRun())
 			}
-			a := cp.Do(ctx, "PATCH", ipAddresses+"/"+name, "application/merge-patch+json", []byte(`{"spec":{"parentRef":{"name":"other"}}}`), options...)
+			a := cp.Do(ctx, "PATCH", ranges.IPAddresses+"/"+name, "application/merge-patch+json", []byte(`{"spec":{"parentRef":{"name":"other"}}}`), options...)
 			Expect(a).To(check.BeInvalid())
 		})
 
@@ -113,9 +110,9 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			claimed, reserved := unlike(svc, 3), unlike(svc, 4)
 			reserve(ctx, cp, claimed, managedFor(svc, managerOf(ctx, cp, svc)))
-			reserve(ctx, cp, reserved, foreign())
+			reserve(ctx, cp, reserved, ranges.Foreign())
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repaired, func(g Gomega) {
-				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ipAddresses+"/"+claimed, "", nil))).To(Equal(404))
+				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+claimed, "", nil))).To(Equal(404))
 			})
 			becomesFree(ctx, cp, claimed, "")
 			refuseTaken(ctx, cp, reserved)
@@ -128,7 +125,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			manager := managerOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
 			reserve(ctx, cp, ip, managedFor(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
-				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ipAddresses+"/"+ip, "", nil))).To(Equal(404))
+				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+ip, "", nil))).To(Equal(404))
 			})
 			becomesFree(ctx, cp, ip, "")
 		})
@@ -136,10 +133,10 @@ var _ = ginkgo.Describe("IPAddress", func() {
 	check.It(spec.AllocRepairMissing, "re-creates the deleted IPAddress of an existing Service after an API server restart", check.Exclusive(), check.OnServiceCIDR(small),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
-			Expect(cp.Do(ctx, "DELETE", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
+			Expect(cp.Do(ctx, "DELETE", ranges.IPAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
 			cp.Restart(ctx)
 			check.Converge(ctx, "re-creation of the IPAddress", repaired, func(g Gomega) {
-				g.Expect(cp.Do(ctx, "GET", ipAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
+				g.Expect(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
 			})
 			referTo(ctx, cp, svc, svc.Spec.ClusterIP)
 			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
@@ -153,7 +150,7 @@ func needToCreate(ctx context.Context, cp *check.ControlPlane, path string, vali
 	if cp.Has(spec.ManageServiceCIDRs) {
 		return
 	}
-	err := cp.Client().CoreV1().RESTClient().Post().AbsPath(path).Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type", plainJSON).Body(valid).Do(ctx).Error()
+	err := cp.Client().CoreV1().RESTClient().Post().AbsPath(path).Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type", "application/json").Body(valid).Do(ctx).Error()
 	if check.Responded(err) != nil {
 		check.LeaveUnjudged("permission to write "+path, "the cluster rejects a dry-run create: %v", err)
 	}
@@ -161,7 +158,7 @@ func needToCreate(ctx context.Context, cp *check.ControlPlane, path string, vali
 
 func needToCreateIPAddresses(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
-	needToCreate(ctx, cp, ipAddresses, ipAddress("192.0.2.10", foreign()))
+	needToCreate(ctx, cp, ranges.IPAddresses, ipAddress("192.0.2.10", ranges.Foreign()))
 }
 
 // referTo demands that the IPAddress of an address refers to the Service, and says its family and who made it.
@@ -185,8 +182,8 @@ func managerOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service)
 // reserve makes an IPAddress until the end of the check.
 func reserve(ctx context.Context, cp *check.ControlPlane, name string, shape func(*networkingv1.IPAddress)) {
 	ginkgo.GinkgoHelper()
-	Expect(cp.Do(ctx, "POST", ipAddresses, "application/json", ipAddress(name, shape))).To(check.BeAccepted())
-	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { cp.Do(ctx, "DELETE", ipAddresses+"/"+name, "", nil) })
+	Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, shape))).To(check.BeAccepted())
+	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { cp.Do(ctx, "DELETE", ranges.IPAddresses+"/"+name, "", nil) })
 }
 
 // ipAddress is an IPAddress object.
@@ -202,13 +199,6 @@ func ipAddress(name string, shapes ...func(*networkingv1.IPAddress)) []byte {
 	body, err := json.Marshal(ip)
 	check.Must(err)
 	return body
-}
-
-// foreign makes an IPAddress that of something that is no Service.
-func foreign() func(*networkingv1.IPAddress) {
-	return func(ip *networkingv1.IPAddress) {
-		ip.Spec.ParentRef = &networkingv1.ParentReference{Group: "example.org", Resource: "gateways", Name: "g"}
-	}
 }
 
 // managedFor makes an IPAddress look like that of a Service, by who manages these.

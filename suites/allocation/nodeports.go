@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 // Node-port ranges with known bands (KEP-3668): of 64 ports the first 16 are static, of the default range the first 86.
@@ -28,8 +29,8 @@ const mostLost = 8
 func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	ginkgo.GinkgoHelper()
 	for n := 64; n > 0 && len(taken) < 64; {
-		if a := cp.Create(ctx, check.Service(cp.Name("all"), manyPorts(n))); a.Accepted() {
-			taken = append(taken, nodePorts(a.Service)...)
+		if a := cp.Create(ctx, check.Service(cp.Name("all"), ranges.WithNodePorts(n))); a.Accepted() {
+			taken = append(taken, ranges.NodePorts(a.Service)...)
 		} else {
 			n /= 2
 		}
@@ -65,38 +66,40 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortUpperBandFirst, "allocates all node ports of the upper band, then of the lower band, then rejects further Services", check.NodePorts(fewPorts),
 		check.Also(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortBandOffset, spec.AllocNodePortExhaustedRefused),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			upper := slices.Sorted(slices.Values(nodePorts(cp.Arrange(ctx, check.Service("upper", manyPorts(48))))))
+			upper := slices.Sorted(slices.Values(ranges.NodePorts(cp.Arrange(ctx, check.Service("upper", ranges.WithNodePorts(48))))))
 			lost := lostPorts(ctx, cp, portsFrom(30016, 48), upper) // as many of the lower band are among the first 48 then
 			check.Deciding(func() {
 				Expect(upper[lost:], check.As("the first 48 node ports allocated from 30000-30063").Expected("all in the upper band, 30016-30063")).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
 			}, spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
-				a := cp.Create(ctx, check.Service("lower", manyPorts(16-lost)))
+				a := cp.Create(ctx, check.Service("lower", ranges.WithNodePorts(16-lost)))
 				Expect(a).To(check.BeAccepted())
-				lower := slices.Concat(upper[:lost], nodePorts(a.Service))
+				lower := slices.Concat(upper[:lost], ranges.NodePorts(a.Service))
 				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("all in the lower band, 30000-30015")).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
 			}, spec.AllocNodePortLowerBandAfterUpper)
-			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
+			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
 		})
 
 	check.It(spec.AllocNodePortRandom, "allocates node ports in neither ascending nor descending order", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ports := nodePorts(cp.Arrange(ctx, check.Service("a", manyPorts(check.OrderedBy()))))
-			Expect(slices.IsSorted(ports), inOrder("node ports", "ascending", ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
+			ports := ranges.NodePorts(cp.Arrange(ctx, check.Service("a", ranges.WithNodePorts(check.OrderedBy()))))
+			Expect(slices.IsSorted(ports), ranges.InOrder("node ports", "ascending", ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
 			slices.Reverse(ports)
-			Expect(slices.IsSorted(ports), inOrder("node ports", "descending (listed last to first)", ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
+			Expect(slices.IsSorted(ports), ranges.InOrder("node ports", "descending (listed last to first)", ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
 		})
 
 	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPorts), check.Deepens(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			n := check.TrialsUntil(86.0 / 2768)
-			ports := nodePorts(cp.Arrange(ctx, check.Service("sample", manyPorts(n))))
-			Expect(slices.Min(ports), check.As("the lowest node port").After(allocatedPorts, n).Expected("at least 30086, where the upper band of 30000-32767 starts")).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
+			ports := ranges.NodePorts(cp.Arrange(ctx, check.Service("sample", ranges.WithNodePorts(n))))
+			Expect(slices.Min(ports), check.As("the lowest node port").After(ranges.AfterPorts, n).Expected("at least 30086, where the upper band of 30000-32767 starts")).To(BeNumerically(">=", 30086), "the lowest of %d dynamically allocated node ports", n)
 		})
+
+	check.It(spec.AllocNodePortBandOffset, "limits the lower band of a range of 8192 node ports to 128", check.NodePorts("30000-38191"), ranges.ExpectCappedNodePortBand)
 
 	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ports := nodePorts(cp.Arrange(ctx, check.Service("all", manyPorts(16))))
+			ports := ranges.NodePorts(cp.Arrange(ctx, check.Service("all", ranges.WithNodePorts(16))))
 			Expect(slices.Sorted(slices.Values(ports)), check.As("node ports allocated from 30000-30015")).To(Equal(portsFrom(30000, 16)))
 		})
 
@@ -105,22 +108,22 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			for _, port := range []int{30000, 30015, 30016, 30063} {
 				a := cp.Create(ctx, check.Service(cp.Name("static"), onNodePort(port)))
 				Expect(a).To(check.BeAccepted())
-				Expect(nodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
+				Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
 			}
 			Expect(fillPorts(ctx, cp), check.As("dynamically allocated node ports").After("requested node ports 30000, 30015, 30016 and 30063, then used up the range")).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
 		})
 
 	check.It(spec.AllocNodePortExhaustedRefused, "rejects a NodePort Service while node ports are exhausted and accepts it once one is free", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			last := cp.Arrange(ctx, check.Service("last", manyPorts(1)))
+			last := cp.Arrange(ctx, check.Service("last", ranges.WithNodePorts(1)))
 			fillPorts(ctx, cp)
-			Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted())
+			Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted())
 			Expect(check.StatusCode(cp.Get(ctx, "late"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Delete(ctx, "last")).To(check.BeAccepted())
 			check.Converge(ctx, "reuse of the only free node port", reuse, func(g Gomega) {
-				a := cp.Create(ctx, check.Service("late", manyPorts(1)))
+				a := cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))
 				g.Expect(a).To(check.BeAccepted())
-				g.Expect(nodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal(nodePorts(last)))
+				g.Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal(ranges.NodePorts(last)))
 			})
 		})
 
@@ -137,15 +140,15 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortRefusedCreateLeaksNothing, "releases the cluster IP and node ports of a create that fails for lack of free node ports", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := freeAddress(ctx, cp)
-			Expect(cp.Create(ctx, check.Service("greedy", manyPorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
-			a := cp.Create(ctx, check.Service("modest", manyPorts(64), check.WithClusterIP(ip)))
+			Expect(cp.Create(ctx, check.Service("greedy", ranges.WithNodePorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
+			a := cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(64), check.WithClusterIP(ip)))
 			if !a.Accepted() { // by the refused create, or lost before? Where two are free and three are asked for, two are still free afterwards
-				two := cp.Arrange(ctx, check.Service("two", manyPorts(2)))
+				two := cp.Arrange(ctx, check.Service("two", ranges.WithNodePorts(2)))
 				fillPorts(ctx, cp)
 				Expect(cp.Delete(ctx, two.Name)).To(check.BeAccepted())
-				Expect(cp.Create(ctx, check.Service("three", manyPorts(3), check.WithClusterIP(ip)))).To(check.BeExhausted())
+				Expect(cp.Create(ctx, check.Service("three", ranges.WithNodePorts(3), check.WithClusterIP(ip)))).To(check.BeExhausted())
 				check.Converge(ctx, "reuse of two node ports", reuse, func(g Gomega) {
-					a = cp.Create(ctx, check.Service("modest", manyPorts(2), check.WithClusterIP(ip)))
+					a = cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(2), check.WithClusterIP(ip)))
 					g.Expect(a).To(check.BeAccepted())
 				})
 			}
@@ -155,7 +158,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortDeleteReleases, "releases a node port for reuse when its Service is deleted", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createOnChosenPort(ctx, cp)
-			port := nodePorts(svc)[0]
+			port := ranges.NodePorts(svc)[0]
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), named, func(g Gomega) {
@@ -172,29 +175,18 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.NeedNodePorts(ctx, racers)
 			answers := make([]check.Response, racers)
-			check.Concurrently(racers, func(i int) { answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), manyPorts(1))) })
+			check.Concurrently(racers, func(i int) { answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
 			first, last := cp.NodePorts()
 			var seen []int
 			for _, a := range answers {
 				Expect(a).To(check.BeAccepted())
-				port := nodePorts(a.Service)[0]
+				port := ranges.NodePorts(a.Service)[0]
 				Expect(port, check.As("spec.ports[0].nodePort").Got(a)).To(And(BeNumerically(">=", first), BeNumerically("<=", last)))
-				Expect(seen, heldTwice("node port", port, "an earlier Service", a.Service.Name)).NotTo(ContainElement(port), "node ports already allocated")
+				Expect(seen, ranges.HeldTwice("node port", port, "an earlier Service", a.Service.Name)).NotTo(ContainElement(port), "node ports already allocated")
 				seen = append(seen, port)
 			}
 		})
 })
-
-// manyPorts makes the Service one of type NodePort with n ports, none of which names its node port.
-func manyPorts(n int) check.ServiceOption {
-	return check.With(func(s *corev1.Service) {
-		s.Spec.Type = corev1.ServiceTypeNodePort
-		s.Spec.Ports = nil
-		for i := range n {
-			s.Spec.Ports = append(s.Spec.Ports, check.Port(fmt.Sprintf("p%d", i), corev1.ProtocolTCP, int32(1+i), 0))
-		}
-	})
-}
 
 // onNodePort makes the Service one of type NodePort that names its node port.
 func onNodePort(port int) check.ServiceOption {
@@ -202,15 +194,6 @@ func onNodePort(port int) check.ServiceOption {
 		s.Spec.Type = corev1.ServiceTypeNodePort
 		s.Spec.Ports[0].NodePort = int32(min(port, math.MaxInt32))
 	})
-}
-
-// nodePorts are the node ports of a Service, in the order of its ports.
-func nodePorts(svc *corev1.Service) []int {
-	ports := make([]int, len(svc.Spec.Ports))
-	for i := range svc.Spec.Ports {
-		ports[i] = int(svc.Spec.Ports[i].NodePort)
-	}
-	return ports
 }
 
 func portsFrom(first, n int) []int {

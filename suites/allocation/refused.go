@@ -9,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 // refusals are reasons to refuse a Service whatever its address.
@@ -30,7 +31,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
-				_, a := onFreeAddress(ctx, cp, func(ip string) check.Response {
+				_, a := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
 					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.shape))).To(r.rejected(), r.name)
 					return cp.Create(ctx, check.Service(cp.Name("next"), check.WithClusterIP(ip)))
 				})
@@ -59,7 +60,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 			Expect(cp.Create(ctx, check.Service("duplicate", check.WithClusterIP(ip)))).To(check.BeRefused())
 			Expect(check.StatusCode(cp.Get(ctx, "duplicate"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Get(ctx, "taken").Service).To(HaveField("Spec.ClusterIP", ip), "the cluster IP of the existing Service")
-			beyond := check.BandsOf(primaryRange(cp)).Network
+			beyond := check.BandsOf(ranges.Primary(cp)).Network
 			Expect(cp.Create(ctx, check.Service("beyond", check.WithClusterIP(beyond.String())))).To(check.BeRefused())
 			Expect(check.StatusCode(cp.Get(ctx, "beyond"))).To(Equal(404), "the status code of a GET for the Service rejected for requesting the network address")
 		})

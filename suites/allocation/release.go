@@ -2,16 +2,18 @@ package allocation
 
 import (
 	"context"
-	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/engine/writeplan"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
 const (
@@ -19,16 +21,43 @@ const (
 	// long it may take until dynamic allocation hands it out. kube-apiserver looks for free addresses in a copy of what
 	// is stored.
 	named = 2 * time.Second
-	reuse = 5 * time.Second
+	reuse = ranges.ReuseLag
 )
 
+// releasing returns the arguments of a check in which a Service gives up values that it has requested.
+func releasing(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
+	var cases []plan.Case
+	for _, k := range kinds {
+		cases = append(cases, plan.Case{Kind: k, Change: change, Verb: verb, Static: true})
+		if k.Terminating {
+			cases = append(cases, plan.Case{Kind: k, Change: plan.Deletion, Verb: plan.Delete, Static: true})
+		}
+	}
+	return append(writeplan.Of(cases...), check.Aside(spec.AllocFreedStaysFree))
+}
+
 var _ = ginkgo.Describe("release", func() {
-	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", check.Aside(spec.AllocFreedStaysFree),
+	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", releasing(plan.Deletion, plan.Delete, plan.ClusterIP)...)
+	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", releasing(plan.Deletion, plan.Delete, plan.DualStack)...)
+	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", releasing(plan.ToExternalName, plan.MergePatch, plan.ClusterIP)...)
+	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack",
+		releasing(plan.Downgrade, plan.MergePatch, plan.DualStack)...)
+	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed",
+		releasing(plan.RemoveFinalizer, plan.MergePatch, plan.TerminatingClusterIP, plan.Terminating)...)
+	check.It(spec.AllocFinalizerKeeps, "releases the cluster IP and node port when a status patch removes the last finalizer",
+		releasing(plan.RemoveFinalizer, plan.StatusPatch, plan.Terminating)...)
+
+	check.It(spec.AllocDeleteCollectionReleases, "releases the cluster IPs of Services removed by deletecollection", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for _, svc := range []*corev1.Service{createOnChosen(ctx, cp, primaryRange(cp)), cp.Arrange(ctx, check.Service("dynamic"))} {
-				object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
-				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
-				becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
+			var ips []string
+			var objects []types.UID
+			for i := range 3 {
+				ips = append(ips, createOnChosen(ctx, cp, ranges.Primary(cp)).Spec.ClusterIP)
+				objects = append(objects, cp.AddressObject(ctx, ips[i]))
+			}
+			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
+			for i, ip := range ips {
+				becomesFree(ctx, cp, ip, objects[i])
 			}
 		})
 
@@ -44,30 +73,6 @@ var _ = ginkgo.Describe("release", func() {
 			})
 		})
 
-	check.It(spec.AllocDeleteCollectionReleases, "releases the cluster IPs of Services removed by deletecollection", check.Aside(spec.AllocFreedStaysFree),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			var ips []string
-			var objects []types.UID
-			for i := range 3 {
-				ips = append(ips, createOnChosen(ctx, cp, primaryRange(cp)).Spec.ClusterIP)
-				objects = append(objects, cp.AddressObject(ctx, ips[i]))
-			}
-			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
-			for i, ip := range ips {
-				becomesFree(ctx, cp, ip, objects[i])
-			}
-		})
-
-	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", check.Aside(spec.AllocFreedStaysFree),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosen(ctx, cp, primaryRange(cp))
-			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
-			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"example.org"}}`)
-			Expect(a).To(check.BeAccepted())
-			Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty())
-			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
-		})
-
 	check.It(spec.AllocUpdateToClusterIP, "rejects requests for the cluster IP of a Service just changed from ExternalName to ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			belongsToOne(ctx, cp, cp.PrimaryFamily(), func() string {
@@ -75,7 +80,7 @@ var _ = ginkgo.Describe("release", func() {
 				cp.Arrange(ctx, check.Service(name, check.ExternalName("example.org")))
 				a := cp.MergePatch(ctx, name, `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)
 				Expect(a).To(check.BeAccepted())
-				Expect(clusterIPOf(a)).To(check.BeInRange(primaryRange(cp)))
+				Expect(ranges.ClusterIPOf(a)).To(check.BeInRange(ranges.Primary(cp)))
 				return a.Service.Spec.ClusterIP
 			})
 		})
@@ -88,70 +93,27 @@ var _ = ginkgo.Describe("release", func() {
 				return cp.MergePatch(ctx, "alias", `{"spec":{"type":"ClusterIP","clusterIP":"`+ip+`","externalName":null,"ports":[{"port":80}]}}`)
 			}
 			Expect(patch(taken)).To(check.BeRefused())
-			free, a := onFreeAddress(ctx, cp, patch)
+			free, a := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), patch)
 			Expect(a).To(check.BeAccepted())
 			Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(free))
 		})
 
-	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed", check.Aside(spec.AllocFreedStaysFree),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := heldDeleted(ctx, cp)
-			port := svc.Spec.Ports[0].NodePort
-			kept := cp.Get(ctx, svc.Name)
-			Expect(kept).To(check.BeAccepted())
-			Expect(check.Field(kept.Service, "spec.clusterIP")).To(Equal(svc.Spec.ClusterIP))
-			Expect(check.Field(kept.Service, "spec.ports[0].nodePort")).To(Equal(port))
-			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
-			if cp.Claims(spec.FeatureNodePort) {
-				Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
-			}
-
-			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
-			Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
-			Expect(check.StatusCode(cp.Get(ctx, svc.Name))).To(Equal(404), "the status code of a GET for the Service after its finalizers were removed")
-			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
-		})
-
-	check.It(spec.AllocFinalizerKeeps, "releases the cluster IP and node port when a status patch removes the last finalizer", check.Aside(spec.AllocFreedStaysFree),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := heldDeleted(ctx, cp)
-			port := svc.Spec.Ports[0].NodePort
-			object := cp.AddressObject(ctx, svc.Spec.ClusterIP)
-			Expect(cp.PatchStatus(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
-			if cp.Get(ctx, svc.Name).Code != http.StatusNotFound { // no document says that such a write may do that
-				Expect(cp.MergePatch(ctx, svc.Name, `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
-			}
-			Expect(check.StatusCode(cp.Get(ctx, svc.Name))).To(Equal(http.StatusNotFound), "the status code of a GET for the Service after its finalizers were removed")
-			becomesFree(ctx, cp, svc.Spec.ClusterIP, object)
-			Expect(cp.Create(ctx, check.Service("port", onNodePort(int(port))))).To(check.BeAccepted(), "node port %d must have been released", port)
-		})
 })
 
 const holdFinalizer = "conformance.example.org/hold"
 
-// heldDeleted is a Service with an address and a node port that was deleted and that its finalizer holds.
-func heldDeleted(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
-	ginkgo.GinkgoHelper()
-	svc := createOnChosen(ctx, cp, primaryRange(cp), check.With(func(s *corev1.Service) {
-		if cp.Claims(spec.FeatureNodePort) {
-			s.Spec.Type = corev1.ServiceTypeNodePort
-		}
-		s.Finalizers = []string{holdFinalizer}
-	}))
-	Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
-	return svc
-}
-
 // becomesFree demands that an address can be named again. object is that which stood for it while it was in use, if there was one.
-func becomesFree(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID, options ...check.ServiceOption) {
+func becomesFree(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
 	ginkgo.GinkgoHelper()
 	again := false
 	check.Converge(ctx, "reuse of "+ip, named, func(g Gomega) {
-		a := cp.Create(ctx, check.Service(cp.Name("again"), append(options, check.WithClusterIP(ip))...))
+		a := cp.Create(ctx, check.Service(cp.Name("again"), check.WithClusterIP(ip)))
 		if again = !a.Accepted() && cp.TakenAgain(ctx, ip, object); again {
 			return
 		}
-		g.Expect(a).To(check.BeAccepted(), "%s must have been released", ip)
+		if addr := netip.MustParseAddr(ip); a.Accepted() || !cp.AddressesInUse(ctx, netip.PrefixFrom(addr, addr.BitLen()))[addr] { // another Service may have got it
+			g.Expect(a).To(check.BeAccepted(), "%s must have been released", ip)
+		}
 	})
 	if again {
 		cp.StaysFree(ctx, ip)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 var _ = ginkgo.Describe("restart", func() {
@@ -33,13 +34,13 @@ var _ = ginkgo.Describe("restart", func() {
 	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps node ports allocated across an API server restart", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("static", onNodePort(30063)))
-			dynamic := cp.Arrange(ctx, check.Service("dynamic", manyPorts(62)))
+			dynamic := cp.Arrange(ctx, check.Service("dynamic", ranges.WithNodePorts(62)))
 			cp.Restart(ctx)
-			for _, port := range []int{30063, nodePorts(dynamic)[0]} {
+			for _, port := range []int{30063, ranges.NodePorts(dynamic)[0]} {
 				Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), onNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 			}
-			Expect(cp.Create(ctx, check.Service("last", manyPorts(1)))).To(check.BeAccepted())
-			Expect(cp.Create(ctx, check.Service("late", manyPorts(1)))).To(check.BeExhausted())
+			Expect(cp.Create(ctx, check.Service("last", ranges.WithNodePorts(1)))).To(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted())
 		})
 
 	// kube-apiserver rebuilds its record of node ports in a repair pass before it becomes ready.
@@ -66,7 +67,7 @@ var _ = ginkgo.Describe("restart", func() {
 			for i := range services {
 				ip := services[i].Spec.ClusterIP
 				Expect(ip, check.As("the cluster IP of Service %s", services[i].Name)).To(check.BeInRange(cp.CIDR()))
-				Expect(owner[ip], heldTwice("cluster IP", ip, owner[ip], services[i].Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
+				Expect(owner[ip], ranges.HeldTwice("cluster IP", ip, owner[ip], services[i].Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
 				owner[ip] = services[i].Name
 			}
 			for ip := range owner {

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 var _ = ginkgo.Describe("ServiceCIDR", func() {
@@ -86,7 +87,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 					name := cp.Name("without-range")
 					a := cp.Create(ctx, check.Service(name))
 					if a.Accepted() {
-						givenBack[clusterIP(a)] = true
+						givenBack[ranges.ClusterIP(a)] = true
 						g.Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 					}
 					g.Expect(a).To(check.BeExhausted())
@@ -121,7 +122,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP("10.97.0.7")))).To(check.BeRefused(), "before the ServiceCIDR is added")
 			cp.AddServiceCIDR(ctx, second.String())
 			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic"))
-			Expect(clusterIPOf(dynamic)).To(check.BeInRange(second))
+			Expect(ranges.ClusterIPOf(dynamic)).To(check.BeInRange(second))
 			Expect(createInAdded(ctx, cp, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
@@ -131,13 +132,13 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			second := netip.MustParsePrefix("10.97.0.0/27")
 			b := check.BandsOf(second)
 			cp.AddServiceCIDR(ctx, second.String())
-			Expect(clusterIPOf(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
+			Expect(ranges.ClusterIPOf(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
 			hand := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
 					a := createInAdded(ctx, cp, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
-					Expect(clusterIPOf(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
+					Expect(ranges.ClusterIPOf(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
 				}
 			}
 			hand(check.Upper, 1, b.DynamicCount().Int64())
@@ -157,8 +158,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			used[netip.MustParseAddr("10.96.0.30")] = true
 			for range 30 - len(used) {
 				var addr netip.Addr // that the whole range is handed out is another requirement
-				check.Deciding(func() { addr = clusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
-				Expect(used[addr], heldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
+				check.Deciding(func() { addr = ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
+				Expect(used[addr], ranges.HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
@@ -170,7 +171,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
 			first := createOnceAdded(ctx, cp, check.Service("first"))
 			second := createInAdded(ctx, cp, check.Service("second"))
-			Expect([]netip.Addr{clusterIP(first), clusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
+			Expect([]netip.Addr{ranges.ClusterIP(first), ranges.ClusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.0", "10.97.0.3"} {
 				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
@@ -183,8 +184,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.2/31")
 			cp.AddServiceCIDR(ctx, "10.97.0.7/32")
 			cp.AddServiceCIDR(ctx, "10.97.0.8/30")
-			Expect(clusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
-			Expect(clusterIP(createInAdded(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
+			Expect(ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
+			Expect(ranges.ClusterIP(createInAdded(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
 				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
@@ -197,7 +198,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			for range 4 {
 				a := cp.Create(ctx, check.Service(cp.Name("dynamic"), check.WithFamilies("IPv6")))
 				Expect(a).To(check.BeAccepted())
-				Expect(netip.MustParsePrefix("fd00:20::/60").Contains(clusterIP(a)) || cp.CIDRs()[1].Contains(clusterIP(a))).To(BeTrue(), "%s is in one of the IPv6 Service CIDRs", clusterIP(a))
+				Expect(netip.MustParsePrefix("fd00:20::/60").Contains(ranges.ClusterIP(a)) || cp.CIDRs()[1].Contains(ranges.ClusterIP(a))).To(BeTrue(), "%s is in one of the IPv6 Service CIDRs", ranges.ClusterIP(a))
 			}
 		})
 
@@ -220,7 +221,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(check.Responded(err)).NotTo(HaveOccurred(), "the ServiceCIDR that a Service depends on")
 			Expect(check.Field(cidr, "metadata.deletionTimestamp")).NotTo(BeNil())
 			Expect(cp.Delete(ctx, "holder")).To(check.BeAccepted())
-			check.Converge(ctx, "deletion of the ServiceCIDR", cidrEnds, func(g Gomega) {
+			check.Converge(ctx, "deletion of the ServiceCIDR", ranges.CIDRDeletion, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", check.ServiceCIDRs+"/"+name, "", nil))).To(Equal(404))
 			})
 		})
@@ -289,10 +290,10 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				Expect(check.Field(now.Service, "spec.clusterIPs")).To(Equal(svc.Spec.ClusterIPs), "the cluster IPs of Service %s after its ServiceCIDR was deleted", svc.Name)
 			}
 			cp.AddServiceCIDR(ctx, second.String())
-			used := map[netip.Addr]bool{clusterIP(check.Response{Service: static}): true, clusterIP(check.Response{Service: dynamic}): true}
+			used := map[netip.Addr]bool{ranges.ClusterIP(check.Response{Service: static}): true, ranges.ClusterIP(check.Response{Service: dynamic}): true}
 			for range int(check.BandsOf(second).Usable.Int64()) - len(used) {
-				ip := clusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("later"))))
-				Expect(used[ip], heldTwice("cluster IP", ip, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", ip)
+				ip := ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("later"))))
+				Expect(used[ip], ranges.HeldTwice("cluster IP", ip, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", ip)
 				used[ip] = true
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
@@ -371,6 +372,10 @@ func createInAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Serv
 
 // otherThan returns the first of the addresses that a Service does not have.
 func otherThan(a check.Response, ips ...string) string {
-	i := slices.IndexFunc(ips, func(ip string) bool { return ip != clusterIP(a).String() })
+	i := slices.IndexFunc(ips, func(ip string) bool { return ip != ranges.ClusterIP(a).String() })
 	return ips[i]
+}
+
+func notReady(cidr *networkingv1.ServiceCIDR) *check.Subject {
+	return check.As("status.conditions of ServiceCIDR %s", cidr.Name).Expected("Ready is True").Observed("%v", cidr.Status.Conditions)
 }

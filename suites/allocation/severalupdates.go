@@ -35,6 +35,8 @@ const (
 	updaters = 4
 	// updateRounds is how often they do. A server whose updates lose the race in one of ten rounds stays hidden in one of 500 runs.
 	updateRounds = 60
+	// briefRounds replaces that if the race is a known deviation.
+	briefRounds = 4
 	// roundsTime is after how long no further round begins, for a server that is far away.
 	roundsTime = 20 * time.Second
 )
@@ -46,20 +48,20 @@ var allRounds = check.Timeout(5 * time.Minute)
 var (
 	addressOfAlias = returned{
 		what: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, free: freeAddress, owner: onAddress, next: onAddress,
-		guess: func(cp *check.ControlPlane, _ string) string { return randomAddress(cp, cp.CIDR()).String() },
+		guess: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
 	}
 	addressOfSecondFamily = returned{
 		what: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
-			return freeAddressOf(ctx, cp, cp.CIDROf(cp.OtherFamily()))
+			return cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()
 		},
 		guess: func(cp *check.ControlPlane, _ string) string {
-			return randomAddress(cp, cp.CIDROf(cp.OtherFamily())).String()
+			return cp.RandomClusterIP(cp.OtherFamily()).String()
 		},
 		owner: func(cp *check.ControlPlane, which string) []check.ServiceOption {
 			return []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.With(func(s *corev1.Service) {
 				s.Spec.IPFamilies = []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}
-			}), check.WithClusterIPs(randomAddress(cp, cp.CIDROf(cp.PrimaryFamily())).String(), which)}
+			}), check.WithClusterIPs(cp.RandomClusterIP(cp.PrimaryFamily()).String(), which)}
 		},
 		next: func(cp *check.ControlPlane, which string) []check.ServiceOption {
 			return []check.ServiceOption{check.WithClusterIP(which), check.WithFamilies(cp.OtherFamily())}
@@ -177,13 +179,15 @@ func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
 	if r.held { // kube-apiserver has another race there
 		updates = "removals of the last finalizer"
 	}
-	for began := time.Now(); tried < updateRounds && (decided == 0 || time.Since(began) < roundsTime); tried++ {
+	// More rounds would only show again a race that the server is known to have.
+	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
+	for began := time.Now(); tried < updateRounds && (decided == 0 || time.Since(began) < roundsTime && (!brief || decided < briefRounds)); tried++ {
 		if third, story := r.round(ctx, cp, updaters); third != nil {
 			decided++
 			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, story)
 		}
 	}
-	for lone < loneRounds && duplicates == 0 {
+	for lone < loneRounds && duplicates == 0 && !brief {
 		loneRound()
 	}
 	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)

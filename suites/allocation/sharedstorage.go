@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 var _ = ginkgo.Describe("two API servers on one storage", func() {
@@ -58,7 +59,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			for _, svc := range createdThroughBoth(answers) {
 				ip := svc.Spec.ClusterIP
 				Expect(ip).NotTo(BeEmpty(), "the cluster IP of %s", svc.Name)
-				Expect(owner[ip], heldTwice("cluster IP", ip, owner[ip], svc.Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
+				Expect(owner[ip], ranges.HeldTwice("cluster IP", ip, owner[ip], svc.Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
 				owner[ip] = svc.Name
 			}
 			check.Record("Services with a cluster IP", "%d of %d concurrent creates across both API servers", len(owner), free)
@@ -88,8 +89,8 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 		func(ctx context.Context, first *check.ControlPlane) {
 			second := first.Another(ctx, nil)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
-				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic"), manyPorts(1)))
-				port := nodePorts(dynamic)[0]
+				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic"), ranges.WithNodePorts(1)))
+				port := ranges.NodePorts(dynamic)[0]
 				Expect(s.there.Create(ctx, check.Service(s.there.Name("duplicate"), onNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 			}
 			servers := []*check.ControlPlane{first, second}
@@ -97,12 +98,12 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			answers := make([]check.Response, clients)
 			check.Concurrently(clients, func(i int) {
 				cp := servers[i%2]
-				answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), manyPorts(2)))
+				answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(2)))
 			})
 			owner := map[int]string{}
 			for _, svc := range createdThroughBoth(answers) {
-				for _, port := range nodePorts(svc) {
-					Expect(owner[port], heldTwice("node port", port, owner[port], svc.Name)).To(BeEmpty(), "node port %d belongs to %s and to %s", port, owner[port], svc.Name)
+				for _, port := range ranges.NodePorts(svc) {
+					Expect(owner[port], ranges.HeldTwice("node port", port, owner[port], svc.Name)).To(BeEmpty(), "node port %d belongs to %s and to %s", port, owner[port], svc.Name)
 					owner[port] = svc.Name
 				}
 			}
@@ -115,7 +116,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			owner := map[string]string{}
 			for i := range services {
 				ip := services[i].Spec.ClusterIP
-				Expect(owner[ip], heldTwice("cluster IP", ip, owner[ip], services[i].Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
+				Expect(owner[ip], ranges.HeldTwice("cluster IP", ip, owner[ip], services[i].Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], services[i].Name)
 				owner[ip] = services[i].Name
 			}
 			for ip := range owner {

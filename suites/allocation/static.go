@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 var _ = ginkgo.Describe("static assignment", func() {
@@ -32,7 +33,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 
 	check.It(spec.AllocStaticNetworkOrBroadcast, "rejects the network or broadcast address of the Service CIDR as a clusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			b := check.BandsOf(primaryRange(cp))
+			b := check.BandsOf(ranges.Primary(cp))
 			for _, addr := range []netip.Addr{b.Network, b.Broadcast} {
 				if addr.IsValid() {
 					refuseAddress(ctx, cp, addr)
@@ -43,7 +44,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 	check.It(spec.AllocStaticOutOfRange, "rejects a clusterIP far outside the Service CIDR",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			far := []string{"192.0.2.1", "198.51.100.7"}
-			if primaryRange(cp).Addr().Is6() {
+			if ranges.Primary(cp).Addr().Is6() {
 				far = []string{"2001:db8::1", "fe80::1"}
 			}
 			for _, ip := range far {
@@ -81,7 +82,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 // assignExactly demands that a Service of a type is assigned the address that it names.
 func assignExactly(ctx context.Context, cp *check.ControlPlane, t corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
-	cidr := primaryRange(cp)
+	cidr := ranges.Primary(cp)
 	svc := createOnChosen(ctx, cp, cidr, ofType(t), check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{"named": s.Spec.ClusterIP}
 	}))
@@ -101,7 +102,7 @@ func declareBandEdges() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			edges := []netip.Addr{b.StaticLast, b.DynamicFirst}
-			if b.Usable.Cmp(big.NewInt(largestFill)) < 0 { // the last address of a larger range is a requirement of its own
+			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // the last address of a larger range is a requirement of its own
 				edges = append(edges, b.Last)
 			}
 			used := cp.AddressesInUse(ctx, cp.CIDR())
@@ -115,7 +116,7 @@ func declareBandEdges() {
 					nameable = spec.AllocStaticWholeLowerBand
 				}
 				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
-				check.Deciding(func() { Expect(clusterIPOf(a)).To(Equal(addr)) }, spec.AllocStaticExact)
+				check.Deciding(func() { Expect(ranges.ClusterIPOf(a)).To(Equal(addr)) }, spec.AllocStaticExact)
 			}
 			size := new(big.Int).Lsh(big.NewInt(1), uint(cp.CIDR().Addr().BitLen()-cp.CIDR().Bits()))
 			for _, addr := range []netip.Addr{b.Network.Prev(), check.AddressPlus(b.Network, size)} {

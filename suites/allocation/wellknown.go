@@ -15,6 +15,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 // dnsService is the DNS Service of the allocation document, with the tenth address of the range.
@@ -28,7 +29,7 @@ func dnsService(cp *check.ControlPlane) *corev1.Service {
 }
 
 func tenthAddress(cp *check.ControlPlane) string {
-	return check.AddressPlus(primaryRange(cp).Addr(), big.NewInt(10)).String()
+	return check.AddressPlus(ranges.Primary(cp).Addr(), big.NewInt(10)).String()
 }
 
 // needTenthAddress ends the check as not tested unless the tenth address is free.
@@ -76,7 +77,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 		check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			needTenthAddress(ctx, cp)
-			for range freeAddresses(ctx, cp, cp.CIDR()).upper {
+			for range ranges.RoomIn(ctx, cp, cp.CIDR()).Upper {
 				cp.Arrange(ctx, check.Service(cp.Name("earlier")))
 			}
 			assignTenthAddress(ctx, cp)
@@ -97,7 +98,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 	check.It(spec.AllocDNSAddressConflict, "rejects a DNS Service that requests the statically assigned clusterIP of another Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dns := dnsService(cp)
-			dns.Spec.ClusterIP = createOnChosen(ctx, cp, primaryRange(cp), check.InNamespace(cp.NewNamespace(ctx))).Spec.ClusterIP
+			dns.Spec.ClusterIP = createOnChosen(ctx, cp, ranges.Primary(cp), check.InNamespace(cp.NewNamespace(ctx))).Spec.ClusterIP
 			Expect(cp.Create(ctx, dns)).To(check.BeRefused())
 			cp.NotStored(ctx, dns.Name)
 		})
@@ -112,15 +113,15 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 
 	check.It(spec.AllocDNSAddressDynamic, "allocates the tenth address dynamically only after the upper band is exhausted", check.WithoutDNSService(), check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			f := fillRange(ctx, cp)
-			at := slices.Index(f.all(), netip.MustParseAddr(tenthAddress(cp)))
-			Expect(at, check.As("the tenth address of %s", f.cidr).After(filled).Expected("a Service gets it").Observed("it was never allocated")).NotTo(Equal(-1), "the tenth address was never allocated")
-			Expect(at, check.As("addresses allocated before the tenth address of %s", f.cidr).After(filled)).To(BeNumerically(">=", f.freeIn(check.Upper)), "addresses allocated before the tenth address of the Service CIDR")
+			f := ranges.Fill(ctx, cp)
+			at := slices.Index(f.All(), netip.MustParseAddr(tenthAddress(cp)))
+			Expect(at, check.As("the tenth address of %s", cp.CIDR()).After(ranges.AfterFill).Expected("a Service gets it").Observed("it was never allocated")).NotTo(Equal(-1), "the tenth address was never allocated")
+			Expect(at, check.As("addresses allocated before the tenth address of %s", cp.CIDR()).After(ranges.AfterFill)).To(BeNumerically(">=", f.FreeIn(check.Upper)), "addresses allocated before the tenth address of the Service CIDR")
 		})
 
 	check.It(spec.AllocWellKnownStays, "keeps a statically assigned clusterIP across updates that include or omit it",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosen(ctx, cp, primaryRange(cp))
+			svc := createOnChosen(ctx, cp, ranges.Primary(cp))
 			ip := svc.Spec.ClusterIP
 			updates := []func(s *corev1.Service){
 				func(s *corev1.Service) { s.Labels = map[string]string{"a": "b"} },
@@ -152,7 +153,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 				check.Must(err)
 				return cp.Apply(ctx, "owner", "applied", string(manifest))
 			}
-			ip, first := onFreeAddress(ctx, cp, apply)
+			ip, first := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), apply)
 			Expect(first).To(check.BeAccepted())
 			Expect(check.Field(first.Service, "spec.clusterIP")).To(Equal(ip))
 			again := apply(ip)

@@ -3,7 +3,6 @@ package apischema
 import (
 	"context"
 	"fmt"
-	"math/big"
 	"net/netip"
 	"slices"
 	"strings"
@@ -29,14 +28,11 @@ func clusterIPDemandAddress(ip string) {
 	Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
 }
 
-// clusterIPUnused returns an address of a family that is likely to be free and to stay so. It is one of the lower band,
-// which is left for users to choose from.
+// clusterIPUnused returns a free address of a family. If the Service CIDR is unknown, it is one that a Service has just released.
 func clusterIPUnused(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily) string {
 	ginkgo.GinkgoHelper()
-	if cidr := cp.CIDROf(family); cidr.IsValid() {
-		if bands := check.BandsOf(cidr); bands.Offset > 0 {
-			return check.AddressPlus(bands.First, big.NewInt(cp.Rand().Int64N(int64(bands.Offset)))).String()
-		}
+	if cp.CIDROf(family).IsValid() {
+		return cp.FreeClusterIPs(ctx, family, 1)[0].String()
 	}
 	name := cp.Name("probe")
 	ip := cp.Arrange(ctx, check.Service(name, check.WithFamilies(family))).Spec.ClusterIP
@@ -45,7 +41,7 @@ func clusterIPUnused(ctx context.Context, cp *check.ControlPlane, family corev1.
 }
 
 // clusterIPClaim creates a Service that names a free address. service gets one that is likely to be free, and another
-// one as long as the server refuses it: other checks choose addresses too.
+// one as long as the server refuses it, which may have leaked it.
 func clusterIPClaim(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, service func(ip string) *corev1.Service) (ip string, a check.Response) {
 	ginkgo.GinkgoHelper()
 	const attempts = 20

@@ -32,11 +32,12 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			}
 			becomeDualStack(ctx, cp)
 			for _, old := range before {
-				a := cp.Get(ctx, old.Name)
-				Expect(a).To(check.BeAccepted(), old.Name)
-				Expect(check.Field(a.Service, "spec.ipFamilyPolicy")).To(Equal(old.Spec.IPFamilyPolicy), old.Name)
-				Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(old.Spec.ClusterIPs), old.Name)
-				Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal(old.Spec.IPFamilies), old.Name)
+				for _, a := range []check.Response{cp.Get(ctx, old.Name), cp.MergePatch(ctx, old.Name, `{"metadata":{"labels":{"changed":"true"}}}`)} {
+					Expect(a).To(check.BeAccepted(), old.Name)
+					Expect(check.Field(a.Service, "spec.ipFamilyPolicy")).To(Equal(old.Spec.IPFamilyPolicy), old.Name)
+					Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(old.Spec.ClusterIPs), old.Name)
+					Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal(old.Spec.IPFamilies), old.Name)
+				}
 			}
 		})
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/writeplan"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
 const (
@@ -91,6 +93,9 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 		}
 		nodePortTaken(ctx, cp, ports[0], "a LoadBalancer Service uses it")
 	})
+
+	check.It(spec.APILoadBalancerNodePortsRemoved, "releases the node ports that an update removes while allocateLoadBalancerNodePorts is false",
+		writeplan.Of(plan.Case{Kind: plan.LoadBalancer, Change: plan.RemoveNodePorts, Verb: plan.Update, Static: true})...)
 
 	check.It(spec.APILoadBalancerNodePortsDisabledLater, "keeps existing node ports when allocateLoadBalancerNodePorts changes to false", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))

@@ -3,18 +3,17 @@ package apischema
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/writeplan"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -69,30 +68,6 @@ func isExternal(t corev1.ServiceType) bool {
 	return t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer
 }
 
-// typeChangeSendBack is the Service as it was read, with another type and what that requires.
-func typeChangeSendBack(read *corev1.Service, to corev1.ServiceType) *corev1.Service {
-	svc, from := read.DeepCopy(), read.Spec.Type
-	svc.Spec.Type = to
-	if from == to {
-		return svc
-	}
-	if !isExternal(to) {
-		svc.Spec.ExternalTrafficPolicy = ""
-	}
-	switch to {
-	case corev1.ServiceTypeExternalName:
-		svc.Spec.ExternalName = externalNameHost
-	case corev1.ServiceTypeLoadBalancer:
-		typeLoadBalancer()(svc)
-		typeChangeLocal()(svc)
-	}
-	if from == corev1.ServiceTypeExternalName {
-		fresh := check.Service(read.Name)
-		svc.Spec.ExternalName, svc.Spec.Ports, svc.Spec.Selector = "", fresh.Spec.Ports, fresh.Spec.Selector
-	}
-	return svc
-}
-
 func typeChangeNodePort(svc *corev1.Service) int32 {
 	if len(svc.Spec.Ports) == 0 {
 		return 0
@@ -113,137 +88,35 @@ func typeChangeNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePor
 	Expect(typeChangeClaim(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
 }
 
-// reuse bounds how long another check may have a node port between the look at it and the look at all Services.
-const reuse = 5 * time.Second
-
-// typeChangeNodePortFree demands that no Service holds the node port any more: another Service can have it, or one of another
-// check has it by now. Such a Service may have gone when all are listed, so a refusal is tried again.
-func typeChangeNodePortFree(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
-	ginkgo.GinkgoHelper()
-	check.Converge(ctx, fmt.Sprintf("reuse of node port %d", nodePort), reuse, func(g Gomega) {
-		a := typeChangeClaim(ctx, cp, nodePort)
-		if a.Accepted() {
-			return
-		}
-		all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-		check.Must(err)
-		g.Expect(slices.ContainsFunc(all.Items, func(svc corev1.Service) bool { return holdsNodePort(&svc, nodePort) }), check.As("a request for node port %d, which no Service has any more", nodePort).Expected("the request to be accepted").Got(a).Observed("%s", a)).To(BeTrue(),
-			"node port %d is free again because no Service uses it; response: %s", nodePort, a)
-	})
-}
-
-// holdsNodePort reports whether a port of the Service, or its health check, has the node port.
-func holdsNodePort(svc *corev1.Service, nodePort int32) bool {
-	if svc.Spec.HealthCheckNodePort == nodePort {
-		return true
+// typeChangeCase is the case of the plan that changes between two of typeChangeTypes.
+func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
+	c := plan.Case{
+		Kind: []*plan.Kind{plan.ClusterIP, plan.NodePort, plan.HealthCheck, plan.ExternalName}[from], Verb: verb,
+		Change: []*plan.Change{plan.ToClusterIP, plan.ToNodePort, plan.ToHealthCheck, plan.ToExternalName}[to],
 	}
-	return svc.Spec.Type != corev1.ServiceTypeExternalName && slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == nodePort })
-}
-
-// typeChangeAccount demands that what both have is the same and still held. What only the old one has is free again,
-// and what only the new one has is held. An empty or zero value is one that a Service does not have.
-func typeChangeAccount[T comparable](before, after T, what string, held, free func(T)) {
-	ginkgo.GinkgoHelper()
-	var none T
-	switch {
-	case before != none && after != none:
-		Expect(after).To(Equal(before), "the %s must not change", what)
-		held(after)
-	case before != none:
-		free(before)
-	case after != none:
-		held(after)
+	if from == to {
+		c.Change = plan.AddLabel
 	}
-}
-
-// typeChangeDemandFields demands exactly the fields that a type has.
-func typeChangeDemandFields(cp *check.ControlPlane, svc *corev1.Service, typ corev1.ServiceType) {
-	ginkgo.GinkgoHelper()
-	s := &svc.Spec
-	lb := typ == corev1.ServiceTypeLoadBalancer
-	external := lb || typ == corev1.ServiceTypeNodePort
-	addressed := typ != corev1.ServiceTypeExternalName
-	Expect(check.Field(svc, "spec.type")).To(Equal(typ), "type")
-	fields := map[string]struct{ is, should bool }{
-		"clusterIP":                     {s.ClusterIP != "", addressed},
-		"clusterIPs":                    {len(s.ClusterIPs) > 0, addressed},
-		"ipFamilies":                    {len(s.IPFamilies) > 0, addressed},
-		"ipFamilyPolicy":                {s.IPFamilyPolicy != nil, addressed},
-		"allocateLoadBalancerNodePorts": {s.AllocateLoadBalancerNodePorts != nil, lb},
-		"loadBalancerClass":             {s.LoadBalancerClass != nil, lb},
-	}
-	type whether = struct{ is, should bool }
-	if external { // that other types have none is a requirement of its own
-		fields["externalTrafficPolicy"] = whether{s.ExternalTrafficPolicy != "", true}
-	}
-	if cp.Claims(spec.FeatureNodePort) {
-		fields["nodePort"] = whether{typeChangeNodePort(svc) != 0, external}
-	}
-	if cp.Claims(spec.FeatureHealthCheckNodePort) {
-		fields["healthCheckNodePort"] = whether{s.HealthCheckNodePort != 0, lb}
-	}
-	for field, there := range fields {
-		Expect(there.is, check.As("whether %s is set for type %s", field, typ)).To(Equal(there.should), "whether %s is set for type %s", field, typ)
-	}
+	return c
 }
 
 var _ = ginkgo.Describe("a change of the type", func() {
-	for _, from := range typeChangeTypes {
-		for _, to := range typeChangeTypes {
+	var updates, replacements []plan.Case
+	for i, from := range typeChangeTypes {
+		for k, to := range typeChangeTypes {
 			text := fmt.Sprintf("sets the fields and allocations of the new type on a change from %s to %s", from, to)
+			args := writeplan.Of(typeChangeCase(i, k, plan.MergePatch))
 			if from == to {
 				text = fmt.Sprintf("keeps the fields and allocations of a Service on a patch that leaves its type %s", from)
+			} else if to == corev1.ServiceTypeExternalName { // only this change releases the cluster IP
+				args = append(args, check.Aside(spec.AllocFreedStaysFree))
 			}
-			var aside []spec.ID
-			if to == corev1.ServiceTypeExternalName && from != to { // only this change releases the cluster IP
-				aside = append(aside, spec.AllocFreedStaysFree)
-			}
-			check.It(spec.APITypeChange, text, check.Aside(aside...), func(ctx context.Context, cp *check.ControlPlane) {
-				before := cp.Arrange(ctx, typeChangeService("a", from))
-				typeChangeDemandFields(cp, before, from)
-				object := cp.AddressObject(ctx, before.Spec.ClusterIP)
-				another := `"publishNotReadyAddresses":true` // so that something is written even if the type stays
-				Expect(cp.MergePatch(ctx, "a", typeChangePatch(from, to, another))).To(check.BeAccepted())
-				after := typeStored(ctx, cp, "a")
-				typeChangeDemandFields(cp, after, to)
-				typeChangeAccount(before.Spec.ClusterIP, after.Spec.ClusterIP, "cluster IP", func(ip string) {
-					if from != corev1.ServiceTypeExternalName { // the check of api-type-change-holds-cluster-ip tries that often
-						clusterIPHeld(ctx, cp, ip)
-					}
-				}, func(ip string) { clusterIPFreed(ctx, cp, ip, object) })
-				held := func(port int32) { typeChangeNodePortHeld(ctx, cp, port) }
-				free := func(port int32) { typeChangeNodePortFree(ctx, cp, port) }
-				typeChangeAccount(typeChangeNodePort(before), typeChangeNodePort(after), "node port", held, free)
-				typeChangeAccount(before.Spec.HealthCheckNodePort, after.Spec.HealthCheckNodePort, "health check node port", held, free)
-			})
+			check.It(spec.APITypeChange, text, args...)
+			updates, replacements = append(updates, typeChangeCase(i, k, plan.Update)), append(replacements, typeChangeCase(i, k, plan.Replace))
 		}
 	}
-
-	for _, c := range []struct {
-		text string
-		sent func(read *corev1.Service, to corev1.ServiceType) *corev1.Service
-	}{
-		{"an update that sends back all the fields it read", typeChangeSendBack},
-		{"an update that omits the allocated values", func(read *corev1.Service, to corev1.ServiceType) *corev1.Service {
-			return typeChangeService(read.Name, to)
-		}},
-	} {
-		check.It(spec.APITypeChange, "changes between any two Service types with "+c.text, func(ctx context.Context, cp *check.ControlPlane) {
-			for _, from := range typeChangeTypes {
-				for _, to := range typeChangeTypes {
-					before := cp.Arrange(ctx, typeChangeService(cp.Name("a"), from))
-					sent := c.sent(before, to)
-					sent.ResourceVersion = before.ResourceVersion
-					a := cp.Update(ctx, sent)
-					Expect(a).To(check.BeAccepted(), "from %s to %s", from, to)
-					typeChangeDemandFields(cp, a.Service, to)
-					change := fmt.Sprintf(" from %s to %s", from, to)
-					typeChangeAccount(before.Spec.ClusterIP, a.Service.Spec.ClusterIP, "cluster IP"+change, func(string) {}, func(string) {})
-					typeChangeAccount(typeChangeNodePort(before), typeChangeNodePort(a.Service), "node port"+change, func(int32) {}, func(int32) {})
-				}
-			}
-		})
-	}
+	check.It(spec.APITypeChange, "changes between any two Service types with an update that sends back all the fields it read", writeplan.Of(updates...)...)
+	check.It(spec.APITypeChange, "changes between any two Service types with an update that omits the allocated values", writeplan.Of(replacements...)...)
 
 	check.It(spec.APITypeChange, "allocates a node port to each of two ports on a patch to type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, patch := range []types.PatchType{types.StrategicMergePatchType, types.MergePatchType} {
@@ -414,12 +287,12 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 
 	check.It(spec.APIUpdateRefusedWhole, "leaves the requested nodePort free when a change of type is rejected for an invalid field", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
-		port := typeChangeUnusedNodePort(ctx, cp)
+		port := cp.FreeNodePorts(ctx, 1)[0]
 		patch := fmt.Sprintf(`{"spec":{"type":"NodePort","sessionAffinity":"Bogus","ports":[{"port":80,"nodePort":%d}]}}`, port)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
 		typeUnchanged(ctx, cp, before)
 		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
-		typeChangeNodePortFree(ctx, cp, port)
+		nodePortFree(ctx, cp, port, "the update that requested it was rejected")
 	})
 
 	check.It(spec.APIUpdateRefusedWhole, "keeps the cluster IP and node ports allocated when a change to ExternalName is rejected", func(ctx context.Context, cp *check.ControlPlane) {
@@ -434,12 +307,3 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		}
 	})
 })
-
-// typeChangeUnusedNodePort returns a node port that was free a moment ago.
-func typeChangeUnusedNodePort(ctx context.Context, cp *check.ControlPlane) int32 {
-	ginkgo.GinkgoHelper()
-	name := cp.Name("probe")
-	port := typeChangeNodePort(cp.Arrange(ctx, check.Service(name, check.OfType(corev1.ServiceTypeNodePort))))
-	Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
-	return port
-}

@@ -74,7 +74,7 @@ var addressWrongs = []addressWrong{
 	ofAddresses(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the dynamic band is full.",
 		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), lowerUnused),
 	ofAddresses(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the dynamic band after falling back to the static band.",
-		spec.AllocUpperBandAgain), func(r *bandRules) {
+		spec.AllocUpperBandAgain, spec.AllocUpperBandFirst), func(r *bandRules) {
 		inLower := false // the address before was of the lower band
 		r.next.Wrap(func(right banding) banding {
 			return func(b *bands) *pool {
@@ -188,6 +188,8 @@ var portWrongs = []portWrong{
 		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), offsetOf(noOffset)),
 	ofPorts(rulebook.Fault("node-port-band-too-large", "The static band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
 		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
+	ofPorts(rulebook.Fault("node-port-band-no-maximum", "The static band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
+		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/32) })),
 	ofPorts(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the static band before the dynamic band.",
 		spec.AllocNodePortUpperBandFirst), lowerFirst),
 	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the dynamic band is full.",

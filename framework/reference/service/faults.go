@@ -18,7 +18,7 @@ type wrong fault.Edit[book]
 // wrongs are all faults of this package.
 func wrongs() []wrong {
 	return slices.Concat(requestFaults, objectFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalFaults,
-		trafficFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, historyFaults)
+		trafficFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, historyFaults, writeFaults)
 }
 
 // edit makes the faults that are switched on part of the book.

@@ -59,7 +59,7 @@ var nodePortsKept = rule.New("node-ports-kept", func(r *Rules, svc, old *corev1.
 			}
 		}
 	}
-}, spec.APINodePortKept)
+}, spec.APINodePortKept, spec.APILoadBalancerNodePortsRemoved)
 
 // How a Service gets its node ports.
 var (

@@ -63,6 +63,8 @@ type Operation struct {
 	Effects    []Effect
 	// Held are registers of which the answer says that all of them were held.
 	Held []string
+	// Fallback is the value of a lower band that the server chose, if Held is the upper band.
+	Fallback string
 	// Command is how a person sends the request, and Answer what came back. They are for readers.
 	Command, Answer string
 }
@@ -195,26 +197,50 @@ func (h *History) tenures() map[string][]tenure {
 	return all
 }
 
+func (h *History) mayBeHeld(tenures []tenure, o *Operation) bool {
+	return slices.ContainsFunc(tenures, func(t tenure) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
+}
+
+// unseenLeaks is how many values a server may have leaked and repaired at one time without a client noticing.
+const unseenLeaks = 2
+
+// EarlyFallback returns an operation that got a value of the lower band while the upper band had free ones, and those. A value whose
+// own history is not linearizable may have leaked, and does not count as free.
+func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []string) {
+	tenures, operations, sound := h.tenures(), h.registers(), map[string]bool{}
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		free = slices.DeleteFunc(slices.Clone(o.Held), func(register string) bool {
+			if o.Fallback == "" || h.mayBeHeld(tenures[register], o) {
+				return true
+			}
+			if _, known := sound[register]; !known {
+				sound[register] = (&search{register: register, initially: h.Initially[register], bound: bound}).decide(operations[register]) == porcupine.Ok
+			}
+			return !sound[register]
+		})
+		if len(free) > unseenLeaks {
+			return o, free
+		}
+	}
+	return nil, nil
+}
+
 // notHeld finds an operation whose answer says that a register was held, which nobody can have held at the time.
 func (h *History) notHeld() *Unexplained {
 	tenures := h.tenures()
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		for _, register := range o.Held {
+			if h.mayBeHeld(tenures[register], o) {
+				continue
+			}
 			var last *tenure
-			held := false
 			for k := range tenures[register] {
 				t := &tenures[register][k]
-				if t.from <= o.End && t.to >= o.Begin-h.Lag {
-					held = true
-					break
-				}
 				if t.from < o.Begin && (last == nil || t.to > last.to) {
 					last = t
 				}
-			}
-			if held {
-				continue
 			}
 			u := &Unexplained{Register: register, Last: o, Why: register + " was free throughout, but the response implies that it was in use"}
 			if last != nil && last.taken != nil {

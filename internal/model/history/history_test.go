@@ -194,3 +194,21 @@ func BenchmarkDecide(b *testing.B) {
 	}
 	b.ReportMetric(float64(len(h.Operations))*float64(b.N)/b.Elapsed().Seconds(), "operations/s")
 }
+
+func TestEarlyFallbackNeedsValuesThatWereReallyFree(t *testing.T) {
+	fallback := history.Operation{Begin: 10, End: 11, Held: []string{"a", "b", "c"}, Fallback: "low"}
+	for name, c := range map[string]struct {
+		earlier history.Effect
+		want    bool
+	}{
+		"all free":                 {history.Take("low2", "x"), true},
+		"one held":                 {history.Take("a", "x"), false},
+		"one leaked":               {history.Refuse("a", "x"), false},
+		"a leak outside this band": {history.Refuse("low2", "x"), true},
+	} {
+		h := history.History{Operations: []history.Operation{{Begin: 1, End: 2, Effects: []history.Effect{c.earlier}}, fallback}}
+		if o, free := h.EarlyFallback(time.Minute); (o != nil) != c.want {
+			t.Errorf("%s: got %v with the free values %v", name, o, free)
+		}
+	}
+}

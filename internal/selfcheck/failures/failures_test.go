@@ -46,6 +46,13 @@ var onlyCaughtBy = map[string]string{
 	"local-ignored-with-named-udp-target": "generated: routes traffic correctly for the Services of public charts",
 	"third-policy-change-ignored":         "generated: update of spec.internalTrafficPolicy",
 
+	"balancer-timeout-unchecked":      "each invalid value for every kind of Service",
+	"health-check-from-lower-band":    "generated: follows the bands of the node port range",
+	"namesake-shares-address":         "allocations of a ClusterIP Service",
+	"protocol-change-frees-node-port": "allocations of a NodePort Service",
+	"type-change-resets-policy":       "allocations of a LoadBalancer Service with a health check",
+	"upgrade-from-lower-band":         "generated: follows the bands of the secondary",
+
 	"affinity-not-for-unconnected-udp":           "sessionAffinity ClientIP, whatever",
 	"affinity-not-with-generate-name":            "sessionAffinity ClientIP, whatever",
 	"affinity-not-with-named-target":             "sessionAffinity ClientIP, whatever",

@@ -1,4 +1,4 @@
-package allocation
+package workload
 
 import (
 	"context"
@@ -16,20 +16,20 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// plot is what the clients of a story do: which forms their Services take, and what of these is followed.
-type plot struct {
-	forms []*form
-	pools []*pool
+// Workload is what the clients of a run do: which states their Services take, and what of these is followed.
+type Workload struct {
+	states []*state
+	pools  []*pool
 	// holds are the registers that a Service has, and without says what one that has none is.
 	holds   func(*corev1.Service) []string
 	without string
-	// crowd is how many Services a client has at most. All clients together want more than there is.
-	crowd int
+	// maxServices is how many Services a client has at most. All clients together want more than there is.
+	maxServices int
 	// further is whether a further Service range comes and goes.
 	further bool
 }
 
-// pool is what one allocator of the server hands out.
+// pool is what one allocator of the server allocates.
 type pool struct {
 	has func(register string) bool
 	// named are what clients name. Names beyond it may be refused for another reason.
@@ -38,19 +38,19 @@ type pool struct {
 	upper []string
 }
 
-// form is what a Service can be.
-type form struct {
-	pools []*pool // of each of which it has one
-	named *pool   // of which a client may name one if the Service has none
-	next  []*form // what it can be changed to
+// state is what a Service can be.
+type state struct {
+	pools []*pool  // of each of which it has one
+	named *pool    // of which a client may name one if the Service has none
+	next  []*state // what it can be changed to
 	// weight is how many of the creates make one.
 	weight int
-	// set is the specification that makes a Service of this form, from one that holds something or nothing.
+	// set is the specification that makes a Service of this state, from one that holds something or nothing.
 	set func(holds []string, wanted string) string
 }
 
 // nameable is the pool of which a client may name one, where the Service holds something already.
-func (f *form) nameable(holds []string) *pool {
+func (f *state) nameable(holds []string) *pool {
 	if len(holds) == 0 {
 		return f.named
 	}
@@ -62,8 +62,8 @@ func (f *form) nameable(holds []string) *pool {
 	return nil
 }
 
-// gains are the pools of which a Service gets one when it becomes one of this form.
-func (f *form) gains(holds []string) (gains []*pool) {
+// gains are the pools of which a Service gets one when it becomes one of this state.
+func (f *state) gains(holds []string) (gains []*pool) {
 	for _, p := range f.pools {
 		if !slices.ContainsFunc(holds, p.has) {
 			gains = append(gains, p)
@@ -72,8 +72,8 @@ func (f *form) gains(holds []string) (gains []*pool) {
 	return gains
 }
 
-// wish is what a client names of a pool, or nothing.
-func (p *pool) wish(random *rand.Rand) string {
+// pick is what a client names of a pool, or nothing.
+func (p *pool) pick(random *rand.Rand) string {
 	switch n := random.IntN(20); {
 	case p == nil || n < 11:
 		return ""
@@ -112,8 +112,8 @@ func rangePool(cidr netip.Prefix, further ...netip.Prefix) *pool {
 	return p
 }
 
-// vastPool is a Service range that never ends. Clients name a few addresses of its lower band.
-func vastPool(cidr netip.Prefix) *pool {
+// largePool is a Service range that never ends. Clients name a few addresses of its lower band.
+func largePool(cidr netip.Prefix) *pool {
 	const few = 12
 	p := &pool{has: func(register string) bool {
 		ip, err := netip.ParseAddr(register)
@@ -149,32 +149,32 @@ func withAddress(ip, more string) string {
 	return fmt.Sprintf(`%s%s"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`, named, more)
 }
 
-// asAlias is the form of a Service that has no address.
-func asAlias() *form {
-	return &form{weight: 1, set: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
+// externalName is the state of a Service that has no address.
+func externalName() *state {
+	return &state{weight: 1, set: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
 }
 
-// oneAddress is what becomes of Services that have an address or are an alias.
-func oneAddress(cp *check.ControlPlane) *plot {
-	further := netip.MustParsePrefix(storiedFurther)
+// ClusterIPs is what becomes of Services that have an address or are an ExternalName Service.
+func ClusterIPs(cp *check.ControlPlane) *Workload {
+	further := netip.MustParsePrefix(addedCIDR)
 	addresses := rangePool(cp.CIDR(), further)
-	address := &form{
+	address := &state{
 		weight: 11, pools: []*pool{addresses}, named: addresses,
 		set: func(_ []string, wanted string) string { return withAddress(wanted, "") },
 	}
-	p := &plot{forms: []*form{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "type ExternalName", crowd: 12, further: true}
+	p := &Workload{states: []*state{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "type ExternalName", maxServices: 12, further: true}
 	if cp.Claims(spec.FeatureExternalName) {
-		alias := asAlias()
-		alias.next, address.next = []*form{address}, []*form{alias}
-		p.forms = append(p.forms, alias)
+		alias := externalName()
+		alias.next, address.next = []*state{address}, []*state{alias}
+		p.states = append(p.states, alias)
 	}
 	return p
 }
 
-// twoFamilies is what becomes of Services that have an address of either family, or of both. The range of the first family is small. Whoever names an address asks for
+// DualStack is what becomes of Services that have an address of either family, or of both. The range of the first family is small. Whoever names an address asks for
 // it before all others, so a request that is refused has held none that somebody names.
-func twoFamilies(cp *check.ControlPlane) *plot {
-	small, vast := rangePool(cp.CIDRs()[0]), vastPool(cp.CIDRs()[1])
+func DualStack(cp *check.ControlPlane) *Workload {
+	small, large := rangePool(cp.CIDRs()[0]), largePool(cp.CIDRs()[1])
 	families := func(policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) string {
 		var quoted []string
 		for _, f := range families {
@@ -182,16 +182,16 @@ func twoFamilies(cp *check.ControlPlane) *plot {
 		}
 		return fmt.Sprintf(`"ipFamilyPolicy":%q,"ipFamilies":[%s],`, policy, strings.Join(quoted, ","))
 	}
-	single := func(family corev1.IPFamily, of *pool) *form {
-		return &form{weight: 4, pools: []*pool{of}, named: of, set: func(holds []string, wanted string) string {
+	single := func(family corev1.IPFamily, of *pool) *state {
+		return &state{weight: 4, pools: []*pool{of}, named: of, set: func(holds []string, wanted string) string {
 			if len(holds) > 0 {
 				return fmt.Sprintf(`"ipFamilyPolicy":%q`, corev1.IPFamilyPolicySingleStack)
 			}
 			return withAddress(wanted, families(corev1.IPFamilyPolicySingleStack, family))
 		}}
 	}
-	dual := func(named *pool, of []*pool, order ...corev1.IPFamily) *form {
-		return &form{weight: 4, pools: of, named: named, set: func(holds []string, wanted string) string {
+	dual := func(named *pool, of []*pool, order ...corev1.IPFamily) *state {
+		return &state{weight: 4, pools: of, named: named, set: func(holds []string, wanted string) string {
 			both := families(corev1.IPFamilyPolicyRequireDualStack, order...)
 			switch {
 			case len(holds) == 0:
@@ -203,18 +203,18 @@ func twoFamilies(cp *check.ControlPlane) *plot {
 		}}
 	}
 	first, second := cp.PrimaryFamily(), cp.OtherFamily()
-	oneFirst, oneSecond := single(first, small), single(second, vast)
-	firstOfTwo, secondOfTwo := dual(small, []*pool{small, vast}, first, second), dual(nil, []*pool{vast, small}, second, first)
-	p := &plot{forms: []*form{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, vast}, holds: addressesHeld, without: "type ExternalName", crowd: 16}
-	oneFirst.next, firstOfTwo.next = []*form{firstOfTwo}, []*form{oneFirst}
-	oneSecond.next, secondOfTwo.next = []*form{secondOfTwo}, []*form{oneSecond}
+	oneFirst, oneSecond := single(first, small), single(second, large)
+	firstOfTwo, secondOfTwo := dual(small, []*pool{small, large}, first, second), dual(nil, []*pool{large, small}, second, first)
+	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, large}, holds: addressesHeld, without: "type ExternalName", maxServices: 16}
+	oneFirst.next, firstOfTwo.next = []*state{firstOfTwo}, []*state{oneFirst}
+	oneSecond.next, secondOfTwo.next = []*state{secondOfTwo}, []*state{oneSecond}
 	if cp.Claims(spec.FeatureExternalName) {
-		alias := asAlias()
-		for _, f := range p.forms {
+		alias := externalName()
+		for _, f := range p.states {
 			f.next = append(f.next, alias)
 		}
-		alias.next = slices.Clone(p.forms)
-		p.forms = append(p.forms, alias)
+		alias.next = slices.Clone(p.states)
+		p.states = append(p.states, alias)
 	}
 	return p
 }
@@ -222,8 +222,8 @@ func twoFamilies(cp *check.ControlPlane) *plot {
 // portPrefix begins the register of a node port.
 const portPrefix = "node port "
 
-// oneNodePort is what becomes of Services that get, change and lose a node port.
-func oneNodePort(cp *check.ControlPlane) *plot {
+// NodePorts is what becomes of Services that get, change and lose a node port.
+func NodePorts(cp *check.ControlPlane) *Workload {
 	first, last := cp.NodePorts()
 	ports := &pool{has: func(register string) bool { return strings.HasPrefix(register, portPrefix) }, upper: []string{}}
 	for port := first; port <= last; port++ {
@@ -232,18 +232,18 @@ func oneNodePort(cp *check.ControlPlane) *plot {
 			ports.upper = append(ports.upper, fmt.Sprint(portPrefix, port))
 		}
 	}
-	open := &form{weight: 11, pools: []*pool{ports}, named: ports, set: func(_ []string, wanted string) string {
+	open := &state{weight: 11, pools: []*pool{ports}, named: ports, set: func(_ []string, wanted string) string {
 		named := ""
 		if wanted != "" {
 			named = `,"nodePort":` + strings.TrimPrefix(wanted, portPrefix)
 		}
 		return fmt.Sprintf(`"type":"NodePort","ports":[{"port":80%s}]`, named)
 	}}
-	inside := &form{weight: 1, set: func([]string, string) string {
+	inside := &state{weight: 1, set: func([]string, string) string {
 		return `"type":"ClusterIP","externalTrafficPolicy":null,"ports":[{"port":80}]`
 	}}
-	open.next, inside.next = []*form{inside, open}, []*form{open}
-	return &plot{forms: []*form{open, inside}, pools: []*pool{ports}, without: "no node port", crowd: 20, holds: func(svc *corev1.Service) (held []string) {
+	open.next, inside.next = []*state{inside, open}, []*state{open}
+	return &Workload{states: []*state{open, inside}, pools: []*pool{ports}, without: "no node port", maxServices: 20, holds: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {
 			if p.NodePort != 0 {
 				held = append(held, fmt.Sprint(portPrefix, p.NodePort))
@@ -254,7 +254,7 @@ func oneNodePort(cp *check.ControlPlane) *plot {
 }
 
 // initially are the registers that Services have already.
-func (p *plot) initially(ctx context.Context, cp *check.ControlPlane) map[string]string {
+func (p *Workload) initially(ctx context.Context, cp *check.ControlPlane) map[string]string {
 	ginkgo.GinkgoHelper()
 	held := map[string]string{}
 	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

@@ -1,4 +1,6 @@
-package allocation
+// Package workload has several clients create, update and delete Services at the same time, and records the history of their operations.
+// Package history decides whether that is linearizable.
+package workload
 
 import (
 	"context"
@@ -16,13 +18,41 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 	"github.com/service-conformance/conformance/internal/model/history"
 )
 
-// story records what several clients do at the same time. Each Service is changed by the client that created it, and read by all. So a request that is refused has
+const (
+	// addedCIDR is that of a ServiceCIDR object that comes and goes.
+	addedCIDR = "10.96.33.0/29"
+	// clientCount is how many clients send requests at the same time, and maxOperations how many requests they send together at most.
+	clientCount, maxOperations = 6, 1800
+	// maxDuration bounds how long they do so where requests take their time.
+	maxDuration = 10 * time.Second
+	// searchLimit bounds how long it takes to decide about one address, node port or Service.
+	searchLimit = 20 * time.Second
+)
+
+// Record runs a workload, whose clients take turns among the servers.
+func Record(ctx context.Context, workload func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
+	ginkgo.GinkgoHelper()
+	s := newRun(ctx, workload, servers...)
+	s.execute(ctx, func() {})
+	return s
+}
+
+// RecordWithRestart is Record that kills and restarts the first server halfway.
+func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
+	ginkgo.GinkgoHelper()
+	s := newRun(ctx, workload, servers...)
+	s.execute(ctx, func() { s.restart(ctx) })
+	return s
+}
+
+// Run records what several clients do at the same time. Each Service is changed by the client that created it, and read by all. So a request that is refused has
 // held nothing for a moment, and a conflict is with somebody whose request was accepted.
-type story struct {
-	*plot
+type Run struct {
+	*Workload
 	servers []*check.ControlPlane
 	began   time.Time
 	latest  atomic.Int64 // the latest moment that was read
@@ -30,8 +60,8 @@ type story struct {
 	sent    int
 
 	requests atomic.Int64 // that clients have begun
-	died     atomic.Int64 // those without an answer
-	full     atomic.Int64 // those of which the answer says that nothing is free
+	died     atomic.Int64 // those without a response
+	full     atomic.Int64 // those of which the response says that nothing is free
 	lower    atomic.Int64 // those that were given something of the lower band by choice of the server
 	mu       sync.Mutex
 	history  history.History
@@ -48,14 +78,14 @@ type story struct {
 // window is a time between two moments: of a server that is not there, or of a request. It has not ended while its end is Never.
 type window struct{ from, to time.Duration }
 
-// newStory makes the story of clients that use the servers in turn.
-func newStory(ctx context.Context, what func(*check.ControlPlane) *plot, servers ...*check.ControlPlane) *story {
+// newRun makes the run of clients that use the servers in turn.
+func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
 	cp := servers[0]
-	for _, f := range []string{spec.FeatureDryRun, spec.FeatureExternalName} { // whichever the dice come to, the report says the same
+	for _, f := range []string{spec.FeatureDryRun, spec.FeatureExternalName} { // so that the report lists them whatever the seed
 		cp.Claims(f)
 	}
-	s := &story{plot: what(cp), servers: servers}
+	s := &Run{Workload: what(cp), servers: servers}
 	if s.further && cp.Has(spec.ManageServiceCIDRs) {
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
@@ -63,7 +93,7 @@ func newStory(ctx context.Context, what func(*check.ControlPlane) *plot, servers
 	// Dynamic allocation may look for free addresses in a copy of what is stored, which follows within this time. That of the reference is faster.
 	s.history.Lag = 5 * time.Millisecond
 	if !cp.Has(spec.VirtualClock) {
-		s.history.Lag, s.settled = reuse, 2*time.Second
+		s.history.Lag, s.settled = ranges.ReuseLag, 2*time.Second
 	}
 	s.began = time.Now()
 	s.watchObjects(ctx)
@@ -71,12 +101,12 @@ func newStory(ctx context.Context, what func(*check.ControlPlane) *plot, servers
 }
 
 // named reports whether clients name a register.
-func (s *story) named(register string) bool {
+func (s *Run) named(register string) bool {
 	return slices.ContainsFunc(s.pools, func(p *pool) bool { return slices.Contains(p.named, register) })
 }
 
-// now is a moment since the story began. What happens after it has a later moment, whichever processor reads its clock.
-func (s *story) now() time.Duration {
+// now is a moment since the run began. What happens after it has a later moment, whichever processor reads its clock.
+func (s *Run) now() time.Duration {
 	for {
 		latest := s.latest.Load()
 		now := max(int64(time.Since(s.began)), latest+1)
@@ -86,18 +116,18 @@ func (s *story) now() time.Duration {
 	}
 }
 
-// tell lets the clients send their requests, and do what happens when half of them have been sent. Afterwards it deletes what there is, and names all that can be named.
-func (s *story) tell(ctx context.Context, meanwhile func()) {
+// execute lets the clients send their requests, and do what happens when half of them have been sent. Afterwards it deletes what there is, and names all that can be named.
+func (s *Run) execute(ctx context.Context, meanwhile func()) {
 	ginkgo.GinkgoHelper()
-	clients := make([]*client, storyClients)
+	clients := make([]*client, clientCount)
 	for i := range clients {
-		clients[i] = &client{story: s, id: i, server: i % len(s.servers), random: rand.New(rand.NewPCG(s.servers[0].Rand().Uint64(), 0))}
+		clients[i] = &client{Run: s, id: i, server: i % len(s.servers), random: rand.New(rand.NewPCG(s.servers[0].Rand().Uint64(), 0))}
 	}
 	begun := s.now()
 	half := make(chan struct{})
 	turn := sync.OnceFunc(func() { close(half) })
-	check.Concurrently(storyClients+1, func(i int) {
-		if i == storyClients {
+	check.Concurrently(clientCount+1, func(i int) {
+		if i == clientCount {
 			select {
 			case <-half:
 				meanwhile()
@@ -106,34 +136,34 @@ func (s *story) tell(ctx context.Context, meanwhile func()) {
 			return
 		}
 		defer turn() // if a client fails, nobody waits for it
-		for ctx.Err() == nil && s.now()-begun-s.downTime() < storyTime {
+		for ctx.Err() == nil && s.now()-begun-s.downTime() < maxDuration {
 			n := s.requests.Add(1)
-			if n >= storyLength/2 || s.now()-begun > storyTime/2 {
+			if n >= maxOperations/2 || s.now()-begun > maxDuration/2 {
 				turn()
 			}
-			if n > storyLength {
+			if n > maxOperations {
 				return
 			}
-			clients[i].act(ctx)
+			clients[i].step(ctx)
 		}
 	})
 	s.took, s.sent = s.now()-begun, len(s.history.Operations)
-	check.Concurrently(storyClients, func(i int) { clients[i].leave(ctx) })
-	clients[0].removeRange(ctx)
+	check.Concurrently(clientCount, func(i int) { clients[i].cleanUp(ctx) })
+	clients[0].removeCIDR(ctx)
 	for _, p := range s.pools {
-		alone := s.forms[slices.IndexFunc(s.forms, func(f *form) bool { return f.named == p })]
+		alone := s.states[slices.IndexFunc(s.states, func(f *state) bool { return f.named == p })]
 		for i, register := range p.named {
 			if s.history.Initially[register] == history.Free {
 				last := clients[i%len(clients)]
 				last.create(ctx, alone, register)
-				last.leave(ctx)
+				last.cleanUp(ctx)
 			}
 		}
 	}
 }
 
 // restart kills the first server and starts it again.
-func (s *story) restart(ctx context.Context) {
+func (s *Run) restart(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	s.mu.Lock()
 	s.down = append(s.down, window{s.now(), history.Never})
@@ -145,14 +175,14 @@ func (s *story) restart(ctx context.Context) {
 }
 
 // wasDown reports whether the first server was not there at a moment of an operation.
-func (s *story) wasDown(from, to time.Duration) bool {
+func (s *Run) wasDown(from, to time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.ContainsFunc(s.down, func(w window) bool { return w.from <= to && from <= w.to })
 }
 
 // downTime is how long the first server was not there.
-func (s *story) downTime() (sum time.Duration) {
+func (s *Run) downTime() (sum time.Duration) {
 	now := s.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,15 +193,15 @@ func (s *story) downTime() (sum time.Duration) {
 }
 
 // add puts an operation into the history.
-func (s *story) add(o *history.Operation, effects ...history.Effect) {
+func (s *Run) add(o *history.Operation, effects ...history.Effect) {
 	o.Effects = effects
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.history.Operations = append(s.history.Operations, *o)
 }
 
-// cloud notes registers that may be held by a request that was lost.
-func (s *story) cloud(from time.Duration, registers ...string) {
+// mayLeak notes registers that may be held by a request that was lost.
+func (s *Run) mayLeak(from time.Duration, registers ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range registers {
@@ -187,11 +217,11 @@ const servicePrefix = "Service "
 // together stands between those that hold something at the same time, and between what one holds.
 const together = " and "
 
-// impossible is an effect that no order explains: the answer says something that is never so.
+// impossible is an effect that no order explains: the response says something that is never so.
 func impossible(register string) history.Effect { return history.See(register, "an impossible state") }
 
 // stateOf is the value of the register of a Service that holds something.
-func (s *story) stateOf(holds []string) string {
+func (s *Run) stateOf(holds []string) string {
 	if len(holds) == 0 {
 		return s.without
 	}
@@ -199,10 +229,10 @@ func (s *story) stateOf(holds []string) string {
 }
 
 // stored is the state of a Service that was read.
-func (s *story) stored(svc *corev1.Service) string { return s.stateOf(s.holds(svc)) }
+func (s *Run) stored(svc *corev1.Service) string { return s.stateOf(s.holds(svc)) }
 
-// answerOf is what a reader sees of an answer.
-func (s *story) answerOf(a check.Response) string {
+// describeResponse is what a reader sees of a response.
+func (s *Run) describeResponse(a check.Response) string {
 	switch {
 	case a.Status != nil && a.Status.Status == metav1.StatusFailure:
 		return fmt.Sprintf("%d %s: %s", a.Code, a.Status.Reason, a.Status.Message)
@@ -213,4 +243,4 @@ func (s *story) answerOf(a check.Response) string {
 }
 
 // path is where a Service, or all of them, are found.
-func (s *story) path(name string) string { return s.servers[0].Path(name) }
+func (s *Run) path(name string) string { return strings.TrimSuffix(s.servers[0].Path(name), "/") }

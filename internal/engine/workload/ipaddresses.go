@@ -1,4 +1,4 @@
-package allocation
+package workload
 
 import (
 	"context"
@@ -27,7 +27,7 @@ type object struct {
 }
 
 // watchObjects follows the IPAddress objects, where there are any.
-func (s *story) watchObjects(ctx context.Context) {
+func (s *Run) watchObjects(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	last := s.servers[len(s.servers)-1] // which stays
 	if !last.Has(spec.ServiceCIDRAPI) {
@@ -62,7 +62,7 @@ func (s *story) watchObjects(ctx context.Context) {
 }
 
 // recordObjects records what became of the IPAddress objects of an address.
-func (s *story) recordObjects(ip string) {
+func (s *Run) recordObjects(ip string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var said []string
@@ -82,7 +82,7 @@ func (s *story) recordObjects(ip string) {
 
 // takenAgain are the addresses that were given back and then taken once more for a Service that is gone, see AddressObject. The object of a Service is another one
 // than the object that stood for it before.
-func (s *story) takenAgain(ctx context.Context) (again []string) {
+func (s *Run) takenAgain(ctx context.Context) (again []string) {
 	ginkgo.GinkgoHelper()
 	if !s.watched {
 		return nil

@@ -1,10 +1,8 @@
-package allocation
+package ranges
 
 import (
 	"net/netip"
 	"slices"
-
-	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
 )
@@ -14,32 +12,27 @@ import (
 // What a check has done before an assertion about many allocations.
 const (
 	createdDynamic = "created %d Services without a clusterIP"
-	filled         = "created Services without a clusterIP until the Service CIDR was full"
-	allocatedPorts = "had %d node ports allocated dynamically"
+	AfterFill      = "created Services without a clusterIP until the Service CIDR was full"
+	AfterPorts     = "had %d node ports allocated dynamically"
 )
 
-// clusterIPOf is clusterIP with its subject.
-func clusterIPOf(a check.Response) (netip.Addr, *check.Subject) {
-	return clusterIP(a), check.As("spec.clusterIP").Got(a)
+// ClusterIPOf is ClusterIP with its subject.
+func ClusterIPOf(a check.Response) (netip.Addr, *check.Subject) {
+	return ClusterIP(a), check.As("spec.clusterIP").Got(a)
 }
 
-func hasClusterIP(a check.Response) *check.Subject {
-	return check.As("spec.clusterIP").Got(a).Expected("an allocated address").Observed("none")
-}
-
-func inCIDR(addr netip.Addr, cidr netip.Prefix) *check.Subject {
+// InCIDR is the subject of the assertion that an address is in a Service CIDR.
+func InCIDR(addr netip.Addr, cidr netip.Prefix) *check.Subject {
 	return check.As("a dynamically allocated cluster IP").Expected("an address in Service CIDR %s", cidr).Observed("%s", addr)
 }
 
-func notReady(cidr *networkingv1.ServiceCIDR) *check.Subject {
-	return check.As("status.conditions of ServiceCIDR %s", cidr.Name).Expected("Ready is True").Observed("%v", cidr.Status.Conditions)
-}
-
-func heldTwice(what string, value any, first, second string) *check.Subject {
+// HeldTwice is the subject of the assertion that one Service has a value.
+func HeldTwice(what string, value any, first, second string) *check.Subject {
 	return check.As("Services with %s %v", what, value).Expected("one").Observed("two: %s and %s", first, second)
 }
 
-func inOrder[T any](what, order string, values []T) *check.Subject {
+// InOrder is the subject of the assertion that values are not sorted.
+func InOrder[T any](what, order string, values []T) *check.Subject {
 	return check.As("the order of dynamically allocated %s", what).Expected("random").Observed("%s: %v", order, values[:min(len(values), 8)])
 }
 

@@ -1,4 +1,4 @@
-package allocation
+package ranges
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 
 // addReservedCIDRs adds a ServiceCIDR for each number of host bits, and reserves its upper band but for the start. remove deletes
 // all of that and the Services of the check. It is also called when the check ends.
-func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) (fills []*fill, remove func()) {
+func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) (fills []*Filled, remove func()) {
 	ginkgo.GinkgoHelper()
 	ranges := cp.ServiceCIDRPool().Ranges(cp.PrimaryFamily() == corev1.IPv6Protocol)
 	if len(ranges) == 0 {
@@ -46,7 +46,7 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 		object.Spec.CIDRs, names = []string{cidr.String()}, append(names, object.Name)
 		_, err := candidate.Create(ctx, cidrs, object)
 		allowed(err)
-		taken, fills = append(taken, cidr), append(fills, &fill{cidr: cidr, bands: check.BandsOf(cidr)})
+		taken, fills = append(taken, cidr), append(fills, &Filled{cidr: cidr, bands: check.BandsOf(cidr)})
 	}
 	for _, f := range fills {
 		var rest []netip.Addr
@@ -60,13 +60,13 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 
 // removeAdded returns once the ServiceCIDRs are gone, so that no later check gets one of their addresses.
 func removeAdded(ctx context.Context, cp *check.ControlPlane, names []string) {
-	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
+	ctx, cancel := context.WithTimeout(ctx, FillTimeout)
 	defer cancel()
 	cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 	check.Must(cp.DeleteServices(ctx))
 	removeReserved(ctx, cp)
 	// One that stays is terminating, so nothing is allocated from it, and the end of the run reports it.
-	_ = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 2*cidrEnds, true, func(ctx context.Context) (bool, error) {
+	_ = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 2*CIDRDeletion, true, func(ctx context.Context) (bool, error) {
 		names = slices.DeleteFunc(names, func(name string) bool {
 			_ = cidrs.Delete(ctx, name, metav1.DeleteOptions{}) // repeated until it has worked
 			_, err := cidrs.Get(ctx, name, metav1.GetOptions{})

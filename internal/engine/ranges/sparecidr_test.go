@@ -1,4 +1,4 @@
-package allocation
+package ranges
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package allocation
+package ranges
 
 import (
 	"math/rand/v2"

@@ -1,4 +1,4 @@
-package allocation
+package workload
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 
 // client sends one request after the other.
 type client struct {
-	*story
+	*Run
 	id, server int
 	random     *rand.Rand
 	own        []*owned
@@ -30,17 +30,17 @@ type client struct {
 // owned is a Service of a client, and what it knows of it.
 type owned struct {
 	name  string
-	form  *form
+	state *state
 	gone  bool     // whether there is no such Service
 	holds []string // registers
 	made  time.Duration
 	lost  *lost // the last request, if nobody knows what became of it
 }
 
-// lost is a request without an answer.
+// lost is a request without a response.
 type lost struct {
 	operation *history.Operation
-	form      *form  // that the Service was to have, nil if it was to go
+	state     *state // that the Service was to have, nil if it was to go
 	wanted    string // what it named
 }
 
@@ -71,7 +71,7 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 		o.End, o.Answer = history.Never, "the API server was down"
 		return a, o, true
 	}
-	o.Answer = c.answerOf(a)
+	o.Answer = c.describeResponse(a)
 	return a, o, false
 }
 
@@ -85,16 +85,16 @@ func (c *client) live() (live []*owned) {
 	return live
 }
 
-// tide is after how many requests Services become more, and then fewer again. So the range is full now and then.
-const tide = 300
+// phaseLength is the number of requests after which the workload switches between growing and shrinking, so that the range fills up now and then.
+const phaseLength = 300
 
-// act does something at random.
-func (c *client) act(ctx context.Context) {
+// step does something at random.
+func (c *client) step(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	dice, live := c.random.IntN(100), c.live()
+	roll, live := c.random.IntN(100), c.live()
 	some := func() *owned { return live[c.random.IntN(len(live))] }
 	creates := 55 // of 100 requests, after others
-	if c.requests.Load()/tide%2 == 0 {
+	if c.requests.Load()/phaseLength%2 == 0 {
 		creates = 94
 	}
 	switch now := c.now(); {
@@ -105,57 +105,57 @@ func (c *client) act(ctx context.Context) {
 		// (portallocator/controller/repair.go, lines 99-107).
 		c.requests.Add(-1)
 		c.get(ctx)
-	case dice < 2:
+	case roll < 2:
 		c.list(ctx)
-	case dice < 20:
+	case roll < 20:
 		c.get(ctx)
-	case dice < 22 && c.id == 0 && c.further:
-		c.turnRange(ctx)
-	case dice < 30 && c.servers[0].Claims(spec.FeatureDryRun):
-		c.try(ctx, live)
-	case len(live) == 0 || dice < creates && len(live) < c.crowd:
-		f := c.anyForm()
-		c.create(ctx, f, f.named.wish(c.random))
-	case dice < (creates+100)/2:
+	case roll < 22 && c.id == 0 && c.further:
+		c.toggleCIDR(ctx)
+	case roll < 30 && c.servers[0].Claims(spec.FeatureDryRun):
+		c.dryRun(ctx, live)
+	case len(live) == 0 || roll < creates && len(live) < c.maxServices:
+		f := c.anyState()
+		c.create(ctx, f, f.named.pick(c.random))
+	case roll < (creates+100)/2:
 		own := some()
-		if f := c.nextForm(own); f != nil && (len(f.gains(own.holds)) == 0 || c.now()-own.made >= c.settled) {
-			c.change(ctx, own, f, c.wishFor(own, f))
+		if f := c.nextState(own); f != nil && (len(f.gains(own.holds)) == 0 || c.now()-own.made >= c.settled) {
+			c.change(ctx, own, f, c.pickFor(own, f))
 		}
 	default:
 		c.delete(ctx, some())
 	}
 }
 
-// anyForm is a form for a new Service.
-func (c *client) anyForm() *form {
+// anyState is a state for a new Service.
+func (c *client) anyState() *state {
 	all := 0
-	for _, f := range c.forms {
+	for _, f := range c.states {
 		all += f.weight
 	}
 	at := c.random.IntN(all)
-	for _, f := range c.forms {
+	for _, f := range c.states {
 		if at -= f.weight; at < 0 {
 			return f
 		}
 	}
-	return c.forms[0]
+	return c.states[0]
 }
 
-// nextForm is one that a Service can be changed to, nil if there is none.
-func (c *client) nextForm(own *owned) *form {
-	if len(own.form.next) == 0 {
+// nextState is one that a Service can be changed to, nil if there is none.
+func (c *client) nextState(own *owned) *state {
+	if len(own.state.next) == 0 {
 		return nil
 	}
-	return own.form.next[c.random.IntN(len(own.form.next))]
+	return own.state.next[c.random.IntN(len(own.state.next))]
 }
 
-// wishFor is what a client names when it changes a Service. To get another one it has to name it.
-func (c *client) wishFor(own *owned, f *form) string {
+// pickFor is what a client names when it changes a Service. To get another one it has to name it.
+func (c *client) pickFor(own *owned, f *state) string {
 	p := f.nameable(own.holds)
 	if p != nil && len(f.gains(own.holds)) == 0 {
 		return p.named[c.random.IntN(len(p.named))]
 	}
-	return p.wish(c.random)
+	return p.pick(c.random)
 }
 
 const (
@@ -169,8 +169,8 @@ func newService(name, specification string) string {
 
 func patchTo(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
 
-// becomes notes what an answer leaves of a Service that was to become one of a form, and returns the effects.
-func (c *client) becomes(o *history.Operation, a check.Response, own *owned, f *form, wanted string) []history.Effect {
+// writeEffects notes what a response leaves of a Service that was to become one of a state, and returns the effects.
+func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned, f *state, wanted string) []history.Effect {
 	gains := f.gains(own.holds)
 	switch {
 	case !a.Accepted() && c.wasDown(o.Begin, o.End):
@@ -209,17 +209,17 @@ func (c *client) becomes(o *history.Operation, a check.Response, own *owned, f *
 		effects = append(effects, history.Take(r, own.name))
 		for _, p := range gains {
 			if r != wanted && p.upper != nil && slices.Contains(p.named, r) && !slices.Contains(p.upper, r) {
-				o.Held = p.upper
+				o.Held, o.Fallback = p.upper, r
 				c.lower.Add(1)
 			}
 		}
 	}
-	own.form, own.holds, own.gone = f, holds, false
+	own.state, own.holds, own.gone = f, holds, false
 	return effects
 }
 
-// has reports whether what a Service holds is what one of this form has.
-func (f *form) has(holds []string, wanted string) bool {
+// has reports whether what a Service holds is what one of this state has.
+func (f *state) has(holds []string, wanted string) bool {
 	if len(holds) != len(f.pools) || wanted != "" && !slices.Contains(holds, wanted) {
 		return false
 	}
@@ -232,16 +232,16 @@ func (f *form) has(holds []string, wanted string) bool {
 }
 
 // create creates a Service, which may name something.
-func (c *client) create(ctx context.Context, f *form, wanted string) {
+func (c *client) create(ctx context.Context, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
-	own := &owned{name: c.servers[0].Name("s"), form: f, gone: true}
+	own := &owned{name: c.servers[0].Name("s"), state: f, gone: true}
 	a, o, died := c.send(ctx, http.MethodPost, c.path(""), plainJSON, newService(own.name, f.set(nil, wanted)))
 	if died {
 		own.lost = &lost{o, f, wanted}
 		c.own = append(c.own, own)
 		return
 	}
-	c.add(o, c.becomes(o, a, own, f, wanted)...)
+	c.add(o, c.writeEffects(o, a, own, f, wanted)...)
 	if own.gone {
 		return
 	}
@@ -252,15 +252,15 @@ func (c *client) create(ctx context.Context, f *form, wanted string) {
 	c.names = append(c.names, own.name)
 }
 
-// change makes a Service one of another form.
-func (c *client) change(ctx context.Context, own *owned, f *form, wanted string) {
+// change makes a Service one of another state.
+func (c *client) change(ctx context.Context, own *owned, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), merge, patchTo(f.set(own.holds, wanted)))
 	if died {
 		own.lost = &lost{o, f, wanted}
 		return
 	}
-	c.add(o, c.becomes(o, a, own, f, wanted)...)
+	c.add(o, c.writeEffects(o, a, own, f, wanted)...)
 }
 
 func (c *client) delete(ctx context.Context, own *owned) {
@@ -273,13 +273,13 @@ func (c *client) delete(ctx context.Context, own *owned) {
 	if !a.Accepted() {
 		c.add(o, impossible(service(own.name)))
 	} else {
-		c.add(o, c.goes(own)...)
+		c.add(o, c.deletionEffects(own)...)
 	}
 	c.own = slices.DeleteFunc(c.own, func(x *owned) bool { return x == own })
 }
 
-// goes are the effects of a deletion.
-func (c *client) goes(own *owned) []history.Effect {
+// deletionEffects are the effects of a deletion.
+func (c *client) deletionEffects(own *owned) []history.Effect {
 	effects := []history.Effect{history.Turn(service(own.name), c.value(own), history.Free)}
 	for _, r := range own.holds {
 		effects = append(effects, history.Give(r, own.name))
@@ -348,16 +348,16 @@ func (c *client) list(ctx context.Context) {
 	c.add(o, effects...)
 }
 
-// try does something dry, which has no effect whatever is answered.
-func (c *client) try(ctx context.Context, live []*owned) {
+// dryRun sends a dry run, which has no effect whatever the response.
+func (c *client) dryRun(ctx context.Context, live []*owned) {
 	ginkgo.GinkgoHelper()
-	f := c.anyForm()
-	method, path, kind, body := http.MethodPost, c.path(""), plainJSON, newService(c.servers[0].Name("dry"), f.set(nil, f.named.wish(c.random)))
+	f := c.anyState()
+	method, path, kind, body := http.MethodPost, c.path(""), plainJSON, newService(c.servers[0].Name("dry"), f.set(nil, f.named.pick(c.random)))
 	if len(live) > 0 && c.random.IntN(2) == 0 {
 		own := live[c.random.IntN(len(live))]
 		method, path, kind, body = http.MethodDelete, c.path(own.name), "", ""
-		if f := c.nextForm(own); f != nil && c.random.IntN(2) == 0 {
-			method, kind, body = http.MethodPatch, merge, patchTo(f.set(own.holds, c.wishFor(own, f)))
+		if f := c.nextState(own); f != nil && c.random.IntN(2) == 0 {
+			method, kind, body = http.MethodPatch, merge, patchTo(f.set(own.holds, c.pickFor(own, f)))
 		}
 	}
 	if _, o, died := c.send(ctx, method, path, kind, body, check.DryRun()); !died {
@@ -365,19 +365,19 @@ func (c *client) try(ctx context.Context, live []*owned) {
 	}
 }
 
-// turnRange makes the further range come, or go.
-func (c *client) turnRange(ctx context.Context) {
+// toggleCIDR makes the further range come, or go.
+func (c *client) toggleCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if c.object != "" {
-		c.removeRange(ctx)
+		c.removeCIDR(ctx)
 		return
 	}
 	cp := c.servers[0]
-	if !cp.Has(spec.ManageServiceCIDRs) || !cp.Claims(spec.FeatureServiceCIDR) || !cp.ServiceCIDRPool().Allows(netip.MustParsePrefix(storiedFurther)) {
+	if !cp.Has(spec.ManageServiceCIDRs) || !cp.Claims(spec.FeatureServiceCIDR) || !cp.ServiceCIDRPool().Allows(netip.MustParsePrefix(addedCIDR)) {
 		return
 	}
 	name := cp.Name(cp.Namespace())
-	if _, o, died := c.send(ctx, http.MethodPost, check.ServiceCIDRs, plainJSON, string(check.ServiceCIDR(name, storiedFurther))); !died {
+	if _, o, died := c.send(ctx, http.MethodPost, check.ServiceCIDRs, plainJSON, string(check.ServiceCIDR(name, addedCIDR))); !died {
 		c.add(o)
 	}
 	c.object = name
@@ -386,7 +386,7 @@ func (c *client) turnRange(ctx context.Context) {
 	})
 }
 
-func (c *client) removeRange(ctx context.Context) {
+func (c *client) removeCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if c.object == "" {
 		return
@@ -397,8 +397,8 @@ func (c *client) removeRange(ctx context.Context) {
 	c.object = ""
 }
 
-// leave finds out what became of lost requests, and deletes the Services of the client.
-func (c *client) leave(ctx context.Context) {
+// cleanUp finds out what became of lost requests, and deletes the Services of the client.
+func (c *client) cleanUp(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	for _, own := range slices.Clone(c.own) {
 		if own.lost != nil {
@@ -423,12 +423,12 @@ func (c *client) resolve(ctx context.Context, own *owned) {
 	after := c.value(own)
 	if after == before {
 		switch {
-		case l.form == nil: // it was to take nothing
+		case l.state == nil: // it was to take nothing
 		case l.wanted != "":
-			c.cloud(l.operation.Begin, l.wanted)
+			c.mayLeak(l.operation.Begin, l.wanted)
 		default:
-			for _, p := range l.form.gains(held) {
-				c.cloud(l.operation.Begin, p.named...)
+			for _, p := range l.state.gains(held) {
+				c.mayLeak(l.operation.Begin, p.named...)
 			}
 		}
 		return

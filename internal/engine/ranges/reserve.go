@@ -1,4 +1,4 @@
-package allocation
+package ranges
 
 import (
 	"context"
@@ -33,14 +33,14 @@ const (
 
 // canReserve tries with one address whether an IPAddress object keeps it from Services. That is another requirement, and a
 // range that Services can fill must not depend on it.
-func (f *fill) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
+func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	ginkgo.GinkgoHelper()
 	addr := f.bands.DynamicFirst
 	for f.before[addr] {
 		addr = addr.Next()
 	}
 	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: check.RunLabels()}}
-	foreign()(ip)
+	Foreign()(ip)
 	if _, err := candidate.Create(ctx, cp.Client().NetworkingV1().IPAddresses(), ip); err != nil {
 		return false
 	}
@@ -48,14 +48,14 @@ func (f *fill) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	if ignored {
 		cp.Delete(ctx, "trial")
 	}
-	if a := cp.Do(ctx, "DELETE", ipAddresses+"/"+ip.Name, "", nil); !a.Accepted() && a.Code != http.StatusNotFound {
+	if a := cp.Do(ctx, "DELETE", IPAddresses+"/"+ip.Name, "", nil); !a.Accepted() && a.Code != http.StatusNotFound {
 		check.Abort("cannot delete the IPAddress that reserves an address: %s", a)
 	}
 	return !ignored
 }
 
 // reserveInside reserves the free addresses of the upper band, but for those at its ends and some between them, until the end of the check.
-func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
+func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	size := int(f.bands.DynamicCount().Int64())
 	free := map[int]bool{} // by the distance from the start of the band
@@ -73,14 +73,14 @@ func (f *fill) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 		}
 	}
 	if !cp.Discardable() { // deleting them takes longer than starting a new server
-		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp) }, ginkgo.NodeTimeout(slowFillTimeout))
+		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp) }, ginkgo.NodeTimeout(SlowFillTimeout))
 	}
 	check.Must(f.reserve(ctx, cp, inside))
 	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeEdge, freeInside)
 }
 
 // reserve creates an IPAddress object for each address.
-func (f *fill) reserve(ctx context.Context, cp *check.ControlPlane, addrs []netip.Addr) error {
+func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []netip.Addr) error {
 	creating, ctx := errgroup.WithContext(ctx)
 	creating.SetLimit(fillClients)
 	f.reserved = map[netip.Addr]bool{}
@@ -89,7 +89,7 @@ func (f *fill) reserve(ctx context.Context, cp *check.ControlPlane, addrs []neti
 		f.reserved[addr] = true
 		creating.Go(func() error {
 			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: labels}}
-			foreign()(ip)
+			Foreign()(ip)
 			return cp.ArrangeIPAddress(ctx, ip)
 		})
 	}
@@ -109,24 +109,24 @@ func removeReserved(ctx context.Context, cp *check.ControlPlane) {
 		if len(left.Items) == 0 {
 			return
 		}
-		a := cp.Do(ctx, "DELETE", fmt.Sprintf("%s?labelSelector=%s&limit=%d", ipAddresses, url.QueryEscape(selector), reservedPage), "", nil)
+		a := cp.Do(ctx, "DELETE", fmt.Sprintf("%s?labelSelector=%s&limit=%d", IPAddresses, url.QueryEscape(selector), reservedPage), "", nil)
 		if !a.Accepted() {
 			check.Abort("cannot delete the IPAddress objects that reserve addresses: %s", a)
 		}
 	}
 }
 
-// respectReserved ends the check as unknown where a Service has an address that an IPAddress object reserves: that is another requirement's to judge, and the
+// abortIfReserved ends the check as unknown where a Service has an address that an IPAddress object reserves: that is another requirement's to test, and the
 // numbers mean nothing then.
-func (f *fill) respectReserved() {
+func (f *Filled) abortIfReserved() {
 	ginkgo.GinkgoHelper()
-	if i := slices.IndexFunc(f.all(), func(addr netip.Addr) bool { return f.reserved[addr] }); i >= 0 {
-		check.Abort("%s was allocated although an IPAddress object reserves it (%s), so counts for a partly reserved Service CIDR would be unreliable", f.all()[i], spec.AllocIPAddressReserves)
+	if i := slices.IndexFunc(f.All(), func(addr netip.Addr) bool { return f.reserved[addr] }); i >= 0 {
+		check.Abort("%s was allocated although an IPAddress object reserves it (%s), so counts for a partly reserved Service CIDR would be unreliable", f.All()[i], spec.AllocIPAddressReserves)
 	}
 }
 
-// takenBefore tells of a message what was not there to be handed out.
-func (f *fill) takenBefore() string {
+// takenBefore tells of a message what was not there to be allocated.
+func (f *Filled) takenBefore() string {
 	if len(f.reserved) == 0 {
 		return fmt.Sprintf("%d of them already in use", len(f.before))
 	}

@@ -1,4 +1,4 @@
-package allocation
+package ranges
 
 import (
 	"context"
@@ -38,28 +38,23 @@ const (
 	smallCIDR = "of at most a /20"
 )
 
-var _ = ginkgo.Describe("bands of added ServiceCIDRs", func() {
-	check.It(spec.AllocBandOffsetFormula, "divides added ServiceCIDRs exactly at the band offset, and allocates each address once, the upper band first",
-		check.Also(spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetMaximum,
-			spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocDynamicFree, spec.AllocDynamicNotNetworkOrBroadcast),
-		check.Deepens(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.Timeout(fillTimeout),
-		func(ctx context.Context, cp *check.ControlPlane) {
-			if cp.Has(spec.ChosenServiceCIDR) && !cp.Has(spec.VirtualClock) {
-				check.NeedSlow("other checks fill Service CIDRs of their own, which is faster")
-			}
-			sizes := slices.Sorted(maps.Keys(addedSizes))
-			for attempt := 1; len(sizes) > 0; attempt++ {
-				fills, remove := addReservedCIDRs(ctx, cp, sizes)
-				fillAdded(ctx, cp, fills)
-				remove()
-				sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
-			}
-		})
-})
+// FillAddedCIDRs adds ServiceCIDRs of several sizes, and finds where their bands meet.
+func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
+	if cp.Has(spec.ChosenServiceCIDR) && !cp.Has(spec.VirtualClock) {
+		check.NeedSlow("other checks fill Service CIDRs of their own, which is faster")
+	}
+	sizes := slices.Sorted(maps.Keys(addedSizes))
+	for attempt := 1; len(sizes) > 0; attempt++ {
+		fills, remove := addReservedCIDRs(ctx, cp, sizes)
+		fillAdded(ctx, cp, fills)
+		remove()
+		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
+	}
+}
 
 // fillAdded creates Services until no added CIDR has served one for a long time, not counting those that have shown enough of their
 // lower band. The smallest is then full, and has had many chances to allocate an address twice.
-func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*fill) {
+func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	ginkgo.GinkgoHelper()
 	elsewhere := 0
 	for idle := 0; idle < check.TrialsUntil(leastShare); idle++ {
@@ -67,39 +62,39 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*fill) {
 		if !a.Accepted() {
 			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)
 		}
-		i := slices.IndexFunc(fills, func(f *fill) bool { return f.cidr.Contains(clusterIP(a)) })
+		i := slices.IndexFunc(fills, func(f *Filled) bool { return f.cidr.Contains(ClusterIP(a)) })
 		if i < 0 {
 			elsewhere++
 			cp.Delete(ctx, a.Service.Name)
 			continue
 		}
 		f := fills[i]
-		if f.rest = append(f.rest, clusterIP(a)); len(f.rest) <= unreserved+smallestBand {
+		if f.rest = append(f.rest, ClusterIP(a)); len(f.rest) <= unreserved+smallestBand {
 			idle = 0
 		}
 	}
 	check.Record("other allocations", "%d from the cluster's own Service CIDR", elsewhere)
 	for _, f := range fills {
-		f.beAlone(ctx, cp)
+		f.abortIfShared(ctx, cp)
 		check.RecordAddresses("added ServiceCIDR "+f.cidr.String(), fmt.Sprintf("%d allocations, with %d addresses of the upper band reserved", len(f.rest), len(f.reserved)), f.cidr, f.rest, 0)
 	}
 }
 
 // assertAdded asserts what the fills show, and returns the sizes that need another attempt because their order fits several offsets.
-func assertAdded(fills []*fill, lastAttempt bool) (again []int) {
+func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
 	ginkgo.GinkgoHelper()
 	for _, f := range fills {
-		check.Deciding(f.beUsable, spec.AllocDynamicNotNetworkOrBroadcast)
-		check.Deciding(f.beDistinct, spec.AllocUnique, spec.AllocDynamicFree)
+		check.Deciding(f.expectUsable, spec.AllocDynamicNotNetworkOrBroadcast)
+		check.Deciding(f.expectDistinct, spec.AllocUnique, spec.AllocDynamicFree)
 	}
 	for _, f := range fills {
-		f.respectReserved()
+		f.abortIfReserved()
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
 		// The smallest CIDR comes first. Unless it is divided somewhere, higher addresses first, what is wrong is the order.
 		if f.bands.Offset == smallestBand && !f.isDivided() {
-			check.Deciding(f.beUpperFirst, spec.AllocUpperBandFirst)
+			check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		}
-		check.Deciding(f.beUpperFirst, about...)
+		check.Deciding(f.expectUpperFirst, about...)
 	}
 	for _, f := range fills {
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
@@ -123,7 +118,7 @@ func assertAdded(fills []*fill, lastAttempt bool) (again []int) {
 
 // fitsAnotherOffset reports whether the allocations could also come from bands that meet elsewhere: at some other moment, exactly
 // the highest free addresses had been allocated.
-func (f *fill) fitsAnotherOffset() bool {
+func (f *Filled) fitsAnotherOffset() bool {
 	lowest := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreserved))
 	boundary := lowest
 	for _, addr := range f.rest {

@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/internal/testutil/effort"
+)
+
+func TestWriteModelDecidesTheExitCode(t *testing.T) {
+	t.Parallel()
+	const (
+		balancer   = " --focus *LoadBalancer?Service?with?a?health?check?node?port?right*"
+		typeChange = " --focus *type?on?a?change?from?LoadBalancer?to?NodePort"
+		portInUse  = "deviations: [{requirement: api-node-port-in-use, request: update, observed: accepted, reason: known}]"
+		only65536  = "deviations: [{requirement: alloc-range-ipv6-112-108, reason: known}]"
+		repairRace = "format: 2\ndeviations: [{requirement: alloc-upgrade-secondary-unique, request: create, observed: accepted, reason: known}]"
+	)
+	type row struct{ name, flags, expectations, fails string }
+	for _, c := range effort.Cases([]row{
+		{"the band of an update in another check", "--fault upgrade-from-lower-band --focus api-dual-stack-upgrade", "", "alloc-upper-band-first"},
+		{"a field that another check does not look at", "--fault type-change-resets-policy --focus api-loadbalancer-*,api-health-check-node-port-cleared --skip *generated*", "", "api-spec-preserved"},
+		{"a skipped requirement", "--fault type-change-resets-policy --skip api-spec-preserved" + typeChange, "", ""},
+		{"a fallback among concurrent clients", "--fault lower-band-first --focus alloc-history-explained-1", "", "alloc-upper-band-first"},
+		{"a known deviation alone", "--fault range-limited --focus *address?of?fd00:10:96::/108*", only65536, ""},
+		{"what follows a known deviation", "--fault range-limited,large-ipv6-allocates-nothing --focus *address?of?fd00:10:96::/108*", only65536, "alloc-dynamic-assigned"},
+		{"an address that is never reserved, beside the known race", "--fault update-address-not-held --focus *secondary?IP?family?right*", repairRace, "alloc-unique"},
+		{"an entry of an earlier format", "--fault node-port-twice" + balancer, portInUse, ""},
+		{"that entry and another bug", "--fault node-port-twice,type-change-resets-policy" + balancer, portInUse, "api-spec-preserved"},
+		{"that entry in the current format", "--fault node-port-twice" + balancer, "format: 2\n" + portInUse, "api-node-port-in-use"},
+	}) {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			dir, args := t.TempDir(), strings.Fields("run --seed 1 --parallel 1 "+c.flags)
+			if c.expectations != "" {
+				putFile(t, filepath.Join(dir, "known.yaml"), c.expectations)
+				args = append(args, "--expectations", "known.yaml")
+			}
+			stdout, stderr, code := conformance(t, dir, args...)
+			if want := min(1, len(c.fails)); code != want || want == 1 && !strings.Contains(stdout, "FAILED  "+c.fails+" (MUST)") {
+				t.Errorf("exit code %d, want %d for %q\n%s%s", code, want, c.fails, stdout, stderr)
+			}
+		})
+	}
+}

@@ -1,0 +1,207 @@
+package ranges
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Bands can be seen without filling a range: Services are created and deleted again, a few at a time, until a server without bands would have
+// allocated something of the lower one.
+const (
+	// sampleClients is how many clients do so, each with one address at a time. One client takes samplePorts node ports at a time: kube-apiserver
+	// writes one record for each port, which several clients would have to write again and again.
+	sampleClients = 8
+	samplePorts   = 32
+	// largestSample bounds how many addresses or ports are looked at. A /16 whose bands are free takes 5,295.
+	largestSample = 6000
+	// quickSample is what is looked at unless the run asks for slow checks, where other checks can fill a Service CIDR.
+	quickSample = 1000
+	// sampleNames is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
+	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues a name only once, so this bounds the backlog that delays others.
+	sampleNames = 32
+	// mostHeld bounds how many statically allocated addresses the sample has to avoid.
+	mostHeld = 64
+)
+
+// SampleClusterIPs tests the bands of the Service CIDR with Services that come and go.
+func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
+	cidr := Primary(cp)
+	b := check.BandsOf(cidr)
+	free := RoomIn(ctx, cp, cidr)
+	n := free.sampleSize()
+	if n > quickSample && cp.Has(spec.SmallServiceCIDR) {
+		check.NeedSlow("it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
+	}
+	held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.Upper/8))
+	taken := cp.AddressesInUse(ctx, cidr)
+	addrs := churnAddresses(ctx, cp, n, sampleClients)
+	maps.Copy(taken, cp.AddressesInUse(ctx, cidr))
+	different := distinct(addrs)
+	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses (%d distinct), starting with %v", len(addrs), len(different), addrs[:min(len(addrs), 8)]), cidr, different, 0)
+	check.Deciding(func() {
+		for _, addr := range addrs {
+			Expect(cidr.Contains(addr), InCIDR(addr, cidr)).To(BeTrue(), "cluster IP %s is in Service CIDR %s", addr, cidr)
+		}
+	}, spec.AllocDynamicInRange)
+	check.Deciding(func() {
+		for _, addr := range addrs {
+			Expect(addr, check.As("a dynamically allocated cluster IP").After(createdDynamic, len(addrs))).To(check.BeInRange(cidr))
+		}
+	}, spec.AllocDynamicNotNetworkOrBroadcast)
+	check.Deciding(func() {
+		for _, addr := range held {
+			Expect(slices.Contains(different, addr), HeldTwice("cluster IP", addr, "a Service that requested it", "a later one without a clusterIP")).To(BeFalse(), "%s was allocated dynamically while another Service had it", addr)
+		}
+	}, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
+	bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
+	check.InPart(bounds.record(), spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)
+	if n == largestSample {
+		check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cidr), spec.AllocUpperBandFirst, spec.AllocDynamicFree)
+	}
+	check.Deciding(func() {
+		if slices.ContainsFunc(addrs, b.InStatic) {
+			RoomIn(ctx, cp, cidr).Need() // others may have filled the upper band meanwhile
+		}
+		subject := allInBand(check.Upper, cidr, addrs, 0)
+		for _, addr := range addrs {
+			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.Upper)
+		}
+	}, bounds.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
+	check.Deciding(bounds.reachStaticBand, spec.AllocBandOffsetFormula)
+	check.Deciding(func() {
+		// Whole quarters may be taken. Whether all of a CIDR beyond a /16 is used is a requirement of its own.
+		if LastRequestable(b).IsValid() && free.Upper > int(b.DynamicCount().Int64())/2 {
+			expectSpread(cidr, addrs)
+		}
+		expectUnordered(addrs[:check.OrderedBy()])
+	}, spec.AllocDynamicRandom)
+}
+
+// SampleNodePorts is SampleClusterIPs for the node port range.
+func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
+	first, last := cp.NodePorts()
+	lower := check.NodePortBand(first, last)
+	if lower == 0 {
+		check.DoesNotBind("the node port range %d-%d is too small to be split into bands", first, last)
+	}
+	taken := map[int]bool{}
+	room := func() Room {
+		free := Room{what: fmt.Sprintf("node port range %d-%d", first, last), lower: lower, Upper: last - first + 1 - lower}
+		for port := range cp.NodePortsInUse(ctx) {
+			taken[int(port)] = true
+			switch i := int(port) - first; {
+			case i < 0 || int(port) > last:
+			case i < lower:
+				free.lower--
+			default:
+				free.Upper--
+			}
+		}
+		return free
+	}
+	free := room()
+	ports := churn(ctx, cp, free.sampleSize(), 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
+		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(samplePorts))
+	}, NodePorts)
+	after := room()
+	bounds := portSample(free.what, first, last, ports, slices.Collect(maps.Keys(taken)))
+	check.InPart(bounds.record(), spec.AllocNodePortBandOffset)
+	check.Deciding(func() {
+		if slices.Min(ports) < first+lower {
+			after.Need()
+		}
+		Expect(slices.Min(ports), check.As("the lowest node port").After(AfterPorts+", while the upper band had %d free", len(ports), free.Upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
+			len(ports), free.lower, free.Upper)
+	}, bounds.aboutStaticBand(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
+	check.Deciding(bounds.reachStaticBand, spec.AllocNodePortBandOffset)
+	check.Deciding(func() {
+		head := slices.Clone(ports[:check.OrderedBy()])
+		Expect(slices.IsSorted(head), InOrder("node ports", "ascending", head)).To(BeFalse(), "node ports were allocated in ascending order: %v", head)
+		slices.Reverse(head)
+		Expect(slices.IsSorted(head), InOrder("node ports", "descending (listed last to first)", head)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", head)
+	}, spec.AllocNodePortRandom)
+}
+
+// holdUpperAddresses requests up to n random addresses of the upper band, and returns those that it got.
+func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (held []netip.Addr) {
+	ginkgo.GinkgoHelper()
+	for range n {
+		addr := cp.RandomClusterIP(cp.PrimaryFamily())
+		if ClusterIP(cp.Create(ctx, check.Service(cp.Name("held"), check.Unserved(), check.WithClusterIP(addr.String())))) == addr {
+			held = append(held, addr)
+		}
+	}
+	return held
+}
+
+// churnAddresses is churn for cluster IPs. Dry runs cannot replace it: kube-apiserver returns the network address for them
+// (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
+func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
+	ginkgo.GinkgoHelper()
+	return churn(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
+		func(svc *corev1.Service) []netip.Addr { return []netip.Addr{ClusterIP(check.Response{Service: svc})} })
+}
+
+// churn creates Services and deletes each at once, until at least n addresses or ports were allocated. The first of them, as many as tell an
+// order, come to one client in that order; the rest to as many clients as clients says. If the range runs out, that counts against release.
+func churn[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, release spec.ID, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
+	ginkgo.GinkgoHelper()
+	var mu sync.Mutex
+	var all []T
+	var full *check.Response           // the rejection for lack of room, if there was one
+	names := make([][]string, clients) // of deleted Services, the oldest first
+	once := func(client int) bool {
+		svc, own := service(), &names[client]
+		if len(*own) == sampleNames {
+			svc.Name, *own = (*own)[0], (*own)[1:]
+		}
+		a := cp.Create(ctx, svc)
+		if a.Code == http.StatusConflict { // a controller's finalizer still holds the previous one
+			svc = service()
+			a = cp.Create(ctx, svc)
+		}
+		*own = append(*own, svc.Name)
+		mu.Lock()
+		if exhausted, _ := check.BeExhausted().Match(a); exhausted && len(all) > 0 {
+			full = &a
+			mu.Unlock()
+			return false
+		}
+		mu.Unlock()
+		Expect(a).To(check.BeAccepted())
+		mu.Lock()
+		all = append(all, of(a.Service)...)
+		enough := len(all) >= n
+		mu.Unlock()
+		Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
+		return !enough
+	}
+	for len(all) < check.OrderedBy() && full == nil {
+		once(0)
+	}
+	var stop atomic.Bool
+	check.Concurrently(clients, func(client int) {
+		defer stop.Store(true)
+		for !stop.Load() && once(client) {
+		}
+	})
+	if full != nil {
+		check.Deciding(func() {
+			Expect(*full).To(check.BeAccepted(), "after %d allocations whose Services were all deleted again", len(all))
+		}, release)
+	}
+	return all
+}

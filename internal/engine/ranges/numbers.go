@@ -1,0 +1,138 @@
+package ranges
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Numbers are what the documents say of a Service CIDR. They are written down and not computed, so that a fill also tests the formula.
+type Numbers struct {
+	CIDR string
+	// Usable is the number of addresses, and Lower that of the lower band, which is 0 if there are no bands.
+	Usable, Lower int
+	// LowerEnd is the last address of the lower band, and Last that of the CIDR.
+	LowerEnd, Last string
+	// OfSize, OfLast and OfBands are the requirements that state Usable, Last, and the rest.
+	OfSize, OfLast, OfBands []spec.ID
+}
+
+// Time limits of a fill. A server that is slow and goes on does not hang.
+const (
+	// FillTimeout is enough for 4094 creates at 5 per second.
+	FillTimeout = 15 * time.Minute
+	// SlowFillTimeout is enough for 65534 creates at 36 per second.
+	SlowFillTimeout = 30 * time.Minute
+)
+
+// DeepensFormula marks a further point of the formula, whose minimum, slope and maximum the /27, the /23 and the /19 decide.
+var DeepensFormula = check.Deepens(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize,
+	spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused)
+
+func options(all ...check.Option) check.Option {
+	return func(d *check.Declaration) {
+		for _, o := range all {
+			o(d)
+		}
+	}
+}
+
+// The options of any fill, and of one of a CIDR with bands.
+var (
+	anyFill = options(check.Exclusive(), check.Timeout(FillTimeout),
+		check.Also(spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicInRange, spec.AllocDynamicFree, spec.AllocUnique, spec.AllocExhaustedRefused),
+		check.Aside(spec.AllocExhaustedOthersUnaffected))
+	bandedFill = options(check.Also(spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetFormula), anyFill)
+)
+
+// Filling returns the options of the check that compares a fill with the numbers: what it tests, and which runs may leave it out.
+func (n Numbers) Filling() check.Option {
+	if n.Lower == 0 {
+		return options(anyFill, check.OnServiceCIDR(n.CIDR), check.Deepens(spec.AllocUnique, spec.AllocDynamicFree, spec.AllocExhaustedRefused))
+	}
+	stated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.ofSize(), n.OfLast, n.OfBands))))
+	Filled := options(bandedFill, check.OnServiceCIDR(n.CIDR), check.Also(stated...))
+	switch {
+	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // its numbers follow from the formula and its maximum
+		return options(Filled, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(SlowFillTimeout), check.Deepens(slices.Concat([]spec.ID{
+			spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused,
+		}, n.OfSize, n.OfLast)...))
+	case n.StartsEarly():
+		return options(Filled, check.Long())
+	case n.Usable > plainFill:
+		return options(Filled, DeepensFormula)
+	}
+	return Filled
+}
+
+// StartsEarly reports whether this is the largest CIDR that every run fills.
+func (n Numbers) StartsEarly() bool { return quickFill < n.Usable && n.Usable <= quickReserved }
+
+// FillingOthers is Filling for the CIDRs of the matrix, or of --service-cidr, that have no documented numbers.
+func FillingOthers(documented func(cidr string) bool) check.Option {
+	return options(bandedFill, check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR),
+		check.OnEachServiceCIDR(slices.DeleteFunc(check.ServiceCIDRMatrix(check.Fill), documented)...))
+}
+
+func (n Numbers) ofSize() []spec.ID {
+	if len(n.OfSize) == 0 { // then it shows only that no address is skipped
+		return []spec.ID{spec.AllocDynamicSkipsStatic}
+	}
+	return n.OfSize
+}
+
+// ExpectNumbers asserts that the fill has the order of the bands, and the documented numbers.
+func (f *Filled) ExpectNumbers(n Numbers) {
+	ginkgo.GinkgoHelper()
+	if n.Lower == 0 {
+		f.expectValid()
+		check.Deciding(func() { f.ExpectComplete(); f.expectSize(n) }, n.OfSize...)
+		return
+	}
+	f.expectBandOrder(n.OfBands...)
+	check.Deciding(func() { f.expectCompleteIn(check.Upper); f.expectSize(n) }, n.ofSize()...)
+	if len(n.OfLast) > 0 {
+		check.Deciding(func() { f.expectLast(n) }, n.OfLast...)
+	}
+	check.Deciding(func() { f.expectBands(n) }, n.OfBands...)
+}
+
+// ExpectFormula is ExpectNumbers for a CIDR whose numbers no document has.
+func (f *Filled) ExpectFormula() {
+	ginkgo.GinkgoHelper()
+	f.expectBandOrder()
+	check.Deciding(func() { f.expectCompleteIn(check.Upper) }, spec.AllocDynamicSkipsStatic)
+}
+
+// expectSize asserts the number of addresses that is documented of a full range.
+func (f *Filled) expectSize(n Numbers) {
+	ginkgo.GinkgoHelper()
+	Expect(len(f.All())+len(f.before)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.takenBefore()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.takenBefore())
+}
+
+// expectLast asserts the last address that is documented.
+func (f *Filled) expectLast(n Numbers) {
+	ginkgo.GinkgoHelper()
+	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.before)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
+}
+
+// expectBands asserts the bands that are documented.
+func (f *Filled) expectBands(n Numbers) {
+	ginkgo.GinkgoHelper()
+	all, end := f.All(), netip.MustParseAddr(n.LowerEnd)
+	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }
+	dynamic := slices.IndexFunc(all, inStatic)
+	Expect(dynamic, check.As("addresses allocated before the first one from the lower band of %s, which ends at %s", f.cidr, end).After(AfterFill)).To(BeNumerically(">", 0), "addresses allocated before the first one from the static band, which ends at %s", end)
+	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.before)), inStatic)
+	upper := slices.Concat(all[:dynamic], upperBefore)
+	Expect(len(upper)+len(f.reserved), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(AfterFill)).To(Equal(n.Usable-n.Lower), "addresses above %s that were in use or reserved at the first allocation from the static band", end)
+	Expect(slices.MinFunc(upper, netip.Addr.Compare), check.As("the lowest address of the upper band of %s", f.cidr).After(AfterFill)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
+	Expect(len(all)+len(f.before)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(AfterFill)).To(Equal(n.Lower), "addresses in the static band")
+}

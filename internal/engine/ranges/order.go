@@ -1,0 +1,145 @@
+package ranges
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// expectInRange asserts that every address lies in the range.
+func (f *Filled) expectInRange() {
+	ginkgo.GinkgoHelper()
+	for _, addr := range f.All() {
+		Expect(f.cidr.Contains(addr), InCIDR(addr, f.cidr)).To(BeTrue(), "allocated address %s is in Service CIDR %s", addr, f.cidr)
+	}
+}
+
+// expectUsable asserts that none of them is the network address, nor the broadcast address of an IPv4 range.
+func (f *Filled) expectUsable() {
+	ginkgo.GinkgoHelper()
+	for _, addr := range f.All() {
+		Expect(addr, check.As("a dynamically allocated cluster IP").After(AfterFill)).To(check.BeInRange(f.cidr))
+	}
+}
+
+// ExpectFree asserts that no address was in use before.
+func (f *Filled) ExpectFree() {
+	ginkgo.GinkgoHelper()
+	for _, addr := range f.All() {
+		Expect(f.before[addr], HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated although it was already in use", addr)
+	}
+}
+
+// expectDistinct asserts that no address was allocated twice.
+func (f *Filled) expectDistinct() {
+	ginkgo.GinkgoHelper()
+	seen := map[netip.Addr]bool{}
+	for _, addr := range f.All() {
+		Expect(seen[addr], HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
+		seen[addr] = true
+	}
+}
+
+// expectUpperFirst asserts that the addresses of the upper band, all of them, came before any other.
+func (f *Filled) expectUpperFirst() {
+	ginkgo.GinkgoHelper()
+	upper := f.FreeIn(check.Upper)
+	addrs := f.All()[:min(upper, len(f.All()))]
+	subject := allInBand(check.Upper, f.cidr, addrs, 0)
+	for i, addr := range addrs {
+		Expect(addr, subject).To(check.BeInBand(check.Upper, f.cidr), "after allocating %d of the %d free addresses in the upper band", i, upper)
+	}
+}
+
+// expectLowerNext asserts that those of the lower band came then.
+func (f *Filled) expectLowerNext() {
+	ginkgo.GinkgoHelper()
+	upper := f.FreeIn(check.Upper)
+	addrs := f.All()[min(upper, len(f.All())):]
+	subject := allInBand(check.Lower, f.cidr, addrs, upper)
+	for _, addr := range addrs {
+		Expect(addr, subject).To(check.BeInBand(check.Lower, f.cidr), "after allocating all %d free addresses in the upper band", upper)
+	}
+}
+
+// isDivided reports whether the addresses came in two parts, the higher ones first. They may be divided at another
+// place than they should be.
+func (f *Filled) isDivided() bool {
+	all := f.All()
+	lowest, highest := slices.Clone(all), slices.Clone(all) // of those up to each place, and of those from it on
+	for i := 1; i < len(all); i++ {
+		if lowest[i-1].Less(lowest[i]) {
+			lowest[i] = lowest[i-1]
+		}
+		if k := len(all) - 1 - i; highest[k].Less(highest[k+1]) {
+			highest[k] = highest[k+1]
+		}
+	}
+	for i := 1; i < len(all); i++ {
+		if highest[i].Less(lowest[i-1]) {
+			return true
+		}
+	}
+	return false
+}
+
+// expectCompleteIn asserts that every free address of a band was allocated, and no create rejected before.
+func (f *Filled) expectCompleteIn(band check.Band) {
+	ginkgo.GinkgoHelper()
+	in := f.bands.InStatic
+	if band == check.Upper {
+		Expect(f.early.Code, check.As("a create while the upper band of %s still had free addresses", f.cidr).Got(f.early).Expected("the request to be accepted")).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.early)
+		in = f.bands.InDynamic
+	}
+	handed := slices.DeleteFunc(f.All(), func(addr netip.Addr) bool { return !in(addr) })
+	Expect(handed, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.takenBefore()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(handed))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
+}
+
+// ExpectComplete asserts the same of both bands.
+func (f *Filled) ExpectComplete() {
+	ginkgo.GinkgoHelper()
+	f.expectCompleteIn(check.Upper)
+	f.expectCompleteIn(check.Lower)
+}
+
+// expectBandOrder asserts of a full range what the division into bands means for dynamic allocation. places are the requirements
+// that state where the bands lie and how large they are.
+func (f *Filled) expectBandOrder(places ...spec.ID) {
+	ginkgo.GinkgoHelper()
+	f.expectValid()
+	if places := append(slices.Clone(places), spec.AllocBandOffsetFormula); f.isDivided() { // in the right order, so what may be wrong is the place
+		check.Deciding(func() { f.expectUpperFirst(); f.expectLowerNext() }, places...)
+		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // are met where the place is right
+	} else {
+		check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
+		check.Deciding(f.expectLowerNext, spec.AllocLowerBandAfterUpper)
+		check.Shown(places...)
+	}
+	check.Deciding(func() { f.expectCompleteIn(check.Lower) }, spec.AllocLowerBandAfterUpper)
+}
+
+// expectValid asserts that every address that was allocated is a usable one of the range, was free, and was given to one Service.
+func (f *Filled) expectValid() {
+	ginkgo.GinkgoHelper()
+	check.Deciding(f.expectInRange, spec.AllocDynamicInRange)
+	check.Deciding(f.expectUsable, spec.AllocDynamicNotNetworkOrBroadcast)
+	check.Deciding(f.ExpectFree, spec.AllocDynamicFree)
+	check.Deciding(f.expectDistinct, spec.AllocUnique)
+}
+
+// ExpectExhausted asserts that the create after the last address was rejected, and that a Service without a cluster IP is not.
+func (f *Filled) ExpectExhausted(ctx context.Context, cp *check.ControlPlane) {
+	ginkgo.GinkgoHelper()
+	check.Deciding(func() { Expect(f.refusal).To(check.BeExhausted()) }, spec.AllocExhaustedRefused)
+	if cp.Claims(spec.FeatureHeadlessService) {
+		check.Deciding(func() {
+			Expect(cp.Create(ctx, check.Service("headless", check.Unserved(), check.Headless()))).To(check.BeAccepted(), "while %s is exhausted", f.cidr)
+		}, spec.AllocExhaustedOthersUnaffected)
+	}
+}

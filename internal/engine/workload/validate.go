@@ -1,0 +1,183 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/history"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// Validate asserts that an order of all requests explains every response. What readers saw of something while an update gave it back is another requirement.
+func (s *Run) Validate(ctx context.Context, id spec.ID) {
+	ginkgo.GinkgoHelper()
+	for _, ip := range s.takenAgain(ctx) {
+		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // whether it is free after all is another requirement
+	}
+	check.Record("responses", "%s", s.tally())
+	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.took.Seconds(), float64(s.sent)/s.took.Seconds())
+	began := time.Now()
+	s.validateBands()
+	check.Deciding(func() { s.decide(s.withoutUpdates()) }, id)
+	check.Deciding(func() { s.decide(&s.history) }, spec.AllocUpdateFreesWhenStored)
+	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
+}
+
+// validateBands comes first, because it is about a MUST and kube-apiserver is known to fail what follows.
+func (s *Run) validateBands() {
+	ginkgo.GinkgoHelper()
+	o, free := s.history.EarlyFallback(searchLimit)
+	if o == nil {
+		return
+	}
+	id := spec.AllocUpperBandFirst
+	if strings.HasPrefix(o.Fallback, portPrefix) {
+		id = spec.AllocNodePortUpperBandFirst
+	}
+	observed := fmt.Sprintf("%s, although %d values of the upper band were free throughout, such as %s", o.Fallback, len(free), free[0])
+	check.As("a dynamic allocation").After(concurrently).Expected("a value of the upper band").Observed("%s", observed).
+		AssertAbout(id, "expected a value of the upper band\nobserved "+observed)
+}
+
+const concurrently = "several clients created, updated and deleted Services at the same time"
+
+const linearizable = "a sequential order of all requests that explains every response"
+
+// decide asserts that a history has an explanation.
+func (s *Run) decide(h *history.History) {
+	ginkgo.GinkgoHelper()
+	unexplained, undecided := h.Decide(searchLimit)
+	if unexplained != nil {
+		s.recordObjects(unexplained.Register)
+		observed := describeViolation(unexplained) + s.describeHolders(unexplained)
+		check.As("the responses about %s", unexplained.Register).After(concurrently).
+			Kind(kindOf(unexplained)).Expected(linearizable).Observed("%s", observed).Fail("expected " + linearizable + "\nobserved that " + observed)
+	}
+	check.Asserted()
+	if len(undecided) > 0 {
+		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), searchLimit)
+	}
+}
+
+func kindOf(u *history.Unexplained) string {
+	switch {
+	case u.Twice:
+		return bug.Duplicate
+	case u.Leaked:
+		return bug.Leaked
+	case u.Stale:
+		return bug.WrongValue
+	}
+	return bug.Missing
+}
+
+// withoutUpdates is the history without what readers saw of an address or node port while an update was giving it back.
+func (s *Run) withoutUpdates() *history.History {
+	updates := map[string][]window{} // by register and holder
+	key := func(register, holder string) string { return register + " of " + holder }
+	for i := range s.history.Operations {
+		o := &s.history.Operations[i]
+		for _, e := range o.Effects {
+			if !e.Others && e.From != history.Free && e.To == history.Free && !deletes(o, e.From) && !strings.HasPrefix(e.Register, servicePrefix) {
+				updates[key(e.Register, e.From)] = append(updates[key(e.Register, e.From)], window{o.Begin, o.End})
+			}
+		}
+	}
+	h := s.history
+	h.Operations = slices.Clone(h.Operations)
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		o.Effects = slices.DeleteFunc(slices.Clone(o.Effects), func(e history.Effect) bool {
+			return e.From == e.To && !e.Others && slices.ContainsFunc(strings.Split(e.From, together), func(holder string) bool {
+				return slices.ContainsFunc(updates[key(e.Register, holder)], func(w window) bool { return w.from <= o.End && o.Begin <= w.to })
+			})
+		})
+	}
+	return &h
+}
+
+// deletes reports whether an operation deletes a Service.
+func deletes(o *history.Operation, name string) bool {
+	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == service(name) && e.To == history.Free })
+}
+
+// describeViolation is what a reader sees: the requests in the order in which they began, each with its response.
+func describeViolation(u *history.Unexplained) string {
+	b := &strings.Builder{}
+	fmt.Fprintf(b, "%s. No order of these requests explains their responses:", u.Why)
+	for i := range u.Operations {
+		fmt.Fprintf(b, "\n%d. %s", i+1, describeOperation(&u.Operations[i], u.Register))
+	}
+	return b.String()
+}
+
+func describeOperation(o *history.Operation, register string) string {
+	end := "no response"
+	if o.End != history.Never {
+		end = fmt.Sprintf("to %s", moment(o.End))
+	}
+	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, moment(o.Begin), end, o.Answer, shown(o, register), o.Command)
+}
+
+// describeHolders tells how those got and lost a register that a list shows to have it at the same time. The list alone has no explanation, so the history has only that.
+func (s *Run) describeHolders(u *history.Unexplained) string {
+	var holders []string
+	for _, e := range u.Last.Effects {
+		if e.Register == u.Register {
+			holders = strings.Split(e.From, together)
+		}
+	}
+	if len(holders) < 2 {
+		return ""
+	}
+	b := &strings.Builder{}
+	b.WriteString("\nThese requests allocated it to those Services or released it:")
+	for i := range s.history.Operations {
+		o := &s.history.Operations[i]
+		if slices.ContainsFunc(o.Effects, func(e history.Effect) bool {
+			return e.Register == u.Register && !e.Others && e.From != e.To && (slices.Contains(holders, e.From) || slices.Contains(holders, e.To))
+		}) {
+			fmt.Fprintf(b, "\n- %s", describeOperation(o, u.Register))
+		}
+	}
+	return b.String()
+}
+
+// shown is what a list shows of an address or node port.
+func shown(o *history.Operation, register string) string {
+	for _, e := range o.Effects {
+		if len(o.Effects) > 2 && e.Register == register {
+			return fmt.Sprintf(", %s: %s", register, e.To)
+		}
+	}
+	return ""
+}
+
+// tally counts what the responses were.
+func (s *Run) tally() string {
+	var conflicts, given int
+	for i := range s.history.Operations {
+		for _, e := range s.history.Operations[i].Effects {
+			switch {
+			case e.Others:
+				conflicts++
+			case e.From == history.Free && e.To != history.Free && !strings.HasPrefix(e.Register, servicePrefix):
+				given++
+			}
+		}
+	}
+	return fmt.Sprintf("%d allocations (%d of them dynamic, from the lower band), %d requests rejected for a value in use, %d rejected because the range was full, %d interrupted by an API server restart",
+		given, s.lower.Load(), conflicts, s.full.Load(), s.died.Load())
+}
+
+// moment is a time since the beginning of a history.
+func moment(d time.Duration) string {
+	return fmt.Sprintf("%.3f ms", float64(d)/float64(time.Millisecond))
+}

@@ -1,0 +1,224 @@
+package writeplan
+
+import (
+	"context"
+	"math/big"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+const (
+	// fewFree is how many values of the upper band are free while it is nearly full. A server that ignores the bands then picks
+	// from the lower one in most requests, and one that is slow to notice releases still finds a value.
+	fewFree = 6
+)
+
+// Bands returns the body of a check that takes a small range through every state, and in each makes the server choose a value in
+// every way. It needs the control plane for itself.
+func Bands(which plan.Pool) check.Body {
+	return func(ctx context.Context, cp *check.ControlPlane) {
+		p := newPool(ctx, cp, which)
+		edges := slices.Concat(p.upper[:fewFree/2], p.upper[len(p.upper)-fewFree/2:])
+		p.occupy(ctx, slices.Concat(p.upper[fewFree/2:len(p.upper)-fewFree/2], p.lower[1:2]))
+		p.expect(ctx, p.upperFirst, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
+		p.occupy(ctx, edges)
+		p.expect(ctx, p.lowerNext, "while the upper band was full", p.lower, plan.Update)
+		p.occupy(ctx, p.lower)
+		p.expect(ctx, p.exhausted, "while the range was exhausted", nil, plan.MergePatch)
+		p.release(ctx, slices.Concat(p.upper[1:1+fewFree], p.lower))
+		p.expect(ctx, p.upperFirst, "after the range was exhausted, and values of both bands were released", p.upper, plan.Replace, plan.StrategicPatch, plan.JSONPatch)
+	}
+}
+
+// pool is a range whose values the check holds one by one.
+type pool struct {
+	*trial
+	ways                             []plan.Case
+	lower, upper                     []writes.Value
+	upperFirst, lowerNext, exhausted spec.ID
+	holders                          map[writes.Value]string
+}
+
+func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool {
+	p := &pool{trial: &trial{runner: newRunner(cp), reusesAddresses: which != plan.NodePortRange}, holders: map[writes.Value]string{}}
+	p.ways = slices.DeleteFunc(plan.WaysToAllocate(which), func(c plan.Case) bool { return !p.supports(c) })
+	var all []writes.Value
+	var offset int
+	if first, last := cp.NodePorts(); which == plan.NodePortRange {
+		p.upperFirst, p.lowerNext, p.exhausted = spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused
+		for port := first; port <= last; port++ {
+			all = append(all, writes.Value{Port: int32(port)})
+		}
+		offset = check.NodePortBand(first, last)
+	} else {
+		p.upperFirst, p.lowerNext, p.exhausted = spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocExhaustedRefused
+		b := check.BandsOf(cp.CIDRs()[which])
+		for i := range b.Usable.Int64() {
+			all = append(all, writes.Value{IP: check.AddressPlus(b.First, big.NewInt(i))})
+		}
+		offset = b.Offset
+	}
+	used := inUse(ctx, cp)
+	free := func(values []writes.Value) []writes.Value {
+		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return used[v] })
+	}
+	if p.lower, p.upper = free(all[:offset]), free(all[offset:]); min(len(p.lower), len(p.upper)) <= fewFree {
+		check.LeaveUnjudged(check.ByFreeRange, "other Services hold most of the range with %s", all[0])
+	}
+	return p
+}
+
+// occupy requests each value for a Service that stays. One that is refused has leaked, and is just as unavailable.
+func (p *pool) occupy(ctx context.Context, values []writes.Value) {
+	for _, v := range values {
+		if p.holders[v] != "" {
+			continue
+		}
+		way, name := plan.WaysToRequest(v, p.cp.PrimaryFamily())[0], p.cp.Name("filler")
+		a := p.obtain(ctx, way, p.requesting(ctx, v), func(s *corev1.Service) { s.Name = name })
+		if p.created = nil; slices.Contains(writes.Held(a.Service), v) {
+			p.holders[v] = name
+		} else if a.Accepted() {
+			p.cp.Delete(ctx, name)
+		}
+	}
+}
+
+func (p *pool) release(ctx context.Context, values []writes.Value) {
+	for _, v := range values {
+		if name := p.holders[v]; name != "" {
+			p.cp.Delete(ctx, name)
+			delete(p.holders, v)
+		}
+	}
+}
+
+// expect has every way allocate once for each verb, and expects values of a band. Without a band, it expects a rejection.
+func (p *pool) expect(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
+	check.Deciding(func() {
+		if band != nil {
+			p.settle(ctx, band)
+		}
+		for _, way := range p.ways {
+			for _, verb := range verbs {
+				if way.Verb != plan.Create {
+					way.Verb = verb
+				}
+				if p.supports(way) && !p.allocate(ctx, way, id, state, band) {
+					return
+				}
+			}
+		}
+	}, id)
+}
+
+// settle waits until the plainest way gets a value of the band, which shows that the server has noticed the latest releases.
+func (p *pool) settle(ctx context.Context, band []writes.Value) {
+	limit := check.Bounded(ranges.ReuseLag)
+	if p.cp.Simulated() {
+		limit /= 100
+	}
+	_ = wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) { // the caller asserts it
+		p.cp.Trial(func() {
+			_, values := p.choose(ctx, p.ways[0])
+			settled = len(values) > 0 && slices.Contains(band, values[0])
+		})
+		return settled, nil
+	})
+}
+
+// choose returns the response to a way and its values of the pool's sort, and releases them again.
+func (p *pool) choose(ctx context.Context, way plan.Case) (check.Response, []writes.Value) {
+	a := p.obtain(ctx, way, p.spares.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
+	p.cleanUp(ctx)
+	return a, slices.DeleteFunc(writes.Held(a.Service), func(v writes.Value) bool { return v.IP.BitLen() != p.upper[0].IP.BitLen() })
+}
+
+// allocate tries one way, and reports whether it is worth trying more. A wrong result counts if a control shows that the band really
+// has room, and if it occurs again once the server has caught up.
+func (p *pool) allocate(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
+	seen := 0
+	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {
+		wrong := false
+		found := p.cp.Trial(func() { wrong = p.chooseWrongly(ctx, way, id, state, band) })
+		if wrong && band != nil && !p.hasRoom(ctx, band) {
+			check.InPart("the API server leaked or refused values that the check needed", id)
+			return false
+		}
+		if wrong {
+			seen++
+		}
+		for _, v := range found {
+			if v.Breaks[0] != id || seen > 1 || band == nil {
+				p.report(v)
+			}
+		}
+		if wrong && band != nil && seen == 1 {
+			p.settle(ctx, band)
+		}
+	}
+	check.Asserted()
+	return seen < 2
+}
+
+func (p *pool) chooseWrongly(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
+	a, values := p.choose(ctx, way)
+	v := check.Violation{Breaks: ids(id), Subject: "a dynamic allocation " + state, Expected: "the request to be rejected"}
+	if band != nil {
+		v.Expected = "a value of the " + map[bool]string{true: "upper", false: "lower"}[id == p.upperFirst] + " band, which has free ones"
+	}
+	if !a.Accepted() {
+		// If it is not for lack of a value, the plan reports it.
+		if band == nil || id == p.upperFirst || !aboutAllocation(a) {
+			return false
+		}
+		p.cp.Violated(a, v)
+		return true
+	}
+	for _, value := range values {
+		switch v.Observed, v.Kind = value.String(), bug.WrongValue; {
+		case p.holders[value] != "":
+			if v.Breaks = ids(spec.AllocDynamicFree, spec.AllocUnique, id); value.Port != 0 {
+				v.Breaks = ids(spec.APINodePortAssigned, spec.APINodePortInUse, id)
+			}
+			v.Observed += ", which Service " + p.holders[value] + " holds"
+		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // it was leaked, and is free again
+			continue
+		case !slices.Contains(p.lower, value):
+			if v.Breaks = ids(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicFree); value.Port != 0 {
+				v.Breaks = ids(spec.APINodePortAssigned)
+			}
+		default:
+			v.Observed += ", in the lower band"
+		}
+		p.cp.Violated(a, v)
+		return true
+	}
+	return false
+}
+
+// hasRoom reports whether requests for as many values of a band as a way can need are accepted.
+func (p *pool) hasRoom(ctx context.Context, band []writes.Value) bool {
+	const mostPerWay = 3
+	accepted := 0
+	p.cp.Trial(func() {
+		for _, v := range band {
+			if p.holders[v] == "" && accepted < mostPerWay {
+				if p.occupy(ctx, []writes.Value{v}); p.holders[v] != "" {
+					accepted++
+				}
+				p.release(ctx, []writes.Value{v})
+			}
+		}
+	})
+	return accepted == mostPerWay
+}

@@ -1,0 +1,202 @@
+package writeplan
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/result/recap"
+)
+
+// This file says which requirements a wrong response breaks.
+
+func ids(list ...spec.ID) []spec.ID { return list }
+
+// obstacle is a reason to reject a request.
+type obstacle struct {
+	what   string
+	id     spec.ID
+	byVerb map[plan.Verb]spec.ID
+}
+
+var obstacles = map[plan.Obstacle]obstacle{
+	plan.InvalidField: {what: "an invalid label and sessionAffinity", id: spec.APIPatchValidation, byVerb: map[plan.Verb]spec.ID{plan.Update: spec.APILabelSyntax, plan.Replace: spec.APILabelSyntax}},
+	plan.PortInUse:    {what: "a node port that another Service holds", id: spec.APINodePortInUse},
+	plan.StaleVersion: {what: "a stale resourceVersion", id: spec.APIStalePatch, byVerb: map[plan.Verb]spec.ID{plan.Update: spec.APIStaleUpdate, plan.Delete: spec.APIDeletePreconditions}},
+	plan.WrongUID:     {what: "another UID", id: spec.APIUidImmutable},
+	plan.OtherManager: {what: "a field that another manager owns", id: spec.APIApplyConflict},
+}
+
+func (o obstacle) breaks(v plan.Verb) []spec.ID { return ids(cmp.Or(o.byVerb[v], o.id)) }
+
+func blameAcceptance(c plan.Case) []spec.ID {
+	if c.Obstacle == plan.DryRun {
+		return append(slices.Clip(c.Change.Needs), spec.APIDryRunValidation)
+	}
+	return c.Change.Needs
+}
+
+// names reports whether a rejection has a field, or one below it, among its causes.
+func names(a check.Response, field string) bool {
+	return slices.ContainsFunc(a.Fields(), func(f string) bool {
+		return strings.HasPrefix(strings.ToLower(recap.FieldName(f)), strings.ToLower(recap.FieldName(field)))
+	})
+}
+
+func aboutAllocation(a check.Response) bool {
+	return a.Code == http.StatusInternalServerError || names(a, "spec.ports.nodePort") || names(a, "spec.clusterIP") || names(a, "spec.healthCheckNodePort")
+}
+
+// unfilled returns the rule of a field that the server has objected to, although it was its own job to fill in or wipe that.
+func (t *trial) unfilled(w writes.Write, a check.Response) []spec.ID {
+	for _, d := range t.cp.Model().Compare(w, w.Requested) {
+		if names(a, d.Field) {
+			return d.Breaks
+		}
+	}
+	return nil
+}
+
+func (t *trial) blameCreation(a check.Response) []spec.ID {
+	c := t.cases[0]
+	option := slices.IndexFunc(plan.Options, func(o *plan.Change) bool { return c.Options && names(a, o.Field) })
+	switch {
+	case option >= 0:
+		return plan.Options[option].Needs
+	case c.Static && names(a, "spec.clusterIP"):
+		return ids(spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.APIClusterIPChosen)
+	case c.Static && aboutAllocation(a):
+		return ids(spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen)
+	case c.Verb == plan.Apply && a.Code != http.StatusUnprocessableEntity && !aboutAllocation(a):
+		return ids(spec.APIApplyCreates)
+	}
+	if rule := t.unfilled(writes.Write{Requested: t.manifest}, a); rule != nil && !aboutAllocation(a) {
+		return rule
+	}
+	return c.Kind.Needs
+}
+
+func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
+	w, err := request.Resolve(old)
+	if err != nil { // a delete
+		return blameExistence(c)
+	}
+	if w.Requested.Spec.ClusterIP == "" && old.Spec.ClusterIP != "" && w.Requested.Spec.Type != corev1.ServiceTypeExternalName && names(a, "spec.clusterIP") {
+		return ids(spec.APIClusterIPKept, spec.AllocWellKnownStays)
+	}
+	if rule := t.unfilled(w, a); rule != nil {
+		return rule
+	}
+	switch {
+	case len(a.Fields()) == 0 && !aboutAllocation(a): // it has not understood the request
+		return w.Verb
+	case spec.Default().Get(c.Change.Needs[0]).Level != spec.Must:
+		return c.Change.Needs
+	}
+	return slices.Concat(c.Change.Needs, w.Verb)
+}
+
+func blameExistence(c plan.Case) []spec.ID {
+	switch {
+	case c.Obstacle == plan.DryRun && c.Change == plan.Deletion:
+		return ids(spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
+	case c.Obstacle == plan.DryRun:
+		return ids(spec.APIDryRunUpdate)
+	case c.Kind.Terminating:
+		return ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps)
+	case c.Verb == plan.DeleteCollection:
+		return ids(spec.APIDeleteCollection, spec.AllocDeleteCollectionReleases)
+	}
+	return ids(spec.APIDeleteRemoves)
+}
+
+// blameDuplicate starts with the conflict, so that the run fails that behavior. The cause follows.
+func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) (breaks []spec.ID) {
+	switch {
+	case v.IP.IsValid():
+		breaks = ids(spec.AllocUnique, spec.AllocDuplicateRefused, spec.APIClusterIPInUse)
+	case v.Port == rival.Spec.HealthCheckNodePort:
+		breaks = ids(spec.APIHealthCheckNodePortInUse)
+	default:
+		breaks = ids(spec.APINodePortInUse, spec.APINodePortOwner)
+	}
+	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
+		breaks = append(breaks, spec.APIHealthCheckNodePortAssigned)
+	}
+	switch c := t.cases[0]; {
+	case t.restarted && v.IP.IsValid():
+		return append(breaks, spec.AllocRecordSurvivesRestart)
+	case t.restarted:
+		return append(breaks, spec.AllocNodePortRecordSurvivesRestart)
+	case v.IP.IsValid() && c.GainsAddress() && c.Kind == plan.ExternalName:
+		return append(breaks, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP, spec.APITypeChange)
+	case v.IP.IsValid() && c.GainsAddress():
+		return append(breaks, spec.AllocUpgradeSecondaryUnique)
+	case !c.Persists():
+		return append(breaks, blameUnpersisted(c, v)...)
+	case c.Kind.Terminating:
+		return append(breaks, spec.AllocFinalizerKeeps)
+	case c.Change != plan.AddLabel:
+		return append(breaks, c.Change.Needs...)
+	}
+	return breaks
+}
+
+// blameUnpersisted is for a write that allocates or releases a value although it is not stored.
+func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
+	switch dryRun, create := c.Obstacle == plan.DryRun, c.Verb == plan.Create; {
+	case dryRun && c.Change == plan.Deletion:
+		return ids(spec.AllocDryRunDeleteKeepsAddress)
+	case dryRun && !c.Change.Invalid:
+		return ids(spec.AllocDryRunUpdateKeepsNothing)
+	case v.IP.IsValid() && create:
+		return ids(spec.AllocRefusedCreateLeaksNothing)
+	case v.IP.IsValid():
+		return ids(spec.AllocRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
+	}
+	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
+}
+
+func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
+	c, address := t.cases[0], v.IP.IsValid()
+	healthCheck := !address && v.Port == before.Spec.HealthCheckNodePort
+	var breaks []spec.ID
+	switch {
+	case !c.Persists():
+		return blameUnpersisted(c, v)
+	case after == nil && address:
+		breaks = ids(spec.AllocDeleteReleases)
+	case after == nil && healthCheck:
+		breaks = ids(spec.APIHealthCheckNodePortReleased)
+	case after == nil:
+		breaks = ids(spec.AllocNodePortDeleteReleases)
+	case address && after.Spec.Type == corev1.ServiceTypeExternalName:
+		breaks = ids(spec.AllocExternalNameReleases, spec.APIClusterIPCleared)
+	case address:
+		return ids(spec.AllocDowngradeReleasesSecondary, spec.APIDualStackDowngrade)
+	case healthCheck:
+		breaks = ids(spec.APIHealthCheckNodePortCleared)
+	case c.Change == plan.RemoveNodePorts:
+		return ids(spec.APILoadBalancerNodePortsRemoved, spec.APINodePortCleared)
+	case before.Spec.Type == after.Spec.Type && len(writes.HeldOnlyBy(after, before)) > 0:
+		return ids(spec.APINodePortChanged)
+	default:
+		breaks = ids(spec.APINodePortCleared)
+	}
+	switch {
+	case c.Verb == plan.DeleteCollection:
+		return append(breaks, blameExistence(c)...)
+	case c.Change == plan.RemoveFinalizer:
+		return append(breaks, spec.AllocFinalizerKeeps, spec.APINodePortOwner)
+	case after != nil && after.Spec.Type != before.Spec.Type:
+		return append(breaks, spec.APITypeChange)
+	}
+	return breaks
+}

@@ -1,0 +1,117 @@
+package writeplan
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// releaseLag is how long a released value may still be refused.
+const releaseLag = 2 * time.Second
+
+func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Service) {
+	for _, v := range writes.Held(after) {
+		t.expectHeld(ctx, v, after)
+	}
+	done := writes.Held(after)
+	for _, v := range append(writes.Held(before), t.requested...) {
+		if !slices.Contains(done, v) {
+			done = append(done, v)
+			t.expectFree(ctx, v, before, after)
+		}
+	}
+}
+
+type rival struct {
+	way         plan.Case
+	resemblance plan.Resemblance
+}
+
+// rivalsFor returns every way with every resemblance if the case asks for that. Otherwise those that take one request have turns.
+func (t *trial) rivalsFor(v writes.Value) (all []rival) {
+	c := t.cases[0]
+	for _, way := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
+		for resemblance := range plan.Resemblance(plan.Resemblances) {
+			if (way.Verb == plan.Create || c.EveryRival && resemblance != plan.Clone) && t.supports(way) {
+				all = append(all, rival{way, resemblance})
+			}
+		}
+	}
+	if c.EveryRival || len(all) == 0 {
+		return all
+	}
+	return all[c.Turn%len(all):][:1]
+}
+
+// request has a new Service ask for a value of the owner, and deletes it again.
+func (t *trial) request(ctx context.Context, v writes.Value, r rival, owner *corev1.Service) check.Response {
+	t.rivals++
+	earlier := len(t.created)
+	a := t.obtain(ctx, r.way, t.requesting(ctx, v), func(s *corev1.Service) {
+		switch {
+		case r.resemblance == plan.Clone:
+			s.GenerateName, s.UID, s.Spec.Selector = owner.Name+"-", owner.UID, owner.Spec.Selector
+		case r.resemblance == plan.Namesake:
+			if t.elsewhere == "" {
+				t.elsewhere = t.cp.NewNamespace(ctx)
+			}
+			s.Name, s.Namespace = owner.Name, t.elsewhere
+		default:
+			s.Name = t.cp.Name(owner.Name + "-rival")
+		}
+	})
+	t.deleteFrom(ctx, earlier)
+	return a
+}
+
+func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
+	for _, r := range t.rivalsFor(v) {
+		if a := t.request(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
+			subject := fmt.Sprintf("a request for %s, which Service %s holds", v, owner.Name)
+			if r.resemblance == plan.Namesake {
+				subject += ", by a Service of the same name in another namespace"
+			}
+			t.cp.Violated(a, check.Violation{Breaks: t.blameDuplicate(v, owner, a.Service), Subject: subject, Expected: "the request to be rejected"})
+			return // deleting the rival has released the value
+		}
+	}
+}
+
+func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *corev1.Service) {
+	plain := rival{way: plan.WaysToRequest(v, t.cp.PrimaryFamily())[0]}
+	if !t.supports(plain.way) {
+		return
+	}
+	var a check.Response
+	free := func(context.Context) (bool, error) {
+		a = t.request(ctx, v, plain, before)
+		return a.Accepted() || inUse(ctx, t.cp)[v], nil
+	}
+	ok, _ := free(ctx)
+	if !ok && t.thorough && !t.cp.Simulated() {
+		ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, free) == nil
+	}
+	subject := fmt.Sprintf("a request for %s, which no Service holds", v)
+	switch {
+	case ok && v.IP.IsValid():
+		check.ShownFree()
+	case ok:
+	case t.objects[v] != "" && t.cp.TakenAgain(ctx, v.IP.String(), t.objects[v]):
+		t.cp.Violated(a, check.Violation{Breaks: ids(spec.AllocFreedStaysFree), Kind: bug.Leaked, Subject: subject, Expected: "the request to be accepted"})
+	default:
+		if v == (writes.Value{Port: t.shared}) {
+			t.abandonShared()
+		}
+		t.rejected(a, subject, t.blameLeak(v, before, after)...)
+	}
+}

@@ -1,0 +1,37 @@
+package writeplan
+
+import (
+	"context"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+)
+
+// AcrossRestart is the body of a check that restarts the API server, which then rebuilds its record of allocations. Every kind of
+// Service must keep what it holds, and every range its bands.
+func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
+	r := newRunner(cp)
+	pools := []*pool{newPool(ctx, cp, plan.PrimaryCIDR), newPool(ctx, cp, plan.SecondaryCIDR), newPool(ctx, cp, plan.NodePortRange)}
+	var owners []*trial
+	for _, k := range plan.Kinds {
+		t := r.newTrial(ctx, []plan.Case{{Kind: k, Change: plan.AddLabel}}, false)
+		t.restarted, r.avoid = true, nil // the ranges are small, so a spare value must be known to be free
+		if r.supports(t.cases[0]) && t.createOwner(ctx) {
+			owners = append(owners, t)
+		}
+	}
+	cp.Restart(ctx)
+	check.Deciding(func() {
+		for _, t := range owners {
+			for _, v := range cp.Trial(func() { t.checkOwnership(ctx, t.env.Stored, t.env.Stored) }) {
+				r.report(v)
+			}
+			t.cleanUp(ctx)
+			check.Asserted()
+		}
+	}, spec.AllocUnique)
+	for _, p := range pools {
+		p.expect(ctx, p.upperFirst, "after a restart of the API server", p.upper, plan.MergePatch)
+	}
+}

@@ -1,0 +1,109 @@
+package writeplan
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+)
+
+// spares finds the values that cases request. Most come from the upper bands: a server that leaks them would soon use up a
+// worker's share of a lower one.
+type spares struct {
+	cp *check.ControlPlane
+	// avoid has what Services held when the first value was needed.
+	avoid map[writes.Value]bool
+	// shared is reserved for ports that share a node port. kube-apiserver releases such a port twice (releaseAllocatedResources in
+	// pkg/registry/core/service/storage/alloc.go), which must not hit a Service that got it in between.
+	shared int32
+}
+
+// env returns new values for each purpose, from the lower bands if static is set.
+func (s *spares) env(ctx context.Context, static bool) *plan.Env {
+	cp, ips, ports := s.cp, map[string]string{}, map[string]int32{}
+	e := &plan.Env{Families: [2]corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}, PolicyOfExternalIPs: cp.Model().PolicyOfExternalIPs}
+	e.NodePorts.First, e.NodePorts.Last = cp.NodePorts()
+	e.IP = func(purpose string, family corev1.IPFamily) string {
+		switch purpose += string(family); {
+		case ips[purpose] != "":
+		case static:
+			ips[purpose] = cp.FreeClusterIPs(ctx, family, 1)[0].String()
+		default:
+			ips[purpose] = s.draw(ctx, func() writes.Value { return writes.Value{IP: cp.RandomClusterIP(family)} }).IP.String()
+		}
+		return ips[purpose]
+	}
+	e.Port = func(purpose string) int32 {
+		switch {
+		case ports[purpose] != 0:
+		case purpose == plan.Shared && s.shared == 0:
+			s.shared = cp.FreeNodePorts(ctx, 1)[0]
+			fallthrough
+		case purpose == plan.Shared && s.shared > 0:
+			ports[purpose] = s.shared
+		case static:
+			unsent := slices.DeleteFunc(slices.Collect(maps.Values(ports)), func(p int32) bool { return slices.Contains(writes.Held(e.Stored), writes.Value{Port: p}) })
+			ports[purpose] = slices.DeleteFunc(cp.FreeNodePorts(ctx, len(unsent)+1), func(p int32) bool { return slices.Contains(unsent, p) })[0]
+		default:
+			ports[purpose] = s.draw(ctx, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
+		}
+		return ports[purpose]
+	}
+	return e
+}
+
+// requesting returns an Env in which a way to obtain a value names this one.
+func (s *spares) requesting(ctx context.Context, v writes.Value) *plan.Env {
+	e := s.env(ctx, false)
+	spare := e.Port
+	e.IP = func(string, corev1.IPFamily) string { return v.IP.String() }
+	e.Port = func(purpose string) int32 {
+		if purpose == plan.New {
+			return v.Port
+		}
+		return spare(purpose)
+	}
+	return e
+}
+
+// abandonShared makes later cases draw the shared port like any other, because the server has leaked it.
+func (s *spares) abandonShared() { s.shared = -1 }
+
+func (s *spares) randomPort(r spec.PortRange) writes.Value {
+	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
+}
+
+// draw returns a value that is probably free, and that it has not returned before.
+func (s *spares) draw(ctx context.Context, random func() writes.Value) writes.Value {
+	for range 2 {
+		for i := 0; i < 256 && s.avoid != nil; i++ {
+			if v := random(); !s.avoid[v] {
+				s.avoid[v] = true
+				return v
+			}
+		}
+		s.avoid = inUse(ctx, s.cp)
+	}
+	check.LeaveUnjudged(check.ByFreeRange, "the upper band with %s has too few free values", random())
+	return writes.Value{}
+}
+
+// inUse returns what all Services hold.
+func inUse(ctx context.Context, cp *check.ControlPlane) map[writes.Value]bool {
+	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	check.Must(err)
+	used := map[writes.Value]bool{}
+	for i := range all.Items {
+		for _, v := range writes.Held(&all.Items[i]) {
+			used[v] = true
+		}
+	}
+	return used
+}

@@ -1,0 +1,272 @@
+package writeplan
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+)
+
+// trial is one run of a batch on a new Service, the owner.
+type trial struct {
+	*runner
+	cases []plan.Case
+	// thorough makes it wait for a release, and tell a value that was never released from one that was taken again.
+	thorough bool
+	// reusesAddresses says that an address which obtain gets soon goes to another Service, from which a late repair would take it.
+	reusesAddresses bool
+	// restarted says that the API server has restarted since the owner was created.
+	restarted bool
+
+	env      *plan.Env
+	manifest *corev1.Service
+	// created are the Services to delete afterwards.
+	created []*corev1.Service
+	// requested are the values that writes have named without getting them.
+	requested []writes.Value
+	// objects identifies the IPAddress of each cluster IP before the write.
+	objects map[writes.Value]types.UID
+
+	found []check.Violation
+	// doubtful has the keys of those that must repeat.
+	doubtful map[string]bool
+}
+
+func (r *runner) newTrial(ctx context.Context, cases []plan.Case, thorough bool) *trial {
+	return &trial{runner: r, cases: cases, thorough: thorough || cases[0].Static, env: r.spares.env(ctx, cases[0].Static), doubtful: map[string]bool{}}
+}
+
+func (r *runner) try(ctx context.Context, cases []plan.Case, thorough bool) *trial {
+	t := r.newTrial(ctx, cases, thorough)
+	t.found = r.cp.Trial(func() {
+		t.run(ctx)
+		t.cleanUp(ctx)
+	})
+	t.dropReported()
+	return t
+}
+
+func (t *trial) dropReported() {
+	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool { return t.reported[v.Key()] })
+}
+
+// rejected records that a valid request was rejected.
+func (t *trial) rejected(a check.Response, subject string, breaks ...spec.ID) {
+	v := check.Violation{Breaks: breaks, Field: cmp.Or(a.Fields()...), Subject: subject, Expected: "the request to be accepted"}
+	t.doubtful[v.Key()] = true
+	t.cp.Violated(a, v)
+}
+
+func (t *trial) run(ctx context.Context) {
+	if !t.createOwner(ctx) {
+		return
+	}
+	if t.objects = map[writes.Value]types.UID{}; t.thorough {
+		for _, v := range writes.Held(t.env.Stored) {
+			t.objects[v] = t.cp.AddressObject(ctx, v.IP.String())
+		}
+	}
+	for _, c := range t.cases {
+		if !t.write(ctx, c) {
+			return
+		}
+	}
+	if after, ok := t.read(ctx); ok {
+		t.checkOwnership(ctx, t.env.Stored, after)
+		check.Asserted()
+	}
+}
+
+func (t *trial) createOwner(ctx context.Context) bool {
+	c := t.cases[0]
+	t.manifest = c.Kind.Manifest(t.env)
+	t.manifest.Name = t.cp.Name("owner")
+	for _, option := range plan.Options {
+		if c.Options && option.AppliesTo(t.manifest) && t.supports(plan.Case{Kind: c.Kind, Change: option}) {
+			t.manifest = option.Of(t.manifest, t.env)
+		}
+	}
+	if c.Static {
+		plan.RequestValues(t.manifest, t.env)
+	}
+	a := t.create(ctx, t.manifest, c.Verb)
+	if t.env.Stored = a.Service; a.Service == nil {
+		if slices.Contains(writes.Held(t.manifest), writes.Value{Port: t.shared}) {
+			t.abandonShared()
+		}
+		t.rejected(a, "the creation of "+c.Kind.Name, t.blameCreation(a)...)
+		return false
+	}
+	if c.Kind.Terminating {
+		t.cp.Delete(ctx, t.manifest.Name)
+		if a = t.cp.Get(ctx, t.manifest.Name); a.Service == nil {
+			t.cp.Violated(a, check.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps), Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
+			return false
+		}
+		// This waits for the watch cache. kube-apiserver first tries an update on what that has, and allocates again if it is stale.
+		t.env.Stored = a.Service
+		t.cp.Do(ctx, http.MethodGet, t.cp.Path(a.Service.Name), "", nil, check.Query("resourceVersion", a.Service.ResourceVersion))
+	}
+	return !slices.ContainsFunc(t.cases, func(c plan.Case) bool { return c.Obstacle == plan.PortInUse }) || t.occupyPort(ctx)
+}
+
+// occupyPort creates the Service that holds the port for plan.Taken.
+func (t *trial) occupyPort(ctx context.Context) bool {
+	holder := plan.NodePort.Manifest(t.env)
+	holder.Name, holder.Spec.Ports[0].NodePort = t.cp.Name("other"), t.env.Port(plan.Taken)
+	a := t.create(ctx, holder, plan.Create)
+	if !a.Accepted() {
+		t.rejected(a, "a request for a free node port", spec.APINodePortChosen)
+	}
+	return a.Accepted()
+}
+
+// write sends one case, and reports whether the Service is still in a known state.
+func (t *trial) write(ctx context.Context, c plan.Case) bool {
+	manifest, old := t.manifest, t.env.Stored
+	if c.Verb == plan.Create {
+		manifest, old = c.Kind.Manifest(t.spares.env(ctx, false)), nil
+		manifest.Name = t.cp.Name("invalid")
+	}
+	t.avoidRepairRace(ctx, c, old)
+	request, err := c.Request(manifest, t.env)
+	check.Must(err)
+	a := t.send(ctx, "", request)
+	if !c.Persists() {
+		t.requested = append(t.requested, t.spareValuesOf(c, manifest)...)
+	}
+	obstacle, mustReject := obstacles[c.Obstacle]
+	switch {
+	case c.Change.Invalid && a.Accepted():
+		t.cp.Violated(a, check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
+		return c.Obstacle == plan.DryRun || t.startOver(ctx)
+	case mustReject && a.Accepted():
+		t.cp.Violated(a, check.Violation{Breaks: obstacle.breaks(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
+		return t.startOver(ctx)
+	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly:
+	case c.Obstacle == plan.DryRun && aboutAllocation(a): // kube-apiserver only imitates that in a dry run, which has checks of its own
+	default:
+		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.shared}) {
+			t.abandonShared()
+		}
+		t.rejected(a, "a request to "+c.Change.Name+", by "+string(c.Verb), t.blameRejection(c, request, old, a)...)
+		return !c.Persists()
+	}
+	return true
+}
+
+// avoidRepairRace waits until the server's clock has left the second in which a Service was created, if a case gives it a cluster IP.
+// Within that second, kube-apiserver's repair loop may drop the address (syncIPAddress in ipallocator/controller/repairip.go). That bug
+// has checks and known deviations of its own, which must not cover a server that never reserves such an address.
+func (t *trial) avoidRepairRace(ctx context.Context, c plan.Case, svc *corev1.Service) {
+	if t.cp.Simulated() || !c.GainsAddress() {
+		return
+	}
+	_ = wait.PollUntilContextTimeout(ctx, time.Second/4, 2*time.Second, false, func(context.Context) (bool, error) { // by then it has, whatever the header says
+		now, err := http.ParseTime(t.cp.Get(ctx, svc.Name).Header.Get("Date"))
+		return err == nil && now.After(svc.CreationTimestamp.Time), nil
+	})
+}
+
+// startOver replaces an owner that a wrongly accepted write has changed, so that one bug does not hide the rest of a batch.
+func (t *trial) startOver(ctx context.Context) bool {
+	if len(t.cases) == 1 {
+		return false
+	}
+	t.cleanUp(ctx)
+	t.env, t.requested = t.spares.env(ctx, false), nil
+	return t.createOwner(ctx)
+}
+
+// spareValuesOf returns the free values that a case names.
+func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []writes.Value) {
+	e := *t.env
+	e.IP = func(purpose string, family corev1.IPFamily) string {
+		values = append(values, writes.Value{IP: netip.MustParseAddr(t.env.IP(purpose, family))})
+		return t.env.IP(purpose, family)
+	}
+	e.Port = func(purpose string) int32 {
+		values = append(values, writes.Value{Port: t.env.Port(purpose)})
+		return t.env.Port(purpose)
+	}
+	c.Change.Of(manifest, &e)
+	return values
+}
+
+// read returns the owner after the writes, which is nil if they have rightly deleted it.
+func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
+	c, a := t.cases[0], t.cp.Get(ctx, t.manifest.Name)
+	if c.Verb == plan.StatusPatch && a.Service != nil { // no document says that it can remove a finalizer
+		c.Verb, t.env.Stored = plan.MergePatch, a.Service
+		t.write(ctx, c)
+		a = t.cp.Get(ctx, t.manifest.Name)
+	}
+	deleted := c.Persists() && (c.Change == plan.RemoveFinalizer || c.Change == plan.Deletion && !c.Kind.Terminating)
+	if deleted != (a.Service == nil) {
+		expected := map[bool]string{true: "it is gone", false: "it still exists"}[deleted]
+		t.cp.Violated(a, check.Violation{Breaks: blameExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
+		return nil, false
+	}
+	return a.Service, true
+}
+
+func (t *trial) create(ctx context.Context, manifest *corev1.Service, next plan.Verb) check.Response {
+	request, err := plan.Creation(manifest, next)
+	check.Must(err)
+	return t.send(ctx, manifest.Namespace, request)
+}
+
+func (t *trial) collection(namespace string) string {
+	return "/api/v1/namespaces/" + cmp.Or(namespace, t.cp.Namespace()) + "/services"
+}
+
+func (t *trial) send(ctx context.Context, namespace string, r plan.Request) check.Response {
+	a := t.cp.Do(ctx, r.Method, t.collection(namespace)+r.Path, r.ContentType, r.Body, func(q url.Values) { maps.Copy(q, r.Query) })
+	if a.Code == http.StatusCreated && a.Service != nil && !r.Query.Has("dryRun") {
+		t.created = append(t.created, a.Service)
+	}
+	return a
+}
+
+func (t *trial) cleanUp(ctx context.Context) { t.deleteFrom(ctx, 0) }
+
+// deleteFrom deletes the Services that were created after the first n.
+func (t *trial) deleteFrom(ctx context.Context, n int) {
+	for _, svc := range t.created[n:] {
+		path := t.collection(svc.Namespace) + "/" + svc.Name
+		if a := t.cp.Do(ctx, http.MethodDelete, path, "", nil); a.Accepted() && len(svc.Finalizers) > 0 {
+			t.cp.Do(ctx, http.MethodPatch, path, string(types.MergePatchType), []byte(`{"metadata":{"finalizers":null}}`))
+		}
+	}
+	t.created = t.created[:n]
+}
+
+// obtain sends the requests of a way to obtain a value, and returns the last response. disguise completes the manifest.
+func (t *trial) obtain(ctx context.Context, way plan.Case, e *plan.Env, disguise func(*corev1.Service)) check.Response {
+	manifest := way.Kind.Manifest(e)
+	if disguise(manifest); way.Verb != plan.Create {
+		a := t.create(ctx, manifest, way.Verb)
+		if e.Stored = a.Service; a.Service == nil {
+			return a
+		}
+		if t.reusesAddresses {
+			t.avoidRepairRace(ctx, way, e.Stored)
+		}
+	}
+	request, err := way.Request(manifest, e)
+	check.Must(err)
+	return t.send(ctx, manifest.Namespace, request)
+}
