@@ -38,6 +38,8 @@ type Options struct {
 	Context string
 	// SetupErrors says why Servers, Spares and the like are missing although they should be there (candidate.Description).
 	SetupErrors map[spec.Capability]string
+	// Digests identify the binaries that the cluster runs (candidate.Description.Digests).
+	Digests map[string][]string
 	// ServiceCIDRs are the cluster's ranges, for clusters that do not tell.
 	ServiceCIDRs []netip.Prefix
 	// NodePorts is the node port range, for clusters that do not report it.
@@ -182,6 +184,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		Implementation: "kubernetes", Version: spec.ServerVersion(server.GitVersion, server.Major, server.Minor), Tier: cmp.Or(o.Tier, "cluster"), Careful: !o.AllowDisruptive, Disposable: o.Disposable, SetupErrors: o.SetupErrors,
 		Admission: &candidate.Admission{}, Patience: patience, HostPorts: o.HostPorts, Components: map[string]string{"go": server.GoVersion},
 	}
+	c.description.AddDigests(o.Digests)
 	if c.description.Version != server.GitVersion {
 		c.description.Components["gitVersion"] = server.GitVersion
 	}

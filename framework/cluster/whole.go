@@ -50,7 +50,7 @@ func (c *Cluster) describeOwn() {
 	}
 	if c.options.Servers != nil {
 		add(c.options.Servers.Capabilities()...)
-		c.description.Components["API servers of checks"] = "of the cluster's image and flags, but for ranges and port"
+		c.description.Components["API servers of checks"] = "copies of the cluster's own, with other ranges and ports"
 	}
 }
 

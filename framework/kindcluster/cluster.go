@@ -78,7 +78,7 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	if err != nil {
 		return nil, err
 	}
-	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logs, o.SetUp)
+	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logs, &o)
 }
 
 // CreateFromFile is Create from a file in kind's own form, whose nodes it counts. The name in the file gives way to that of the caller.
@@ -91,10 +91,10 @@ func CreateFromFile(ctx context.Context, name, file, dir, logs string) (*Cluster
 	if err := yaml.Unmarshal(config, &told); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(told.Nodes)), dir, logs, "")
+	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(told.Nodes)), dir, logs, &Options{})
 }
 
-func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logs, setUpBy string) (*Cluster, error) {
+func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logs string, o *Options) (*Cluster, error) {
 	name := k.name
 	// Before anything is written: the next process would take a file as proof that the cluster is one to delete.
 	there, err := k.clusters()
@@ -108,16 +108,24 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
-	return create(ctx, k, name, file, logs, func(ctx context.Context, kubeconfig string) error {
-		if setUpBy == "" {
-			return nil
+	var notInstalled error // kind cannot be stopped from a hook
+	k.said.before(writingConfiguration, func() { notInstalled = k.installBinaries(ctx, o.Binaries) })
+	install := func(ctx context.Context, kubeconfig string) error {
+		if notInstalled != nil || o.SetUp == "" {
+			return notInstalled
 		}
 		// A proxy may reload its data path when a node gains an address, as Cilium does.
 		if err := k.onAllNodes(ctx, witnessScript()); err != nil {
 			return err
 		}
-		return setUp(ctx, setUpBy, name, kubeconfig, logs)
-	}, asNodes(nodes))
+		return k.changingStaticPods(ctx, func() error { return setUp(ctx, o.SetUp, name, kubeconfig, logs) })
+	}
+	return create(ctx, k, name, file, logs, install, func(ctx context.Context, kubeconfig string) error {
+		if err := asNodes(nodes)(ctx, kubeconfig); err != nil {
+			return err
+		}
+		return k.verifyBinaries(ctx, o.Binaries)
+	})
 }
 
 // CreateWith is Create with another provider, from a file in its own form that makes a cluster of so many nodes. Those of sigs.k8s.io/e2e-framework that can load

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
 )
 
 // Options say what a cluster looks like: one control plane and some workers.
@@ -32,6 +33,8 @@ type Options struct {
 	// SetUp is a line of a shell that installs what is judged, once the API server answers and before nodes are ready. It has to bring what is left out.
 	// {name} and {kubeconfig} are filled in.
 	SetUp string
+	// Binaries replace those of the node image.
+	Binaries []nodebinaries.Binary
 	// Lasting says that the cluster is to outlive a restart of its nodes. Else etcd keeps its data in memory, where a
 	// check that fills a range is not bound by a disk.
 	Lasting bool

@@ -74,7 +74,7 @@ func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 
 func TestServersOnAnIPv6Cluster(t *testing.T) {
 	s := &Servers{credentials: []byte("apiVersion: v1\nkind: Config\nclusters: [{name: c, cluster: {server: old}}]")}
-	if err := s.read(strings.Replace(manifestOfTests, "--secure-port=6443", `"--etcd-servers=https://[::1]:2379"`, 1)); err != nil || s.etcd != "https://[::1]:2379" {
+	if err := s.readFlags([]string{"--etcd-servers=https://[::1]:2379"}); err != nil || s.etcd != "https://[::1]:2379" {
 		t.Errorf("etcd is at %q: %v", s.etcd, err)
 	}
 	data, _ := withServer(s.credentials, "new")

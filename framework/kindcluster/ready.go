@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -122,6 +123,9 @@ func missing(ctx context.Context, client apiclient.Interface, nodes int) error {
 	for _, s := range sets.Items {
 		if s.Status.ObservedGeneration < s.Generation {
 			return fmt.Errorf("the DaemonSet %s has not been scheduled yet", s.Name)
+		}
+		if want, have := s.Status.DesiredNumberScheduled, s.Status.UpdatedNumberScheduled; have < want && s.Spec.UpdateStrategy.Type == appsv1.RollingUpdateDaemonSetStrategyType {
+			return fmt.Errorf("%s is up to date on %d of %d nodes", s.Name, have, want)
 		}
 		if want, have := s.Status.DesiredNumberScheduled, s.Status.NumberReady; have < want {
 			return fmt.Errorf("%s is ready on %d of %d nodes%s", s.Name, have, want, proxyHint(s.Name))

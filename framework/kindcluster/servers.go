@@ -7,28 +7,23 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"al.essio.dev/pkg/shellescape"
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/kind/pkg/cluster/constants"
-	"sigs.k8s.io/yaml"
-
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
+	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
 // Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port
-// range or a server for themselves. They are of the cluster's own image and have its flags, but for the ranges, the
+// range or a server for themselves. They are copies of the cluster's running API server, except for the ranges, the
 // port and leanFlags. They keep their objects in the cluster's etcd, under keys of their own, so that nothing of the cluster is seen
 // or changed. Their methods are safe for concurrent use.
 type Servers struct {
@@ -40,24 +35,25 @@ type Servers struct {
 	version  spec.Version
 	api      bool // the API has ServiceCIDR and IPAddress objects
 
-	image, controllers string // images of kube-apiserver and kube-controller-manager; the latter may be unknown
-	flags              []string
-	mounts             []bindMount
-	environment        []string
-	credentials        []byte // kubeconfig with full rights on every server
-	folder             string // for kubeconfigs, on this machine
-	prefix             string // of the names of containers and of keys in etcd
+	original    *nodeprocess.Snapshot // of the cluster's API server
+	flags       []string
+	credentials []byte // kubeconfig with full rights on every server
+	folder      string // for kubeconfigs, on this machine
+	prefix      string // of the names of containers and of keys in etcd
+
+	hasControllers bool
+	copying        sync.Mutex
+	controllers    *nodeprocess.Snapshot // nil until a check needs them
 
 	pool  *apiservers.Pool
 	ports atomic.Int64
 }
 
-// bindMount makes a path of the node appear in a container.
-type bindMount struct{ from, to string }
-
 const (
 	// serverPrefix begins the names of containers that the servers run in.
 	serverPrefix = "conformance-server-"
+	// snapshotDir and logDir are on the node.
+	snapshotDir, logDir = "/var/lib/", "/var/log/conformance-server"
 	// firstServerPort is the port of the first server; nothing on a node of kind listens there.
 	firstServerPort = 16500
 	// minServers and maxServers bound the size of the pool.
@@ -72,20 +68,18 @@ const (
 // removes those of a killed run.
 func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, error) {
 	k := NewKind(cluster, "")
-	all, err := k.nodes()
+	planes, err := k.nodesOf(nodebinaries.APIServer)
 	if err != nil {
 		return nil, err
 	}
-	s := &Servers{engine: k.engine, folder: folder, prefix: serverPrefix + run + "-"}
-	for _, n := range all {
-		if role, err := n.Role(); err == nil && role == constants.ControlPlaneNodeRoleValue {
-			s.shells.node = n
-			break
-		}
-	}
-	if s.shells.node == nil {
+	if len(planes) == 0 {
 		return nil, fmt.Errorf("cluster %s has no control-plane node", cluster)
 	}
+	if err := sameAPIServers(ctx, planes); err != nil {
+		return nil, err
+	}
+	s := &Servers{engine: k.engine, folder: folder, prefix: serverPrefix + run + "-"}
+	s.shells.node = planes[0]
 	four, six, err := s.shells.node.IP()
 	if err != nil {
 		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, explained(err, nil))
@@ -95,30 +89,22 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 			s.address = a
 		}
 	}
-	manifest, err := s.on(ctx, "cat /etc/kubernetes/manifests/kube-apiserver.yaml")
-	if err == nil {
-		err = s.read(manifest)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the kube-apiserver manifest of cluster %s: %w", cluster, err)
-	}
 	// Since Kubernetes 1.29 the administrator of a cluster has rights by a binding, which a new server does not have.
 	credentials, err := s.on(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials of cluster %s: %w", cluster, err)
 	}
 	s.credentials = []byte(credentials)
-	if manager, err := s.on(ctx, "cat /etc/kubernetes/manifests/kube-controller-manager.yaml"); err == nil {
-		var pod corev1.Pod
-		if yaml.Unmarshal([]byte(manager), &pod) == nil && len(pod.Spec.Containers) == 1 {
-			s.controllers = pod.Spec.Containers[0].Image
-		}
-	}
+	_, err = s.on(ctx, "test -e "+manifestDir+"/kube-controller-manager.yaml")
+	s.hasControllers = err == nil
 	if err := s.chooseRoute(ctx); err != nil {
 		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.shells.node, s.engine, err)
 	}
 	if err := s.removeAll(ctx, serverPrefix); err != nil {
 		return nil, err
+	}
+	if err := s.copyOriginal(ctx); err != nil {
+		return nil, errors.Join(err, s.removeAll(context.WithoutCancel(ctx), s.prefix))
 	}
 	s.ports.Store(firstServerPort - 1)
 	s.pool = apiservers.NewPool(s.poolSize(ctx), func(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
@@ -153,59 +139,6 @@ func (s *Servers) MemoryPressure(ctx context.Context) (string, error) {
 	return s.on(ctx, "cat /proc/pressure/memory")
 }
 
-// read takes from the manifest of the cluster's API server what further ones are started with.
-func (s *Servers) read(manifest string) error {
-	var pod corev1.Pod
-	if err := yaml.Unmarshal([]byte(manifest), &pod); err != nil {
-		return err
-	}
-	if len(pod.Spec.Containers) != 1 || len(pod.Spec.Containers[0].Command) < 2 {
-		return errors.New("the manifest has no container with a command")
-	}
-	c := pod.Spec.Containers[0]
-	s.image = c.Image
-	for _, flag := range slices.Concat(c.Command[1:], c.Args) {
-		name, value, _ := strings.Cut(flag, "=")
-		switch name {
-		case "--etcd-servers": // on ::1 if the primary family is IPv6
-			s.etcd, _, _ = strings.Cut(value, ",")
-		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
-			continue
-		case "--audit-log-path": // that file belongs to the cluster's own server, and our mounts are read-only
-			continue
-		}
-		s.flags = append(s.flags, flag)
-	}
-	for _, v := range pod.Spec.Volumes {
-		for _, m := range c.VolumeMounts {
-			if v.HostPath != nil && m.Name == v.Name {
-				s.mounts = append(s.mounts, bindMount{v.HostPath.Path, m.MountPath})
-			}
-		}
-	}
-	for _, e := range c.Env {
-		if e.ValueFrom == nil {
-			s.environment = append(s.environment, e.Name+"="+e.Value)
-		}
-	}
-	_, tag, _ := strings.Cut(s.image[strings.LastIndex(s.image, "/")+1:], ":")
-	version, err := spec.ParseVersion(tag)
-	if err != nil {
-		said, askErr := s.on(context.Background(), "cat /kind/version") // the image may have another tag than its version
-		if askErr != nil {
-			return err
-		}
-		if version, err = spec.ParseVersion(strings.TrimSpace(said)); err != nil {
-			return err
-		}
-	}
-	s.version, s.api = version, version.Minor >= 33 && !slices.ContainsFunc(s.flags, withoutServiceCIDRs.MatchString)
-	return nil
-}
-
-// withoutServiceCIDRs matches a flag that turns off the ServiceCIDR API.
-var withoutServiceCIDRs = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
-
 // on runs a script in the shell of the node, and returns what it printed.
 func (s *Servers) on(ctx context.Context, script string) (string, error) {
 	return s.shells.run(ctx, script)
@@ -216,7 +149,7 @@ func (s *Servers) Capabilities() []spec.Capability {
 	all := []spec.Capability{spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers}
 	if s.api {
 		all = append(all, spec.ManageServiceCIDRs)
-		if s.controllers != "" {
+		if s.hasControllers {
 			all = append(all, spec.ServiceCIDRController)
 		}
 	}
@@ -255,9 +188,9 @@ func (s *Servers) Close(ctx context.Context) error {
 	return errors.Join(s.removeAll(ctx, s.prefix), s.removeKeys(ctx))
 }
 
-// removeAll ends and removes the containers whose names begin with a prefix.
+// removeAll ends and removes the containers whose names begin with a prefix, and their files.
 func (s *Servers) removeAll(ctx context.Context, prefix string) error {
-	_, err := s.on(ctx, "for c in $(ctr -n k8s.io containers ls -q | grep '^"+prefix+"' || true); do "+removal("$c")+"done\n")
+	_, err := s.on(ctx, "for c in $(ctr -n k8s.io containers ls -q | grep '^"+prefix+"' || true); do "+removal("$c")+"done\nrm -rf "+snapshotDir+prefix+"*\n")
 	return err
 }
 
@@ -282,27 +215,15 @@ curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.cr
 	return nil
 }
 
-// run starts a container of an image with the folders of the cluster's API server, and others of the node.
-func (s *Servers) run(ctx context.Context, name, image string, command []string, mounts ...bindMount) error {
-	var script strings.Builder
-	// ctr ignores the CRI plugin's snapshotter, which kind changes on rootless engines and on ZFS.
-	script.WriteString(`snapshotter=$(sed -n 's/^ *snapshotter = "\(.*\)"/\1/p' /etc/containerd/config.toml | head -n 1)` + "\n")
-	fmt.Fprintf(&script, "mkdir -p /var/log/%[1]s\nctr -n k8s.io run -d --snapshotter ${snapshotter:-overlayfs} --env GOGC=300 --net-host --log-uri file:///var/log/%[1]s/%[2]s.log", strings.TrimSuffix(serverPrefix, "-"), name)
-	var words []string
-	for _, m := range slices.Concat(s.mounts, mounts) {
-		words = append(words, "--mount", fmt.Sprintf("type=bind,src=%s,dst=%s,options=rbind:ro", m.from, m.to))
-	}
-	for _, variable := range s.environment {
-		words = append(words, "--env", variable)
-	}
-	script.WriteString(" " + shellescape.QuoteCommand(slices.Concat(words, []string{image, name}, command)))
-	_, err := s.on(ctx, script.String())
+// run starts a copy of a process in a container.
+func (s *Servers) run(ctx context.Context, name string, original *nodeprocess.Snapshot, args []string, mounts ...nodeprocess.Mount) error {
+	_, err := s.on(ctx, "mkdir -p "+logDir+"\n"+original.Command(name, logDir+"/"+name+".log", args, mounts...))
 	return err
 }
 
 // log is the end of what a container has said.
 func (s *Servers) log(ctx context.Context, name string) string {
-	said, _ := s.on(ctx, fmt.Sprintf("tail -n 3 /var/log/%s/%s.log", strings.TrimSuffix(serverPrefix, "-"), name))
+	said, _ := s.on(ctx, "tail -n 3 "+logDir+"/"+name+".log")
 	return strings.TrimSpace(said)
 }
 
@@ -362,34 +283,17 @@ func (v *server) begin(ctx context.Context) error {
 	v.container = fmt.Sprintf("%s-%d", v.name, v.starts)
 	container, ranges := v.container, v.ranges
 	v.mu.Unlock()
-	command := slices.Concat([]string{"kube-apiserver"}, leanFlags(v.of.flags, v.of.version), []string{
+	command := slices.Concat(leanFlags(v.of.flags, v.of.version), []string{
 		"--advertise-address=" + v.advertised(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
 	})
 	for _, gate := range slices.Sorted(maps.Keys(v.gates)) {
 		command = append(command, fmt.Sprintf("--feature-gates=%s=%t", gate, v.gates[gate]))
 	}
-	if err := v.of.run(ctx, container, v.of.image, command); err != nil {
+	if err := v.of.run(ctx, container, v.of.original, command); err != nil {
 		return err
 	}
 	return v.of.await(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.of.api) })
-}
-
-var customized = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
-
-// leanFlags turns off what costs a per-check server time and has no bearing on Services. A cluster whose API groups, authorization or admission
-// were customized keeps its flags.
-func leanFlags(flags []string, version spec.Version) []string {
-	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
-	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
-	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customized.MatchString) {
-		return flags
-	}
-	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
-	if version.Minor > 37 { // a new admission plugin may wait for a disabled API group
-		return slices.Concat(flags, unqueued)
-	}
-	return slices.Concat(lean, unqueued, apiservers.ServicesOnly(version.Minor))
 }
 
 // errGate says that a server refused a feature gate.
@@ -474,7 +378,7 @@ func (v *server) restart(ctx context.Context) error {
 // startController runs the controller that holds ServiceCIDRs, and returns the name of its container.
 func (v *server) startController(ctx context.Context) (string, error) {
 	name := v.name + "-controller"
-	file := "/var/log/" + strings.TrimSuffix(serverPrefix, "-") + "/" + name + ".kubeconfig"
+	file := logDir + "/" + name + ".kubeconfig"
 	kubeconfig, err := withServer(v.of.credentials, fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
@@ -482,9 +386,13 @@ func (v *server) startController(ctx context.Context) (string, error) {
 	if _, err := v.of.on(ctx, removal(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
 		return "", err
 	}
-	err = v.of.run(ctx, name, v.of.controllers, []string{
-		"kube-controller-manager", "--kubeconfig=" + file, "--controllers=service-cidr-controller", "--leader-elect=false", "--secure-port=0",
-	}, bindMount{path.Dir(file), path.Dir(file)})
+	manager, err := v.of.controllerManager(ctx)
+	if err != nil {
+		return "", err
+	}
+	err = v.of.run(ctx, name, manager, append(subcommand(manager.Args),
+		"--kubeconfig="+file, "--controllers=service-cidr-controller", "--leader-elect=false", "--secure-port=0",
+	), nodeprocess.Mount{HostPath: logDir, ContainerPath: logDir})
 	if err == nil {
 		err = v.of.await(ctx, name, v.client.DefaultRangeHeld)
 	}

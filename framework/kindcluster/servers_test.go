@@ -10,42 +10,27 @@ import (
 	"net/netip"
 )
 
-const manifestOfTests = `apiVersion: v1
-kind: Pod
-spec:
-  containers:
-  - command: [kube-apiserver, --advertise-address=172.18.0.2, "--authorization-mode=Node,RBAC", --secure-port=6443, --service-cluster-ip-range=10.96.0.0/24, --tls-cert-file=/etc/kubernetes/pki/apiserver.crt, --audit-log-path=/var/log/audit.log]
-    env: [{name: KEY, value: a b}]
-    volumeMounts: [{name: k8s-certs, mountPath: /pki}]
-    image: registry.example/kube-apiserver:v1.35.8
-  volumes:
-  - hostPath: {path: /etc/kubernetes/pki}
-    name: k8s-certs
-`
-
 func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
-	s := &Servers{}
-	if err := s.read(manifestOfTests); err != nil {
-		t.Fatal(err)
-	}
-	if want := []string{"--authorization-mode=Node,RBAC", "--tls-cert-file=/etc/kubernetes/pki/apiserver.crt"}; !slices.Equal(s.flags, want) {
-		t.Errorf("flags %v, want %v", s.flags, want)
-	}
-	if s.image != "registry.example/kube-apiserver:v1.35.8" || s.version.Minor != 35 || !s.api ||
-		!slices.Equal(s.mounts, []bindMount{{"/etc/kubernetes/pki", "/pki"}}) || !slices.Equal(s.environment, []string{"KEY=a b"}) {
-		t.Errorf("%+v", s)
-	}
-	if slices.Contains(s.Capabilities(), spec.ServiceCIDRController) {
-		t.Error("there is no controller, whose image is not known")
-	}
-	for _, flag := range []string{"--feature-gates=A=true,MultiCIDRServiceAllocator=false", "--runtime-config=networking.k8s.io/v1/servicecidrs=false"} {
-		off := &Servers{}
-		if err := off.read(strings.Replace(manifestOfTests, "--secure-port=6443", `"`+flag+`"`, 1)); err != nil || off.api {
-			t.Errorf("%s: the ServiceCIDR API is expected; error %v", flag, err)
+	const etcd = "--etcd-servers=https://127.0.0.1:2379"
+	for _, c := range []struct {
+		args, want string
+		api bool
+	}{
+		{"--advertise-address=172.18.0.2 --secure-port=6443 --service-cluster-ip-range=10.96.0.0/24 --v=2 --audit-log-path=/log", "--v=2", true},
+		{"serve --secure-port 6443 --profiling --etcd-prefix /own --v 2", "serve --profiling --v=2", true},
+		{"--feature-gates A=true,MultiCIDRServiceAllocator=false", "--feature-gates=A=true,MultiCIDRServiceAllocator=false", false},
+		{"--runtime-config=networking.k8s.io/v1/servicecidrs=false", "--runtime-config=networking.k8s.io/v1/servicecidrs=false", false},
+	} {
+		s := &Servers{version: spec.Version{Minor: 35}}
+		if err := s.readFlags(append(strings.Fields(c.args), etcd)); err != nil || strings.Join(s.flags, " ") != c.want+" "+etcd || s.api != c.api {
+			t.Errorf("%s: flags %q, ServiceCIDR API %t, error %v", c.args, s.flags, s.api, err)
+		}
+		if slices.Contains(s.Capabilities(), spec.ServiceCIDRController) {
+			t.Error("a cluster without kube-controller-manager offers the ServiceCIDR controller")
 		}
 	}
-	if err := s.read("spec: {containers: []}"); err == nil {
-		t.Error("a manifest without a command is accepted")
+	if err := new(Servers).readFlags([]string{"--listen=:6443", "--upstream=:6444"}); err == nil {
+		t.Error("a server without storage flags is accepted")
 	}
 }
 

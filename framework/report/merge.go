@@ -108,6 +108,7 @@ func Described(parts []Part) candidate.Description {
 			d = what
 			d.Capabilities = capabilities
 		}
+		d.AddDigests(what.Digests())
 		if d.DataPlane.Name == "" && what.DataPlane.Name != "" {
 			d.DataPlane, d.ProxyMode, d.Declarations = what.DataPlane, what.ProxyMode, what.Declarations
 			d.Surroundings, d.Witnesses = what.Surroundings, what.Witnesses

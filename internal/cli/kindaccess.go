@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/cluster"
@@ -30,6 +31,14 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 		}
 		return err == nil
 	}
+	var hashing sync.WaitGroup
+	var notHashed error
+	hashing.Go(func() { o.Digests, notHashed = kindcluster.BinaryDigests(ctx, t.ofKind) })
+	defer func() {
+		if hashing.Wait(); notHashed != nil {
+			fmt.Fprintf(p.Out, "warning: the report will lack the digests of the cluster's binaries: %v\n", notHashed)
+		}
+	}()
 	capacity := preflight.KindCapacity(ctx)
 	t.cores = cmp.Or(t.cores, capacity.Cores())
 	servers, err := kindcluster.OpenServers(ctx, t.ofKind, runner.NewRunID(), filepath.Dir(t.kubeconfig))

@@ -17,6 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
+	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
@@ -39,7 +40,30 @@ func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err er
 	if err != nil {
 		return nil, usage("%w", err)
 	}
+	if f.binDir != "" {
+		if err := addBinaries(clusters, f.binDir); err != nil {
+			return nil, usage("--kubernetes-bin-dir: %w", err)
+		}
+	}
 	return clusters, nil
+}
+
+// addBinaries gives each cluster the binaries in dir that it has a use for.
+func addBinaries(clusters []kindcluster.Options, dir string) error {
+	all, err := nodebinaries.Find(dir)
+	if err != nil {
+		return err
+	}
+	for i := range clusters {
+		c := &clusters[i]
+		c.Binaries = slices.DeleteFunc(slices.Clone(all), func(b nodebinaries.Binary) bool {
+			return b.Name == nodebinaries.Proxy && c.ProxyMode == kindcluster.NoProxy
+		})
+		if len(c.Binaries) == 0 {
+			return fmt.Errorf("%s contains only kube-proxy, which the cluster omits; choose a proxy mode, or omit the flag", dir)
+		}
+	}
+	return nil
 }
 
 // fromFlags returns a cluster for each --service-cidr, or the default matrix.

@@ -37,7 +37,7 @@ type runFlags struct {
 	config, declared, shard        string
 	version, proxyMode, agentImage string
 	profiles                       []string
-	rerunOf                        string
+	rerunOf, binDir                string
 	strict, keep, quick, resume    bool
 
 	reported bool // the run has written its report
@@ -105,8 +105,10 @@ func (f *runFlags) optionTable() options.Table {
 		options.Table{
 			{Name: "sonobuoy", Value: &f.sonobuoy.on, Help: "run as a Sonobuoy plugin, and send it progress and results"},
 		}.For(local|once|uncertified, onCluster, onReference),
+		options.Table{
+			{Name: "kubernetes-bin-dir", Value: &f.binDir, Help: "directory with your own builds: on kind, any of kube-apiserver, kube-controller-manager and kube-proxy; in the lab, etcd and all Kubernetes binaries (default: the node image's; the lab downloads or builds them once, see $" + programs.SourcesVariable + ")"},
+		}.For(local, onKind, onLab),
 		slices.Concat(options.Table{
-			{Name: "kubernetes-bin-dir", Value: &f.lab.binDir, Help: "directory with etcd and the Kubernetes binaries (default: download or build them once; see $" + programs.SourcesVariable + ")"},
 			{Name: "attach", Value: &f.lab.attach, Bare: standing.DefaultName, Traits: uncertified, Help: "test the running lab with this name (see conformance lab up)"},
 			{Name: "surroundings", Value: &f.lab.around, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
 		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, onLab),

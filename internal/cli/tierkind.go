@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"runtime"
 	"strings"
 
@@ -44,6 +45,10 @@ func (t *kindTier) validate(f *runFlags) error {
 		return usage("--kind-parallel %d: at least one cluster is needed", t.most)
 	case t.reuse != "" && (shaped || f.keep || f.proxyMode != "" || t.setUp != ""):
 		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --kind-config, --proxy-mode, --kind-parallel, --kind-setup and --keep")
+	case f.binDir == "" && f.given.Changed("kubernetes-bin-dir"): // such as an unset variable in a script, which would test the node image
+		return usage("--kubernetes-bin-dir is empty; specify a directory or omit the flag")
+	case t.reuse != "" && f.binDir != "":
+		return usage("--reuse takes a cluster as it is; omit --kubernetes-bin-dir")
 	case t.reuse != "" && len(f.ServiceCIDRs) > 1:
 		return usage("--reuse tests one cluster; specify at most one --service-cidr")
 	case t.reuse == "" && f.cluster.disruptive:
@@ -80,6 +85,11 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	}
 	if err := heed(p.Out, kindFindings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
+	}
+	for _, c := range clusters[:min(1, len(clusters))] {
+		for _, b := range c.Binaries {
+			fmt.Fprintf(p.Out, "testing %s (%s)\n", b.Path, b.Digest)
+		}
 	}
 	return f.onClusters(p, t.how(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
 		if t.reuse != "" {

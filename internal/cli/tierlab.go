@@ -20,7 +20,6 @@ import (
 
 // labTier is a lab: one of the run's own, or one that is up.
 type labTier struct {
-	binDir        string
 	around        string // surroundings
 	attach        string // name of a lab that is up
 	proxy         dataplane.ProxyOptions
@@ -36,7 +35,7 @@ func (t *labTier) validate(f *runFlags) error {
 		return usage("--surroundings: %w", err)
 	}
 	o := t.options(f, false)
-	if t.attach != "" && (t.around != "" || t.binDir != "" || f.version != programs.DefaultVersion || o.Proxy != (dataplane.ProxyOptions{}) || !reflect.ValueOf(t.servers).IsZero()) {
+	if t.attach != "" && (t.around != "" || f.binDir != "" || f.version != programs.DefaultVersion || o.Proxy != (dataplane.ProxyOptions{}) || !reflect.ValueOf(t.servers).IsZero()) {
 		return usage("--attach tests a lab as it was started; pass the flags that configure its components to conformance lab up")
 	}
 	err := cmp.Or(validateServers(t.servers), validateProxy(&o.Proxy))
@@ -46,9 +45,9 @@ func (t *labTier) validate(f *runFlags) error {
 
 // options are those of a lab of the run's own, with nodes or without.
 func (t *labTier) options(f *runFlags, nodes bool) lab.Options {
-	o := lab.Options{Version: f.version, BinDir: t.binDir, DataPlane: nodes, Proxy: t.proxy, Servers: t.servers, Surroundings: t.around}
+	o := lab.Options{Version: f.version, BinDir: f.binDir, DataPlane: nodes, Proxy: t.proxy, Servers: t.servers, Surroundings: t.around}
 	o.Proxy.Mode, o.Proxy.Configuration = f.proxyMode, cmp.Or(t.configuration, t.proxy.Configuration)
-	if (t.binDir != "" || t.servers.APIServerCommand != "") && f.version == programs.DefaultVersion {
+	if (f.binDir != "" || t.servers.APIServerCommand != "") && f.version == programs.DefaultVersion {
 		o.Version = "" // whatever the folder holds
 	}
 	return o

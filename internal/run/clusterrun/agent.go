@@ -3,13 +3,11 @@ package clusterrun
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -18,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 	"github.com/service-conformance/conformance/internal/tier/agent/binary"
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
+	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
@@ -48,11 +47,11 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if a.program = program; r.AgentImage != "" {
 		return nil
 	}
-	digest, err := digestOf(program)
+	digest, err := nodebinaries.Digest(program)
 	if err != nil {
 		return err
 	}
-	tag := image.Reference(check.BuildVersion() + "-" + digest)
+	tag := image.Reference(check.BuildVersion() + "-" + strings.TrimPrefix(digest, "sha256:")[:12])
 	r.AgentImage = tag
 	a.archived = sync.OnceValues(func() (string, error) {
 		archive := filepath.Join(r.folder.Path, "agent.tar")
@@ -63,20 +62,6 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 		return archive, err
 	})
 	return nil
-}
-
-// digestOf begins the SHA-256 digest of a file: an image of that name holds that program and no other.
-func digestOf(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return hex.EncodeToString(h.Sum(nil))[:12], nil
 }
 
 // load loads the image into a cluster, unless every node has it.

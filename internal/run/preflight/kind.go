@@ -95,6 +95,13 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 	for _, image := range slices.Compact(images) {
 		findings = append(findings, h.image(image))
 	}
+	for _, b := range clusters[0].Binaries { // all clusters have the same
+		found := Finding{b.Name, fmt.Sprintf("%s (%s) replaces the node image's", b.Path, b.Digest), "", OK}
+		if err := b.Check(h.Arch); err != nil {
+			found.Detail, found.Severity = err.Error(), Problem
+		}
+		findings = append(findings, found)
+	}
 	return findings
 }
 

@@ -1,0 +1,121 @@
+package kindcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/tier/apiservers"
+	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
+	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
+)
+
+// copyOriginal takes from the cluster's API server what further ones are started with.
+func (s *Servers) copyOriginal(ctx context.Context) (err error) {
+	if s.version, err = s.originalVersion(ctx); err != nil {
+		return fmt.Errorf("read the version of the cluster's API server: %w", err)
+	}
+	if s.original, err = s.snapshot(ctx, nodebinaries.APIServer); err != nil {
+		return err
+	}
+	if err := s.readFlags(s.original.Args); err != nil {
+		return fmt.Errorf("copy the cluster's API server %s: %w", s.original.Executable, err)
+	}
+	return nil
+}
+
+func (s *Servers) snapshot(ctx context.Context, component string) (*nodeprocess.Snapshot, error) {
+	return nodeprocess.Take(ctx, s.on, component, snapshotDir+s.prefix+component)
+}
+
+// controllerManager returns the snapshot of the cluster's kube-controller-manager.
+func (s *Servers) controllerManager(ctx context.Context) (_ *nodeprocess.Snapshot, err error) {
+	s.copying.Lock()
+	defer s.copying.Unlock()
+	if s.controllers == nil {
+		s.controllers, err = s.snapshot(ctx, nodebinaries.ControllerManager)
+	}
+	return s.controllers, err
+}
+
+// originalVersion asks the API server, because a candidate may be newer than the node image. One that was built without a version gets the image's.
+func (s *Servers) originalVersion(ctx context.Context) (spec.Version, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	c, err := s.connect(s.prefix+"probe", apiServerPort)
+	defer c.close()
+	var info struct{ GitVersion, Major, Minor string }
+	if err == nil {
+		err = c.client.Get(ctx, "/version", &info)
+	}
+	if err != nil {
+		return spec.Version{}, err
+	}
+	if version, err := spec.ParseVersion(spec.ServerVersion(info.GitVersion, info.Major, info.Minor)); err == nil {
+		return version, nil
+	}
+	text, err := s.on(ctx, "cat /kind/version")
+	if err != nil {
+		return spec.Version{}, err
+	}
+	return spec.ParseVersion(strings.TrimSpace(text))
+}
+
+// subcommand returns the arguments before the first flag.
+func subcommand(args []string) []string {
+	if i := slices.IndexFunc(args, isFlag); i >= 0 {
+		args = args[:i]
+	}
+	return slices.Clone(args)
+}
+
+func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
+
+// readFlags keeps the arguments that all servers share, with flags in the form --name=value.
+func (s *Servers) readFlags(args []string) error {
+	for i := 0; i < len(args); i++ {
+		flag := args[i]
+		if isFlag(flag) && !strings.Contains(flag, "=") && i+1 < len(args) && !isFlag(args[i+1]) {
+			i++
+			flag += "=" + args[i]
+		}
+		switch name, value, _ := strings.Cut(flag, "="); name {
+		case "--etcd-servers": // on ::1 if the primary family is IPv6
+			s.etcd, _, _ = strings.Cut(value, ",")
+		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
+			continue
+		case "--audit-log-path": // that file belongs to the cluster's own server, and our mounts are read-only
+			continue
+		}
+		s.flags = append(s.flags, flag)
+	}
+	if s.etcd == "" { // such as a proxy in front of the real server, whose copies would lead to the cluster's own objects
+		return errors.New("it has no --etcd-servers flag, so a copy cannot get its own storage; test it with --tier lab --kube-apiserver-command")
+	}
+	s.api = s.version.Minor >= 33 && !slices.ContainsFunc(s.flags, withoutServiceCIDRs.MatchString)
+	return nil
+}
+
+// withoutServiceCIDRs matches a flag that turns off the ServiceCIDR API.
+var withoutServiceCIDRs = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
+
+var customized = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
+
+// leanFlags turns off what costs a per-check server time and has no bearing on Services. A cluster whose API groups, authorization or admission
+// were customized keeps its flags.
+func leanFlags(flags []string, version spec.Version) []string {
+	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
+	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
+	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customized.MatchString) {
+		return flags
+	}
+	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
+	if version.Minor > 37 { // a new admission plugin may wait for a disabled API group
+		return slices.Concat(flags, unqueued)
+	}
+	return slices.Concat(lean, unqueued, apiservers.ServicesOnly(version.Minor))
+}

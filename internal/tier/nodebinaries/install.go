@@ -1,0 +1,47 @@
+package nodebinaries
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"sigs.k8s.io/kind/pkg/cluster/nodes"
+
+	"github.com/service-conformance/conformance/internal/util/staticbinary"
+)
+
+// addLayer adds the tar archive on standard input to the preloaded image of the component $1, which keeps its name. ctr exports both the
+// OCI format and that of `docker save`. The latter is easier to extend, and ctr reads it if oci-layout is absent.
+// kind changes the CRI plugin's snapshotter on rootless engines and on ZFS, and ctr does not follow it.
+const addLayer = `work=$(mktemp -d /var/conformance-image.XXXXXX)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+cat >added.tar
+image=$(ctr -n k8s.io images ls -q | grep "/$1:") || { echo "the node image contains no $1 image" >&2; exit 1; }
+ctr -n k8s.io images export old.tar $image
+tar -xf old.tar
+mv manifest.json old.json
+jq --arg layer "sha256:$(sha256sum added.tar | cut -d' ' -f1)" '.rootfs.diff_ids += [$layer] | del(.history)' "$(jq -r '.[0].Config' old.json)" >config.json
+jq '[.[0] | .Config = "config.json" | .Layers += ["added.tar"]]' old.json >manifest.json
+snapshotter=$(sed -n 's/^ *snapshotter = "\(.*\)"/\1/p' /etc/containerd/config.toml | head -n 1)
+tar -cf new.tar blobs added.tar config.json manifest.json
+ctr -n k8s.io images import --all-platforms --snapshotter "${snapshotter:-overlayfs}" new.tar
+`
+
+// Install replaces the binary in the component's image on a node. If it is called before kubeadm runs, the image's own binary never
+// starts, and no manifest or kubeadm patch has to change. Kubernetes' build/server-image/Dockerfile determines the path.
+func (b Binary) Install(ctx context.Context, node nodes.Node) error {
+	layer, w := io.Pipe()
+	defer layer.Close()
+	go func() { w.CloseWithError(staticbinary.WriteTar(w, b.Path, "usr/local/bin/"+b.Name)) }()
+	var stderr bytes.Buffer
+	if err := node.CommandContext(ctx, "sh", "-ec", addLayer, "sh", b.Name).SetStdin(layer).SetStderr(&stderr).Run(); err != nil {
+		if stderr.Len() > 0 { // kind's error only repeats the script
+			return fmt.Errorf("install %s on node %s: %s", b.Path, node, strings.TrimSpace(stderr.String()))
+		}
+		return fmt.Errorf("install %s on node %s: %w", b.Path, node, err)
+	}
+	return nil
+}
