@@ -33,6 +33,8 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 		return &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "coredns"}, Spec: appsv1.DeploymentSpec{Replicas: &two},
 			Status: appsv1.DeploymentStatus{ReadyReplicas: n}}
 	}
+	rolling := proxy(2)
+	rolling.Spec.UpdateStrategy.Type, rolling.Status.UpdatedNumberScheduled = appsv1.RollingUpdateDaemonSetStrategyType, 1
 	a, b := node("a", corev1.ConditionTrue), node("b", corev1.ConditionTrue)
 	for name, c := range map[string]struct {
 		objects []runtime.Object
@@ -42,6 +44,7 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 		"a ready node":      {[]runtime.Object{a, node("b", corev1.ConditionFalse), proxy(2), dns(2)}, "node b is not ready"},
 		"a node's verdict":  {[]runtime.Object{a, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "b"}}, proxy(2), dns(2)}, "node b is not ready"},
 		"a proxy":           {[]runtime.Object{a, b, proxy(1), dns(2)}, "kube-proxy is ready on 1 of 2 nodes (does the kernel"},
+		"a rollout":         {[]runtime.Object{a, b, rolling, dns(2)}, "kube-proxy is up to date on 1 of 2 nodes"},
 		"the DNS":           {[]runtime.Object{a, b, proxy(2), dns(1)}, "1 of 2 replicas of coredns"},
 		"a new DaemonSet":   {[]runtime.Object{a, b, selective(0, 0, 0)}, "vip has not been scheduled"},
 		"its only pod":      {[]runtime.Object{a, b, selective(1, 1, 0)}, "vip is ready on 0 of 1 nodes"},

@@ -14,7 +14,7 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 	const etcd = "--etcd-servers=https://127.0.0.1:2379"
 	for _, c := range []struct {
 		args, want string
-		api bool
+		api        bool
 	}{
 		{"--advertise-address=172.18.0.2 --secure-port=6443 --service-cluster-ip-range=10.96.0.0/24 --v=2 --audit-log-path=/log", "--v=2", true},
 		{"serve --secure-port 6443 --profiling --etcd-prefix /own --v 2", "serve --profiling --v=2", true},

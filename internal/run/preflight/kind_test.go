@@ -8,6 +8,7 @@ import (
 	"testing/fstest"
 
 	"github.com/service-conformance/conformance/framework/kindcluster"
+	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
@@ -52,6 +53,7 @@ func TestKindHostFindings(t *testing.T) {
 		"cgroup v1":          {func(e *environment) { e.host.CgroupV1 = true }, Warning, "cgroup v2"},
 		"old node image":     {func(e *environment) { e.cluster.NodeImage = "node:v1.20.2" }, Warning, "1.20"},
 		"template":           {func(e *environment) { e.cluster.NodeImage = "node:{{ .Version }}" }, Warning, "render the template"},
+		"not a binary":       {func(e *environment) { e.cluster.Binaries = []nodebinaries.Binary{{Path: "kind.go"}} }, Problem, "GOARCH=amd64"},
 		"not a node image":   {func(e *environment) { e.answers["image"] = "amd64 []" }, Warning, "kindest/node"},
 		"other architecture": {func(e *environment) { e.host.Arch = "arm64" }, Warning, "is for amd64"},
 	} {
