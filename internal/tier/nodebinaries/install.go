@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
@@ -19,6 +18,7 @@ const addLayer = `work=$(mktemp -d /var/conformance-image.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 cat >added.tar
+for try in $(seq 120); do if crictl images >/dev/null 2>&1; then break; fi; sleep 0.5; done # the node is still booting
 image=$(ctr -n k8s.io images ls -q | grep "/$1:") || { echo "the node image contains no $1 image" >&2; exit 1; }
 ctr -n k8s.io images export old.tar $image
 tar -xf old.tar
@@ -33,9 +33,8 @@ ctr -n k8s.io images import --all-platforms --snapshotter "${snapshotter:-overla
 // Install replaces the binary in the component's image on a node. If it is called before kubeadm runs, the image's own binary never
 // starts, and no manifest or kubeadm patch has to change. Kubernetes' build/server-image/Dockerfile determines the path.
 func (b Binary) Install(ctx context.Context, node nodes.Node) error {
-	layer, w := io.Pipe()
+	layer := staticbinary.Tar(b.Path, "usr/local/bin/"+b.Name)
 	defer layer.Close()
-	go func() { w.CloseWithError(staticbinary.WriteTar(w, b.Path, "usr/local/bin/"+b.Name)) }()
 	var stderr bytes.Buffer
 	if err := node.CommandContext(ctx, "sh", "-ec", addLayer, "sh", b.Name).SetStdin(layer).SetStderr(&stderr).Run(); err != nil {
 		if stderr.Len() > 0 { // kind's error only repeats the script

@@ -41,8 +41,14 @@ func Arch(path string) (string, error) {
 	return arch, nil
 }
 
-// WriteTar writes a tar archive that contains the file at path as an executable with the given name.
-func WriteTar(w io.Writer, path, name string) error {
+// Tar returns a tar archive that contains the file at path as an executable with the given name. The caller closes it.
+func Tar(path, name string) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(writeTar(w, path, name)) }()
+	return r
+}
+
+func writeTar(w io.Writer, path, name string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
