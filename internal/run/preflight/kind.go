@@ -141,10 +141,13 @@ func (h *kindHost) kernel(mode string) Finding {
 		return Finding{name, "Linux " + h.Kernel, "", OK}
 	case config == "":
 		return Finding{name, fmt.Sprintf("Linux %s (support for %s mode not checked: the kernel configuration is not readable)", h.Kernel, mode), "", OK}
-	case strings.Contains(config, "\n"+option+"="):
-		return Finding{name, fmt.Sprintf("Linux %s supports %s mode", h.Kernel, mode), "", OK}
+	case !strings.Contains(config, "\n"+option+"="):
+		return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
+	case mode == "iptables" && h.trafficChecks > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="): // a run without session affinity still works
+		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity, and checks will fail", h.Kernel),
+			fix + " (on WSL 2, run `wsl --update`)", Warning}
 	}
-	return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
+	return Finding{name, fmt.Sprintf("Linux %s supports %s mode", h.Kernel, mode), "", OK}
 }
 
 func (h *kindHost) ipv6() Finding {

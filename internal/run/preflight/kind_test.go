@@ -25,6 +25,10 @@ func TestKindHostFindings(t *testing.T) {
 		e.host.Rootless, e.host.trafficChecks = true, 400
 		e.files["proc/sys/kernel/keys/maxkeys"], e.files["proc/sys/net/core/wmem_default"] = file(keys), file(buffer)
 	}
+	iptables := func(e *environment, recent string) {
+		e.cluster.ProxyMode, e.host.trafficChecks = "iptables", 1
+		e.files["boot/config-6.1.0"] = file("\nCONFIG_NETFILTER_XT_MATCH_STATISTIC=y\n" + recent)
+	}
 	for name, c := range map[string]struct {
 		change   func(*environment)
 		severity Severity
@@ -33,6 +37,8 @@ func TestKindHostFindings(t *testing.T) {
 		"healthy":           {func(*environment) {}, OK, ""},
 		"virtual machine":   {func(e *environment) { e.host.root, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
 		"no IPVS":           {func(e *environment) { e.cluster.ProxyMode = "ipvs" }, Problem, "CONFIG_IP_VS"},
+		"iptables":          {func(e *environment) { iptables(e, "CONFIG_NETFILTER_XT_MATCH_RECENT=m") }, OK, ""},
+		"no xt_recent":      {func(e *environment) { iptables(e, "# CONFIG_NETFILTER_XT_MATCH_RECENT is not set") }, Warning, "xt_recent"},
 		"old kernel":        {func(e *environment) { e.host.Kernel = "5.4.0-1-generic" }, Problem, "5.13"},
 		"no IPv6":           {func(e *environment) { delete(e.files, ipv6) }, Problem, "ipv6.disable"},
 		"IPv4-only network": {func(e *environment) { e.answers["network"] = "false" }, Problem, "docker network rm"},
