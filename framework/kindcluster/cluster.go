@@ -108,11 +108,15 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
-	var notInstalled error // kind cannot be stopped from a hook
-	k.said.before(writingConfiguration, func() { notInstalled = k.installBinaries(ctx, o.Binaries) })
+	var notPrepared error // kind cannot be stopped from a hook
+	k.said.before(writingConfiguration, func() {
+		if notPrepared = k.installBinaries(ctx, o.Binaries); notPrepared == nil && !o.APIOnly {
+			notPrepared = k.onAllNodes(ctx, lowerMTU())
+		}
+	})
 	install := func(ctx context.Context, kubeconfig string) error {
-		if notInstalled != nil || o.SetUp == "" {
-			return notInstalled
+		if notPrepared != nil || o.SetUp == "" {
+			return notPrepared
 		}
 		// A proxy may reload its data path when a node gains an address, as Cilium does.
 		if err := k.onAllNodes(ctx, witnessScript()); err != nil {

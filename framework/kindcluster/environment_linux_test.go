@@ -72,6 +72,29 @@ func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 	}
 }
 
+func TestDockerNeedNotSeeTheAgentsFile(t *testing.T) {
+	tar, err := exec.LookPath("tar")
+	if err != nil {
+		t.Skip(err)
+	}
+	container := t.TempDir()
+	fakeCommands(t, map[string]string{"docker": `test "$*" = "cp - client:/" && ` + tar + " -xf - -C " + container})
+	if err := (&Outside{engine: "docker", name: "client"}).copyAgent(t.Context(), "outside.go"); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(filepath.Join(container, "conformance")); err != nil || info.Size() == 0 || info.Mode()&0o100 == 0 {
+		t.Errorf("got %v, %v", info, err)
+	}
+}
+
+func TestOnlyAnMTUThatPreventsFragmentsIsLowered(t *testing.T) {
+	for mtu, want := range map[string]string{"1400": "", "4000": "", "9001": "link set eth0 mtu 1500\n", "65535": "link set eth0 mtu 1500\n"} {
+		if got, err := fakeShells(t, map[string]string{"cat": "echo " + mtu, "ip": `echo "$*"`}).run(t.Context(), lowerMTU()); err != nil || got != want {
+			t.Errorf("MTU %s: got %q, %v", mtu, got, err)
+		}
+	}
+}
+
 func TestServersOnAnIPv6Cluster(t *testing.T) {
 	s := &Servers{credentials: []byte("apiVersion: v1\nkind: Config\nclusters: [{name: c, cluster: {server: old}}]")}
 	if err := s.readFlags([]string{"--etcd-servers=https://[::1]:2379"}); err != nil || s.etcd != "https://[::1]:2379" {

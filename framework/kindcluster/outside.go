@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
+	"github.com/service-conformance/conformance/internal/util/staticbinary"
 )
 
 // Outside is a container beside the nodes of a cluster, with an agent in it: the clients outside of the cluster. For
@@ -33,6 +35,7 @@ type Outside struct {
 	engine containerengine.Engine
 	name   string
 	nodes  []outsideNode
+	mtu    int // of the nodes
 }
 
 // outsideNode is a node as the gateway of clients.
@@ -144,6 +147,11 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	if len(networks) != 1 {
 		return fmt.Errorf("node %s must be attached to exactly one network, but has %q", like, networks)
 	}
+	mtu, err := onNodes(ctx, o.clusterNodes()[:1], func(int) string { return readMTU + " || true" })
+	if err != nil {
+		return err
+	}
+	o.mtu, _ = strconv.Atoi(strings.TrimSpace(mtu[0])) // 0 if a network plugin has renamed the interface
 	config := agent.Config{TokenDigest: agent.TokenDigest(o.Token), Pod: candidate.PodName{Namespace: "outside", Name: o.name}, Control: outsideControl, Outside: map[string][]netip.Addr{}}
 	for _, n := range o.nodes {
 		config.Outside[n.String()] = clientAddresses(n.clients)
@@ -164,11 +172,27 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	if _, err := o.engine.Run(ctx, append(args, "--entrypoint", "/bin/sh", image, "-ec", o.script())...); err != nil {
 		return err
 	}
-	if _, err := o.engine.Run(ctx, "cp", program, o.name+":/conformance"); err != nil {
+	if err := o.copyAgent(ctx, program); err != nil {
 		return err
 	}
 	if _, err := o.engine.Run(ctx, "start", o.name); err != nil {
 		return err
+	}
+	return nil
+}
+
+// copyAgent puts the program into the container. Docker gets it as a stream, because its snap package cannot read our temporary directory.
+func (o *Outside) copyAgent(ctx context.Context, program string) error {
+	if o.engine != containerengine.Docker {
+		_, err := o.engine.Run(ctx, "cp", program, o.name+":/conformance")
+		return err
+	}
+	archive := staticbinary.Tar(program, "conformance")
+	defer archive.Close()
+	cmd := o.engine.Command(ctx, "cp", "-", o.name+":/")
+	cmd.Stdin = archive
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s cp: %w: %s", o.engine, err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }
@@ -194,6 +218,9 @@ func (o *Outside) whereabouts(ctx context.Context) (own []netip.Addr, agent stri
 // script gives the container its client addresses and, for what is sent from them, the node as the only way.
 func (o *Outside) script() string {
 	var s strings.Builder
+	if o.mtu == ethernetMTU {
+		s.WriteString(lowerMTU())
+	}
 	for i, n := range o.nodes {
 		for _, a := range n.addresses {
 			for _, client := range clientAddresses([]netip.Prefix{n.clientsLike(a)}) {
