@@ -45,7 +45,7 @@ type Options struct {
 	// APIOnly says that no check will send traffic or start pods. The cluster then yields the CPU to others.
 	APIOnly bool
 	// Isolated keeps traffic, including upstream DNS queries of pods, inside the cluster from its creation on. Nodes can still pull images. With
-	// SetUp, whose pods may need the network, it covers only Service, pod and test addresses.
+	// SetUp, whose pods may need the network, it covers only Service, pod and test addresses, and the DNS names of tests.
 	Isolated bool
 	// Base is the user's own configuration, see FromConfig. The cluster keeps its nodes and everything that the other options do not set.
 	// Workers must then be one less than its nodes.

@@ -21,6 +21,8 @@ type egressFilter struct {
 	services, pods []netip.Prefix
 	// strict also blocks all other destinations and upstream DNS, except for root's processes on the node, which pull images.
 	strict bool
+	// domains are those whose names pods may not look up upstream, even if the filter is not strict.
+	domains []string
 }
 
 const (
@@ -30,9 +32,32 @@ const (
 	prohibited = "reject with icmpx type admin-prohibited"
 )
 
+// testDomains hold the names that checks make the cluster's DNS server forward: targets of ExternalName Services, and unassigned addresses.
+var testDomains = []string{"example.com", "in-addr.arpa", "ip6.arpa"}
+
+// refuseQueries returns the rules for packets from pods to the engine's resolver. nftables cannot search a packet, so there is a rule for each
+// position of a domain: from just behind the UDP and DNS headers, to behind the TCP header and the 32 labels of an IPv6 address.
+func (f *egressFilter) refuseQueries() string {
+	const first, last = 20, 140
+	if f.strict {
+		return "reject\n"
+	}
+	var rules strings.Builder
+	for _, domain := range f.domains {
+		var encoded []byte
+		for label := range strings.SplitSeq(domain+".", ".") {
+			encoded = append(append(encoded, byte(len(label))), label...)
+		}
+		for offset := first; offset <= last; offset++ {
+			fmt.Fprintf(&rules, "@th,%d,%d 0x%x reject\n", 8*offset, 8*len(encoded), encoded)
+		}
+	}
+	return rules.String()
+}
+
 // script installs the filter on a node.
 func (f *egressFilter) script() string {
-	var leaving, input, forward strings.Builder
+	var leaving strings.Builder
 	for _, p := range f.pods { // like a pod network without that pod; TCP survives a route that is briefly missing
 		fmt.Fprintf(&leaving, "%s daddr %s drop\n", nftFamily(p), p)
 	}
@@ -42,25 +67,27 @@ func (f *egressFilter) script() string {
 	if f.strict {
 		// The engine forwards connections to published ports from addresses of its own.
 		fmt.Fprintf(&leaving, "ct direction reply return\nmeta skuid 0 return\n%s\n", prohibited)
-		// Docker's resolver listens in the node's network namespace, and Podman's on the gateway.
-		input.WriteString("iifname != lo ip daddr 127.0.0.11 reject\n")
-		forward.WriteString(`$(gateways 4 | sed 's/.*/ip daddr & meta l4proto { tcp, udp } th dport 53 reject/')` + "\n")
 	}
+	// Docker's resolver listens in the node's network namespace, and Podman's on the gateway.
 	return `gateways() { ip -$1 route show default 2>/dev/null | sed -n 's/^default via \([^ ]*\).*/\1/p'; }
 ` + removeEgress + `nft -f - <<END
 table ` + egressTable + ` {
 chain leaving {
 ` + leaving.String() + `}
+chain queries {
+` + f.refuseQueries() + `}
 chain routed {
 $(gateways 4 | sed 's/.*/ip daddr != & rt ip nexthop & jump leaving/')
 $(gateways 6 | sed 's/.*/ip6 daddr != & rt ip6 nexthop & jump leaving/')
 }
 chain input {
 type filter hook input priority 60;
-` + input.String() + `}
+iifname != lo ip daddr 127.0.0.11 jump queries
+}
 chain forward {
 type filter hook forward priority 60;
-` + forward.String() + `jump routed
+$(gateways 4 | sed 's/.*/ip daddr & meta l4proto { tcp, udp } th dport 53 jump queries/')
+jump routed
 }
 chain output {
 type filter hook output priority 60;

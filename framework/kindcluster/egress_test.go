@@ -1,0 +1,38 @@
+package kindcluster
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/dns/dnsmessage"
+)
+
+func TestOnlyTheQueriesOfChecksAreKeptFromTheUpstreamResolver(t *testing.T) {
+	const udpHeader, tcpHeaderAndLength = 8, 32 + 2
+	rules := (&egressFilter{domains: testDomains}).refuseQueries()
+	for name, want := range map[string]bool{
+		"example.com.": true, "host.example.com.": true, "9.0.96.10.in-addr.arpa.": true, strings.Repeat("f.", 32) + "ip6.arpa.": true,
+		"kind-control-plane.": false, "myexample.com.": false, "example.com.test.": false,
+	} {
+		query, err := (&dnsmessage.Message{Questions: []dnsmessage.Question{{Name: dnsmessage.MustNewName(name)}}}).Pack()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, header := range []int{udpHeader, tcpHeaderAndLength} {
+			packet, refused := append(make([]byte, header), query...), false
+			for rule := range strings.Lines(rules) {
+				var offset, bits int
+				var value []byte
+				if _, err := fmt.Sscanf(rule, "@th,%d,%d 0x%x reject", &offset, &bits, &value); err != nil || bits > 128 { // the limit of nftables
+					t.Fatalf("%s: %v", rule, err)
+				}
+				refused = refused || bytes.HasPrefix(packet[min(offset/8, len(packet)):], value)
+			}
+			if refused != want {
+				t.Errorf("%s behind %d bytes: refused is %t", name, header, refused)
+			}
+		}
+	}
+}
