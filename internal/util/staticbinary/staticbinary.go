@@ -23,7 +23,7 @@ func Arch(path string) (string, error) {
 		return "", fmt.Errorf("%s is not a Linux executable", path)
 	}
 	if err != nil {
-		return "", fmt.Errorf("inspect %s: %w", path, err)
+		return "", fmt.Errorf("inspect the binary: %w", err)
 	}
 	defer file.Close()
 	arch := architectures[file.Machine]
