@@ -86,6 +86,18 @@ linters:
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/model
           deny: *everything
+        group-engine:
+          list-mode: lax
+          files: ["**/internal/engine/**", "!$test"]
+          allow:
+            - github.com/service-conformance/conformance/framework/spec
+            - github.com/service-conformance/conformance/framework/candidate
+            - github.com/service-conformance/conformance/framework/check
+            - github.com/service-conformance/conformance/internal/util
+            - github.com/service-conformance/conformance/internal/result
+            - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/engine
+          deny: *everything
         group-tier:
           list-mode: lax
           files: ["**/internal/tier/**", "!$test"]
@@ -158,6 +170,7 @@ linters:
             - github.com/service-conformance/conformance/internal/util
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
+            - github.com/service-conformance/conformance/internal/engine
             - github.com/service-conformance/conformance/suites
           deny: *everything
         apiservers:

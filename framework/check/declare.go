@@ -234,6 +234,9 @@ func It(id spec.ID, text string, args ...any) {
 	frame, _ := runtime.CallersFrames(caller).Next()
 	suite, location := placed(&frame)
 	d.Suite, d.Location = suite, cmp.Or(d.Location, location) // an option may have set it
+	if d.builtIn() {                                          // a suite may have several packages
+		d.Suite = strings.Split(d.Location, "/")[1]
+	}
 	d.Name, d.Title = spec.CheckName(id, text), text
 	for _, id := range d.Requirements {
 		r := spec.Default().Get(id)

@@ -69,7 +69,7 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 		add(detail{Label: "Source", Lines: []string{source}})
 	}
 	location := v.Check.Failure.Location
-	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "proxy/row") { // shared code ended the check
+	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // shared code ended the check
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
 	title := cmp.Or(idAndTitle(v.Check.Check), spec.CheckTitle(v.Check.Check))

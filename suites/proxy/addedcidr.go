@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // addedCIDRs are reserved for documentation (RFC 5737, RFC 3849), and no other check sends to them.
@@ -26,7 +27,7 @@ var _ = ginkgo.Describe("an added ServiceCIDR", func() {
 			net.AddServiceCIDR(ctx, added.String())
 			// Each API server needs a moment to start allocating from it. If none does, the empty change ends the check as unknown.
 			net.Poll(ctx, check.ConvergenceBound, func() bool {
-				return net.Create(ctx, exposed("app", check.WithClusterIP(added.Addr().Next().Next().String()))).Accepted()
+				return net.Create(ctx, kit.Exposed("app", check.WithClusterIP(added.Addr().Next().Next().String()))).Accepted()
 			})
 			svc := net.Change(ctx, "app", "{}")
 			net.Expect(ctx, "a Service gets a cluster IP from the added ServiceCIDR "+added.String(),

@@ -14,6 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -99,7 +101,7 @@ func differing(a, b []candidate.PodName) int {
 // when it serves a Service made after them, whose slice comes later in the same watch.
 func followed(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	marker := net.Expose(ctx, exposed(net.Name("marker"), withoutSelector(), onNodePorts()))
+	marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.WithoutSelector(), onNodePorts()))
 	net.CreateSlice(ctx, net.Slice(marker, pod))
 	from := check.Outside(net.Node(gateway))
 	if !net.Has(spec.ExternalClient) {
@@ -112,7 +114,7 @@ func followed(ctx context.Context, net *check.Network, gateway int, pod candidat
 // stickyService exposes a sticky Service of type NodePort whose endpoints are the pods, in a hand-made slice that is returned too.
 func stickyService(ctx context.Context, net *check.Network, name string, pods ...candidate.Pod) (*corev1.Service, func(pods ...candidate.Pod)) {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, exposed(name, sticky(), withoutSelector(), onNodePorts()))
+	svc := net.Expose(ctx, kit.Exposed(name, sticky(), kit.WithoutSelector(), onNodePorts()))
 	slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
 	return svc, func(pods ...candidate.Pod) {
 		slice.Endpoints = net.Slice(svc, pods...).Endpoints
@@ -121,7 +123,7 @@ func stickyService(ctx context.Context, net *check.Network, name string, pods ..
 }
 
 var _ = ginkgo.Describe("session affinity", func() {
-	declare(row{ID: "proxy-affinity-client-ip-1", Requirement: spec.ProxyAffinityClientIP, Options: options{check.KeepsTimeline()},
+	engine.Declare(engine.Row{ID: "proxy-affinity-client-ip-1", Requirement: spec.ProxyAffinityClientIP, Options: engine.Options{check.KeepsTimeline()},
 		Title: "keeps each client on one pod with sessionAffinity ClientIP, via the cluster IP and node ports", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1, A2), TypeNodePort, AffinityClientIP)).Then(
 				From(Pods(0, 2), Hosts(1)).To(ClusterIP).And(Outside().To(NodePort)).Gets(PinnedTo(A0, A1, A2))),
@@ -144,8 +146,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1), net.Node(2))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1), net.Node(2))
-			first := net.Expose(ctx, exposed("one", sticky(), onNodePorts()))
-			second := net.Expose(ctx, exposed("two", sticky(), onNodePorts()))
+			first := net.Expose(ctx, kit.Exposed("one", sticky(), onNodePorts()))
+			second := net.Expose(ctx, kit.Exposed("two", sticky(), onNodePorts()))
 			clients := stickyClients(ctx, net)
 			toFirst, toSecond := fromEach(clients, onNode(net, 0, first), corev1.ProtocolTCP), fromEach(clients, onNode(net, 0, second), corev1.ProtocolTCP)
 			atFirst := settle(ctx, net, "the first Service is created", toFirst, one...)
@@ -184,7 +186,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityClientIP, "preserves session affinity when the Service gains a label or port, or another Service is created", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app", sticky(), withoutSelector(), onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", sticky(), kit.WithoutSelector(), onNodePorts()))
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
 			cases := fromEach(stickyClients(ctx, net), onNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := settle(ctx, net, "the Service is created", cases, pods...)
@@ -205,24 +207,24 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(1), net.Node(2))
 			local := pods[:3]
-			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts(), internalLocal, externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", sticky(), onNodePorts(), internalLocal, externalLocal))
 			inside := net.ClientPod(ctx, net.Node(0))
 			cases := append(
 				fromEach(crowd(net.Node(0)), onNode(net, 0, svc), corev1.ProtocolTCP),
-				fromEach([]candidate.Client{inside, inside, check.Host(net.Node(0))}, check.ServiceAddress(svc, exposedPort), corev1.ProtocolTCP)...)
+				fromEach([]candidate.Client{inside, inside, check.Host(net.Node(0))}, check.ServiceAddress(svc, kit.ExposedPort), corev1.ProtocolTCP)...)
 			cases[len(cases)-2].Protocol = corev1.ProtocolUDP
 			chosen := settle(ctx, net, "the Service is created", cases, local...)
 			stay(ctx, net, "every client is pinned to a pod", cases, chosen)
 		})
 
-	declare(row{ID: "proxy-affinity-client-ip-6", Requirement: spec.ProxyAffinityClientIP, Options: options{check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone)},
+	engine.Declare(engine.Row{ID: "proxy-affinity-client-ip-6", Requirement: spec.ProxyAffinityClientIP, Options: engine.Options{check.KeepsTimeline(), check.Also(spec.ProxyAffinityNone)},
 		Title: "turns session affinity on and off when sessionAffinity is updated", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1, A2))).Then(Pods(0).To(ClusterIP).Gets(EachOf(A0, A1, A2))).Deciding(spec.ProxyAffinityNone),
 			When("sessionAffinity becomes ClientIP", Service("app", AffinityClientIP)).Then(Pods(0).To(ClusterIP).Gets(PinnedTo(A0, A1, A2))).Deciding(spec.ProxyAffinityClientIP),
 			When("sessionAffinity becomes None", Service("app", AffinityNone)).Then(Pods(0).To(ClusterIP).Gets(EachOf(A0, A1, A2))).Deciding(spec.ProxyAffinityNone),
 		}})
 
-	declare(row{ID: "proxy-affinity-none-1", Requirement: spec.ProxyAffinityNone, Options: options{check.KeepsTimeline()},
+	engine.Declare(engine.Row{ID: "proxy-affinity-none-1", Requirement: spec.ProxyAffinityNone, Options: engine.Options{check.KeepsTimeline()},
 		Title: "spreads one client's connections over all endpoints with sessionAffinity None", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1, A2), TypeNodePort)).Then(
 				Pods(0).To(ClusterIP).And(Hosts(1).To(ClusterIP).Port(0), Outside(2).To(NodePort)).Gets(EachOf(A0, A1, A2))),
@@ -251,21 +253,21 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod is deleted", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", sticky(), onNodePorts()))
 			loseBackend(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod becomes unready", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app", sticky(), onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", sticky(), onNodePorts()))
 			loseBackend(ctx, net, svc, pods, "a pod becomes unready", func(pod candidate.Pod, _ []candidate.Pod) { net.SetReady(ctx, pod, false) })
 		})
 
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients pinned to a pod that leaves the Service but still backs another Service", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			keeper := net.Expose(ctx, exposed("keeper", withoutSelector()))
+			keeper := net.Expose(ctx, kit.Exposed("keeper", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(keeper, pods...))
 			svc, endpoints := stickyService(ctx, net, "app", pods...)
 			loseBackend(ctx, net, svc, pods, "a pod leaves the Service", func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
@@ -279,7 +281,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			for len(cases) < check.TrialsUntil(5./6) && (k == 0 || net.Claims(spec.FeatureUDP)) {
 				svc := exposeSelectorless(ctx, net, net.Name("app"), sticky())
 				net.CreateSlice(ctx, net.Slice(svc, pods...))
-				cases = append(cases, fromEach(clients, check.ServiceAddress(svc, exposedPort), protocol)...)
+				cases = append(cases, fromEach(clients, check.ServiceAddress(svc, kit.ExposedPort), protocol)...)
 			}
 			settled(ctx, net, pods[0], clients...)
 			// The clients take turns until one is answered at once.

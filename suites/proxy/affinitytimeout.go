@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/sessions"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
@@ -55,7 +56,7 @@ func newVisitors(ctx context.Context, net *check.Network, name string, options .
 	pods := net.Backends(ctx, name, net.Node(0), net.Node(1), net.Node(2))
 	v := &visitors{net: net}
 	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
-		svc := net.Expose(ctx, exposed(name, slices.Concat(options, more, []check.ServiceOption{sticky(), withoutSelector()})...))
+		svc := net.Expose(ctx, kit.Exposed(name, slices.Concat(options, more, []check.ServiceOption{sticky(), kit.WithoutSelector()})...))
 		net.CreateSlice(ctx, net.Slice(svc, pods...))
 		v.services = append(v.services, name)
 		return svc
@@ -67,11 +68,11 @@ func newVisitors(ctx context.Context, net *check.Network, name string, options .
 	} else {
 		early, late := clientPods(ctx, net), clientPods(ctx, net)
 		for range sessionsPerPod {
-			to := check.ServiceAddress(expose(net.Name(name)), exposedPort)
+			to := check.ServiceAddress(expose(net.Name(name)), kit.ExposedPort)
 			first, v.paths = append(first, fromEach(early, to, corev1.ProtocolTCP)...), append(v.paths, fromEach(late, to, corev1.ProtocolTCP)...)
 		}
 	}
-	if c := exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, it expires between two requests
+	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, it expires between two requests
 		for i := range first {
 			first[i].Want = check.AnsweredBy(pods...)
 		}
@@ -200,21 +201,12 @@ func onAnyMachine(try func(sticky time.Duration) bool) {
 	}
 }
 
-// settableTimeout skips the check if the implementation declares that it ignores timeoutSeconds. Without a
-// declaration, the field works as documented.
-func settableTimeout(net *check.Network) {
-	ginkgo.GinkgoHelper()
-	if net.Declared(spec.AffinityTimeout) != "" {
-		asDeclared(net, spec.AffinityTimeout, "settable")
-	}
-}
-
 func stickyName(sticky time.Duration) string { return fmt.Sprintf("app-%d", int(sticky/time.Second)) }
 
 var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "keeps an idle client's session affinity until timeoutSeconds and expires it afterwards", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
+			kit.SettableTimeout(net)
 			// To come back too late takes no haste: the shorter time shows on any machine who forgets later than he should.
 			forgotten := false
 			onAnyMachine(func(sticky time.Duration) bool {
@@ -230,7 +222,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 
 	check.It(spec.ProxyAffinityTimeout, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
+			kit.SettableTimeout(net)
 			onAnyMachine(func(sticky time.Duration) bool {
 				const steps = 4
 				step := sticky * 3 / 8
@@ -296,7 +288,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 
 	check.It(spec.ProxyAffinityTimeout, "applies an update of sessionAffinityConfig.clientIP.timeoutSeconds", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
+			kit.SettableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
 			shortened, lengthened := newVisitors(ctx, net, "shortened", stickyTime(3600)), newVisitors(ctx, net, "lengthened", stickyTime(1))
 			shortened.setTimeout(ctx, short)
@@ -308,13 +300,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
+			kit.SettableTimeout(net)
 			newVisitors(ctx, net, "app").keep(ctx, 200*time.Second, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
+			kit.SettableTimeout(net)
 			v := newVisitors(ctx, net, "app")
 			v.keep(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
 			v.lose(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
@@ -322,9 +314,9 @@ var _ = ginkgo.Describe("the sticky time", func() {
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "defaults the session affinity timeoutSeconds to 10800 and keeps a client on one pod",
 		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
+			kit.SettableTimeout(net)
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", sticky()))
+			svc := net.Expose(ctx, kit.Exposed("app", sticky()))
 			config := svc.Spec.SessionAffinityConfig
 			Expect(config != nil && config.ClientIP != nil && config.ClientIP.TimeoutSeconds != nil).To(BeTrue(), "the Service has sessionAffinityConfig.clientIP.timeoutSeconds")
 			Expect(*config.ClientIP.TimeoutSeconds).To(BeEquivalentTo(3*time.Hour/time.Second), "the default of sessionAffinityConfig.clientIP.timeoutSeconds")

@@ -12,6 +12,9 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // The generated pairs cover two values only where one probe depends on both. A proxy can also lose a field because an
@@ -80,12 +83,12 @@ func expectEach(ctx context.Context, net *check.Network, what string, demands ma
 }
 
 var _ = ginkgo.Describe("a Service that uses all features", func() {
-	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once", check.MayFail(withoutTimeout...), check.Needs(spec.ThreeNodes, spec.RoutedClient),
+	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once", check.MayFail(engine.WithoutTimeout...), check.Needs(spec.ThreeNodes, spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			local, _, all := lopsided(ctx, net, "app")
 			pods := clientPods(ctx, net)
 			outside, own := neighbours(ctx, net, net.Node(0), all[0])
-			s := exposeFull(ctx, net, "app", own[0], withoutSelector())
+			s := exposeFull(ctx, net, "app", own[0], kit.WithoutSelector())
 			net.CreateSlice(ctx, net.Slice(s.Service, all...))
 			net.Expect(ctx, "the Service is created", append(
 				toClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
@@ -95,16 +98,16 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 				spec.ProxyAffinityClientIP:   arrivals(net, 0, s.Service, s.addresses, check.AlwaysBySame(all...)),
 			}
 			if s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal {
-				demands[spec.ProxyExternalLocalDrops] = arrivals(net, 2, s.Service, s.addresses[:1], notBy(all...))
+				demands[spec.ProxyExternalLocalDrops] = arrivals(net, 2, s.Service, s.addresses[:1], kit.NotBy(all...))
 			}
 			if s.Spec.HealthCheckNodePort != 0 {
 				demands[spec.ProxyHealthCheckLocalEndpoints] = []check.Case{healthAt(net, 0, s.Service, health(len(local))), healthAt(net, 2, s.Service, health(0))}
 			}
 			if len(s.Spec.LoadBalancerSourceRanges) > 0 {
-				demands[spec.ProxyLoadBalancerSourceRanges] = calls(outside[1], s.addresses[1:], turnedAway())
+				demands[spec.ProxyLoadBalancerSourceRanges] = calls(outside[1], s.addresses[1:], kit.TurnedAway())
 			}
 			if s.proxied.IsValid() {
-				demands[spec.ProxyLoadBalancerIPModeProxy] = calls(outside[0], []netip.Addr{s.proxied}, notBy(all...))
+				demands[spec.ProxyLoadBalancerIPModeProxy] = calls(outside[0], []netip.Addr{s.proxied}, kit.NotBy(all...))
 			}
 			if len(s.Spec.ClusterIPs) > 1 {
 				net.CreateSlice(ctx, sliceOf(net, s.Service, net.OtherFamily(), all...))
@@ -117,14 +120,24 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
-			s := exposeFull(ctx, net, "app", netip.Addr{}, withoutSelector(), withLabel(check.LabelProxyName, "another-proxy"))
+			s := exposeFull(ctx, net, "app", netip.Addr{}, kit.WithoutSelector(), withLabel(check.LabelProxyName, "another-proxy"))
 			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
 			everywhere := func(want check.Want) []check.Case {
 				return append(toClusterIP(s.Service, want, client), arrivals(net, 0, s.Service, s.addresses, want)...)
 			}
 			settled(ctx, net, pods[0], client)
-			net.ExpectNow(ctx, "a Service with the label is created, and then another", everywhere(notBy(pods...))...)
+			net.ExpectNow(ctx, "a Service with the label is created, and then another", everywhere(kit.NotBy(pods...))...)
 			net.Change(ctx, s.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":null}}}`)
 			net.Expect(ctx, "the label is removed", everywhere(check.AnsweredBy(pods...))...)
 		})
 })
+
+// casesSeen returns the cases that were sent.
+func casesSeen(observations []check.Observation) (cases []verdict.Case) {
+	for _, o := range observations {
+		if o.Outcomes != nil {
+			cases = append(cases, o.Case)
+		}
+	}
+	return cases
+}

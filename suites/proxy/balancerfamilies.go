@@ -10,23 +10,24 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func() {
 	check.It(spec.ProxyLoadBalancerCreated, "publishes only working load balancer IPs while a Service loses and regains its secondary IP family",
-		check.DualStack(), check.Aside(spec.ProxyDualStackTransition), check.Timeout(balancersTimeout),
+		check.DualStack(), check.Aside(spec.ProxyDualStackTransition), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(0))[0]
 			client := net.ClientPod(ctx, net.Node(0))
 			svc := net.Expose(ctx, ofBalancers("app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			throughBalancer(balancerOf(ctx, net, svc, nil), check.Want{}) // it needs an IP address
+			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // it needs an IP address
 			for _, step := range []struct {
 				what, patch string
 				secondary   check.Want
 			}{
 				{"its load balancer is provisioned", "", check.AnsweredBy(pod)},
-				{"the secondary family is removed", `{"spec":{"ipFamilyPolicy":"SingleStack"}}`, notBy(pod)},
+				{"the secondary family is removed", `{"spec":{"ipFamilyPolicy":"SingleStack"}}`, kit.NotBy(pod)},
 				{"the secondary family is added again", `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`, check.AnsweredBy(pod)},
 			} {
 				if step.patch != "" {
@@ -46,10 +47,10 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 // chooses their families and may replace them, so each attempt reads the status again.
 func publishedAddressesReach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	eventually(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
+	kit.EventuallyService(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
 		var probes []candidate.Probe
-		for _, address := range ingressIPs(now) {
-			probes = append(probes, candidate.Probe{From: check.Balanced(), To: exposedAt(address), Protocol: corev1.ProtocolTCP})
+		for _, address := range kit.IngressIPs(now) {
+			probes = append(probes, candidate.Probe{From: check.Balanced(), To: kit.ExposedAt(address), Protocol: corev1.ProtocolTCP})
 		}
 		g.Expect(probes).NotTo(BeEmpty(), "the IP addresses in status.loadBalancer.ingress")
 		for i, outcomes := range net.Send(ctx, probes...) {

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -18,76 +17,22 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-)
-
-const (
-	// balancersBound is how long a load balancer may take to come, to follow a change or to go. Clouds take minutes,
-	// and no document names a time.
-	balancersBound    = 3 * time.Minute
-	balancersTimeout  = 15 * time.Minute
-	serviceController = "service-controller"
-	// shotsForEachNode make a load balancer try every node, whether it takes them in turn or not.
-	shotsForEachNode = 4
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // ofBalancers makes the type LoadBalancer, and leaves the Service to the implementation under test. It has one port: not all of them serve several protocols.
 func ofBalancers(name string, options ...check.ServiceOption) *corev1.Service {
-	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort))
+	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.OfType(corev1.ServiceTypeLoadBalancer)}, options...)...)
-}
-
-// needBalancers skips the check unless somebody is declared to make load balancers.
-func needBalancers(net *check.Network) {
-	ginkgo.GinkgoHelper()
-	switch net.Declared(spec.LoadBalancers) {
-	case "":
-		check.LeaveUnjudged(check.ByImplementation, "the check requires load-balancers to be declared as %s or another-way", serviceController)
-	case "none":
-		check.DoesNotBind("the implementation does not provision load balancers (load-balancers: none)")
-	}
 }
 
 // needDefaultBalancers skips the check unless the implementation under test handles Services without a class.
 func needDefaultBalancers(net *check.Network) {
 	ginkgo.GinkgoHelper()
-	needBalancers(net)
+	kit.NeedBalancers(net)
 	if class, _ := net.LoadBalancerSettings(); class != nil {
 		check.DoesNotBind("applies to the default load balancer implementation, not to that of class %s", *class)
 	}
-}
-
-// eventually demands something of the Service within the bound for load balancers.
-func eventually(ctx context.Context, net *check.Network, svc *corev1.Service, what string, demand func(g Gomega, now *corev1.Service)) {
-	ginkgo.GinkgoHelper()
-	net.Converge(ctx, what, balancersBound, func(g Gomega) {
-		a := net.Get(ctx, svc.Name)
-		g.Expect(a).To(check.BeAccepted())
-		demand(g, a.Service)
-	})
-}
-
-// balancerOf waits for the load balancer of a Service and returns its addresses: of the ingress points that have one. It shows each Service that has ingress
-// points to see. That there is a load balancer decides proxy-loadbalancer-created, and what else it is to decide.
-func balancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, see func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.Addr) {
-	ginkgo.GinkgoHelper()
-	check.Deciding(func() {
-		eventually(ctx, net, svc, "a Service of type LoadBalancer is created", func(g Gomega, now *corev1.Service) {
-			g.Expect(check.Field(now, "status.loadBalancer.ingress")).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
-			if addresses = ingressIPs(now); see != nil {
-				see(now)
-			}
-		})
-	}, append(deciding, spec.ProxyLoadBalancerCreated)...)
-	return addresses
-}
-
-func ingressIPs(svc *corev1.Service) (addresses []netip.Addr) {
-	for _, in := range svc.Status.LoadBalancer.Ingress {
-		if a, err := netip.ParseAddr(in.IP); err == nil {
-			addresses = append(addresses, a)
-		}
-	}
-	return addresses
 }
 
 // expectThroughBalancer waits until each address in the status meets want. With externalTrafficPolicy Local, an implementation
@@ -97,42 +42,23 @@ func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.
 	published := func() []netip.Addr {
 		now := net.Get(ctx, svc.Name)
 		Expect(now).To(check.BeAccepted())
-		return ingressIPs(now.Service)
+		return kit.IngressIPs(now.Service)
 	}
-	net.ExpectAtPublished(ctx, what, balancersBound, addresses, published, func(all []netip.Addr) []check.Case { return throughBalancer(all, want()) })
-}
-
-// throughBalancer are calls to the addresses through the load balancer that has them.
-func throughBalancer(addresses []netip.Addr, want check.Want) []check.Case {
-	if len(addresses) == 0 {
-		check.LeaveUnjudged("load balancers with IP addresses", "the load balancer has only a hostname, but the check needs its IP address")
-	}
-	var cases []check.Case
-	for _, a := range addresses {
-		cases = append(cases, check.Case{From: check.Balanced(), To: exposedAt(a), Want: want})
-	}
-	return cases
+	net.ExpectAtPublished(ctx, what, kit.BalancersBound, addresses, published, func(all []netip.Addr) []check.Case { return kit.ThroughBalancer(all, want()) })
 }
 
 // withoutBalancer demands that no shot is answered by one of the pods. That the client is answered at all is shown by another case.
 func withoutBalancer(pods ...candidate.Pod) check.Want {
-	want := notBy(pods...)
+	want := kit.NotBy(pods...)
 	want.Silent = false
-	return want
-}
-
-// answeredOften demands that one of the pods answers each of so many shots, or more.
-func answeredOften(shots int, pods ...candidate.Pod) check.Want {
-	want := check.AnsweredBy(pods...)
-	want.Shots = max(want.Shots, shots)
 	return want
 }
 
 // byUsed demands that pods answer by a load balancer, and only they: each of them where it is one of the service controller, which uses every node with an
 // endpoint. One that works in another way may use one of these nodes alone, as one does that answers for the address on the link of the nodes.
 func byUsed(net *check.Network, shots int, pods ...candidate.Pod) check.Want {
-	want := answeredOften(shots, pods...)
-	if net.Declared(spec.LoadBalancers) == serviceController {
+	want := kit.AnsweredOften(shots, pods...)
+	if net.Declared(spec.LoadBalancers) == kit.ServiceController {
 		want = check.AnsweredByEach(pods...)
 		want.Shots = max(want.Shots, shots)
 	}
@@ -166,14 +92,6 @@ func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, othe
 	return others[0], others[1:]
 }
 
-// nodeAddresses are those of all shared nodes.
-func nodeAddresses(net *check.Network) (all []netip.Addr) {
-	for _, n := range net.Nodes() {
-		all = append(all, n.Addresses...)
-	}
-	return all
-}
-
 // excludeForAWhile excludes a node, which others may use, until the check ends at most. The check is not judged where the user of the run may not do so.
 func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 	ginkgo.GinkgoHelper()
@@ -190,36 +108,36 @@ func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 }
 
 var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
-	check.It(spec.ProxyLoadBalancerCreated, "provisions a load balancer that reaches every endpoint of a LoadBalancer Service", check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCreated, "provisions a load balancer that reaches every endpoint of a LoadBalancer Service", check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, ofBalancers("app"))
-			addresses := balancerOf(ctx, net, svc, nil)
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, check.AnsweredByEach(pods...))...)
+				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, check.AnsweredByEach(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
 		})
 
 	check.It(spec.ProxyLoadBalancerLocal, "load-balances to nodes with ready endpoints, without masquerading, with externalTrafficPolicy Local",
-		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			named := func(node int) candidate.Pod { // it moves, so that it is of this check alone
 				return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(node), Labels: map[string]string{"app": "app"}})
 			}
 			leaves := named(0)
 			svc := net.Expose(ctx, ofBalancers("app", externalLocal))
-			addresses := balancerOf(ctx, net, svc, nil)
-			perNode, requests := len(addresses), shotsForEachNode*len(net.Nodes())
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
+			perNode, requests := len(addresses), kit.ShotsForEachNode*len(net.Nodes())
 			expect := func(what string, pods ...candidate.Pod) {
 				ginkgo.GinkgoHelper()
 				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want {
 					want := byUsed(net, requests, pods...)
 					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has addresses of its own
-						want = answeredOften(requests, pods...)
+						want = kit.AnsweredOften(requests, pods...)
 					}
-					return check.AllOf(want, check.NotSeenFrom(nodeAddresses(net)...))
+					return check.AllOf(want, check.NotSeenFrom(kit.NodeAddresses(net)...))
 				})
 			}
 			check.Deciding(func() {
@@ -237,33 +155,33 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		})
 
 	check.It(spec.ProxyLoadBalancerLocal, "stops masquerading load balancer traffic to a node IP when externalTrafficPolicy becomes Local",
-		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
 			svc := net.Expose(ctx, ofBalancers("app", externalCluster))
-			addresses := balancerOf(ctx, net, svc, nil)
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			served := func(what string, wants ...check.Want) {
 				ginkgo.GinkgoHelper()
 				want := check.AllOf(append(wants, check.AnsweredBy(pod))...)
-				want.Shots = shotsForEachNode * len(net.Nodes())
+				want.Shots = kit.ShotsForEachNode * len(net.Nodes())
 				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want { return want })
 			}
 			check.Deciding(func() { served("its load balancer is provisioned") }, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
-				served("externalTrafficPolicy becomes Local", check.NotSeenFrom(nodeAddresses(net)...))
+				served("externalTrafficPolicy becomes Local", check.NotSeenFrom(kit.NodeAddresses(net)...))
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
-	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			needDefaultBalancers(net)
 			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
-			balancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
+			kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
 		})
 
-	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
 			provisioner := net.Declared(spec.LoadBalancers)
 			provisions := provisioner != "" && provisioner != "none"
@@ -272,7 +190,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}
 			classed := net.Expose(ctx, ofBalancers("classed", balanced()))
 			if provisions { // a later Service shows that the implementation has seen this one
-				balancerOf(ctx, net, net.Expose(ctx, ofBalancers("plain")), nil)
+				kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("plain")), nil)
 			} else {
 				settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
 			}
@@ -282,91 +200,91 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				Expect(check.Field(now.Service, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 			}, spec.ProxyLoadBalancerClassIgnored)
-			needBalancers(net) // without a default implementation, the check can fail but not pass
+			kit.NeedBalancers(net) // without a default implementation, the check can fail but not pass
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.LoadBalancers, serviceController)
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			svc := net.Expose(ctx, ofBalancers("app"))
 			var seen *corev1.Service
-			balancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
+			kit.BalancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
 				Expect(check.Field(seen, "metadata.finalizers")).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
 			}, spec.ProxyLoadBalancerCleanupFinalizer)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupDeletion, "deletes the load balancer of a deleted Service before it removes the cleanup finalizer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "deletes the load balancer of a deleted Service before it removes the cleanup finalizer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.LoadBalancers, serviceController)
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			held := net.Expose(ctx, ofBalancers("held", selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{keeping} })))
 			stays := net.Expose(ctx, ofBalancers("stays", selecting("app")))
-			gone, left := balancerOf(ctx, net, held, nil), balancerOf(ctx, net, stays, nil)
-			served := throughBalancer(left, check.AnsweredBy(pods...))
+			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
+			served := kit.ThroughBalancer(left, check.AnsweredBy(pods...))
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
+				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Unexpose(ctx, held.Name)
-				eventually(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
+				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				})
-				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
+				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, withoutBalancer(pods...)), served...)...)
 				net.LetGo(ctx, held.Name)
 				net.Unexpose(ctx, stays.Name)
-				net.Converge(ctx, "a Service with a load balancer is deleted", balancersBound, func(g Gomega) {
+				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
 					g.Expect(check.StatusCode(net.Get(ctx, stays.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
 	check.It(spec.ProxyLoadBalancerCleanupDeletion, "removes a deleted Service and stops forwarding its load balancer IP, whatever provisions load balancers",
-		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			// With different ports, an implementation that shares addresses can give both Services the same one.
-			otherPort := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort+1, check.BackendPort))
+			otherPort := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort+1, check.BackendPort))
 			deleted, stays := net.Expose(ctx, ofBalancers("deleted", selecting("app"))), net.Expose(ctx, ofBalancers("stays", selecting("app"), otherPort))
-			gone, kept := balancerOf(ctx, net, deleted, nil), balancerOf(ctx, net, stays, nil)
+			gone, kept := kit.BalancerOf(ctx, net, deleted, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Record("addresses", "%v of the deleted Service, %v of the one that stays", gone, kept)
-			served := throughBalancer(kept, check.AnsweredBy(pods...))
+			served := kit.ThroughBalancer(kept, check.AnsweredBy(pods...))
 			for i := range served {
-				served[i].To = netip.AddrPortFrom(served[i].To.Addr(), exposedPort+1)
+				served[i].To = netip.AddrPortFrom(served[i].To.Addr(), kit.ExposedPort+1)
 			}
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
+				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Unexpose(ctx, deleted.Name)
-				net.Converge(ctx, "a Service with a load balancer is deleted", balancersBound, func(g Gomega) {
+				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
 					g.Expect(check.StatusCode(net.Get(ctx, deleted.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
-				net.ExpectWithin(ctx, "the Service is gone", balancersBound, append(throughBalancer(gone, withoutBalancer(pods...)), served...)...)
+				net.ExpectWithin(ctx, "the Service is gone", kit.BalancersBound, append(kit.ThroughBalancer(gone, withoutBalancer(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
 	check.It(spec.ProxyLoadBalancerCleanupDeletion, "does not recreate the load balancer of a Service that is being deleted when nodes change", check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Claiming(spec.FeatureHealthCheckNodePort), check.Long(),
-		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.LoadBalancers, serviceController)
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			own, nodes := nodesOfBalancers(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, own)...)
 			held := net.Expose(ctx, ofBalancers("held", selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{keeping} })))
 			stays := net.Expose(ctx, ofBalancers("stays", selecting("app"), externalLocal)) // each node serves its own pod
-			gone, left := balancerOf(ctx, net, held, nil), balancerOf(ctx, net, stays, nil)
+			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, append(throughBalancer(gone, check.AnsweredBy(pods...)), throughBalancer(left, check.AnsweredByEach(pods...))...)...)
+				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				net.Unexpose(ctx, held.Name)
-				eventually(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
+				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
 				})
 				still := func(what string, by check.Want) {
 					ginkgo.GinkgoHelper()
-					net.ExpectWithin(ctx, what, balancersBound, append(throughBalancer(left, by), throughBalancer(gone, withoutBalancer(pods...))...)...)
+					net.ExpectWithin(ctx, what, kit.BalancersBound, append(kit.ThroughBalancer(left, by), kit.ThroughBalancer(gone, withoutBalancer(pods...))...)...)
 					now := net.Get(ctx, held.Name)
 					Expect(now).To(check.BeAccepted())
 					Expect(check.Field(now.Service, "metadata.finalizers")).To(ConsistOf(keeping), "finalizers of a Service that is being deleted")
@@ -379,16 +297,16 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
-	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			if !strings.HasPrefix(own.Name, net.Namespace()) {
 				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, ofBalancers("app", externalCluster)) // endpoints see the node that a connection came by
-			addresses := balancerOf(ctx, net, svc, nil)
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			// A pod network with tunnels shows the node under another address.
 			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
 			if o := net.Send(ctx, candidate.Probe{From: check.Host(own.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]; o.Source.IsValid() && !slices.Contains(own.Addresses, o.Source.Addr()) {
@@ -396,25 +314,25 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}
 			shots := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
 			check.Deciding(func() {
-				made := net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(addresses, answeredOften(shots, pods...))...)
-				if seen := slices.Concat(made...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(nodeAddresses(net), o.Source.Addr()) }) {
+				made := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, kit.AnsweredOften(shots, pods...))...)
+				if seen := slices.Concat(made...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
 				if !byNode(own, shots).Met(slices.Concat(made...)) { // only the service controller must use every node
-					asDeclared(net, spec.LoadBalancers, serviceController)
+					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}
-				net.ExpectWithin(ctx, "its load balancer uses the node", balancersBound, throughBalancer(addresses, byNode(own, shots))...)
+				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, byNode(own, shots))...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, own.Name, metav1.DeleteOptions{})) // its machine goes on, and forwards what comes
-				without := check.AllOf(answeredOften(shots, pods...), check.NotSeenFrom(own.Addresses...))
-				net.ExpectWithin(ctx, "a Node is deleted", balancersBound, throughBalancer(addresses, without)...)
+				without := check.AllOf(kit.AnsweredOften(shots, pods...), check.NotSeenFrom(own.Addresses...))
+				net.ExpectWithin(ctx, "a Node is deleted", kit.BalancersBound, kit.ThroughBalancer(addresses, without)...)
 			}, spec.ProxyLoadBalancerNodeDeleted)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupType, "deletes the load balancer when a Service's type changes from LoadBalancer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupType, "deletes the load balancer when a Service's type changes from LoadBalancer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			become := map[corev1.ServiceType]string{
 				corev1.ServiceTypeClusterIP: `{"spec":{"type":"ClusterIP"}}`, corev1.ServiceTypeNodePort: `{"spec":{"type":"NodePort"}}`,
@@ -426,59 +344,59 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			for i, t := range types {
 				services[i] = net.Expose(ctx, ofBalancers(strings.ToLower(string(t)), selecting("app")))
 			}
-			served := throughBalancer(balancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
+			served := kit.ThroughBalancer(kit.BalancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
 			all := slices.Clone(served)
 			for i, svc := range services {
-				addresses[i] = balancerOf(ctx, net, svc, nil)
-				all = append(all, throughBalancer(addresses[i], check.AnsweredBy(pods...))...)
+				addresses[i] = kit.BalancerOf(ctx, net, svc, nil)
+				all = append(all, kit.ThroughBalancer(addresses[i], check.AnsweredBy(pods...))...)
 			}
-			check.Deciding(func() { net.ExpectWithin(ctx, "load balancers are provisioned", balancersBound, all...) }, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() { net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, all...) }, spec.ProxyLoadBalancerCreated)
 			for i, svc := range services {
 				net.Change(ctx, svc.Name, become[types[i]])
 			}
 			check.Deciding(func() {
 				gone := slices.Clone(served)
 				for i, svc := range services {
-					eventually(ctx, net, svc, "its type becomes "+string(types[i]), func(g Gomega, now *corev1.Service) {
+					kit.EventuallyService(ctx, net, svc, "its type becomes "+string(types[i]), func(g Gomega, now *corev1.Service) {
 						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
 						g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 					})
-					gone = append(gone, throughBalancer(addresses[i], withoutBalancer(pods...))...)
+					gone = append(gone, kit.ThroughBalancer(addresses[i], withoutBalancer(pods...))...)
 				}
-				net.ExpectWithin(ctx, "the Services are no longer of type LoadBalancer", balancersBound, gone...)
+				net.ExpectWithin(ctx, "the Services are no longer of type LoadBalancer", kit.BalancersBound, gone...)
 			}, spec.ProxyLoadBalancerCleanupType)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupType, "provisions a load balancer again when a Service's type changes back to LoadBalancer", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupType, "provisions a load balancer again when a Service's type changes back to LoadBalancer", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, ofBalancers("app"))
 			check.Deciding(func() {
-				net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, throughBalancer(balancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
+				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`)
 			check.Deciding(func() {
-				eventually(ctx, net, svc, "its type becomes ClusterIP", func(g Gomega, now *corev1.Service) {
+				kit.EventuallyService(ctx, net, svc, "its type becomes ClusterIP", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 				})
 			}, spec.ProxyLoadBalancerCleanupType)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"LoadBalancer"}}`)
-			net.ExpectWithin(ctx, "its type becomes LoadBalancer again", balancersBound, throughBalancer(balancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
+			net.ExpectWithin(ctx, "its type becomes LoadBalancer again", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(balancersTimeout),
+	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
 		func(ctx context.Context, net *check.Network) {
-			needBalancers(net)
+			kit.NeedBalancers(net)
 			own, nodes := nodesOfBalancers(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, own)...)
 			svc := net.Expose(ctx, ofBalancers("app", externalLocal)) // each node serves its own pod
-			addresses := balancerOf(ctx, net, svc, nil)
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			shots := check.TrialsUntil(1 / float64(len(pods)))
-			all := throughBalancer(addresses, byUsed(net, shots, pods...))
+			all := kit.ThroughBalancer(addresses, byUsed(net, shots, pods...))
 			check.Deciding(func() {
-				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", balancersBound, all...)
-				if net.Declared(spec.LoadBalancers) != serviceController { // that may use one node, so that one is excluded which it uses
+				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, all...)
+				if net.Declared(spec.LoadBalancers) != kit.ServiceController { // that may use one node, so that one is excluded which it uses
 					own = nodeOf(seen[0][0].Pod, pods)
 				}
 			}, spec.ProxyLoadBalancerCreated)

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // flips is how often the readiness of each pod changes at once, and rebirths how often a Service is made anew under its name.
@@ -50,7 +51,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := ownBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2), net.Node(0))
 			client := net.ClientPod(ctx, net.Node(0))
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			ready := map[string]bool{}
 			for _, a := range addressesOf(net.PrimaryFamily(), pods...) {
 				ready[a] = true
@@ -85,7 +86,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 				if svc != nil {
 					net.Unexpose(ctx, svc.Name)
 				}
-				svc = net.Expose(ctx, exposed("reborn", selecting([]string{"other", "app"}[i%2])))
+				svc = net.Expose(ctx, kit.Exposed("reborn", selecting([]string{"other", "app"}[i%2])))
 			}
 			ready := map[string]bool{}
 			for _, a := range addressesOf(net.PrimaryFamily(), app...) {
@@ -111,7 +112,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			stays, goes, turns := own(0), own(1), own(2)
 			client := net.ClientPod(ctx, net.Node(0))
 			primary := func(p candidate.Pod) string { return addressesOf(net.PrimaryFamily(), p)[0] }
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			agree(ctx, net, svc, "the Service is created", map[string]bool{primary(stays): true, primary(goes): true, primary(turns): true})
 			var comes candidate.Pod
 			var late *corev1.Service
@@ -119,7 +120,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 				net.Remove(ctx, goes)
 				net.SetReady(ctx, turns, false)
 				comes = own(1)
-				late = net.Expose(ctx, exposed("late", selecting("app")))
+				late = net.Expose(ctx, kit.Exposed("late", selecting("app")))
 			})
 			const what = "pods were created, deleted and updated while the controllers were stopped"
 			for _, s := range []*corev1.Service{svc, late} {
@@ -131,7 +132,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 	check.It(spec.ProxySlicesRestored, "restores a controller-managed EndpointSlice that is manually edited or deleted", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		client := net.ClientPod(ctx, net.Node(2))
-		svc := net.Expose(ctx, exposed("app"))
+		svc := net.Expose(ctx, kit.Exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
 		whole := func(what string) {
 			ginkgo.GinkgoHelper()

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // unbroken demands that the demand holds for every single connection that the clients make to the address while something changes. What is new
@@ -111,7 +112,7 @@ var _ = ginkgo.Describe("while backends change", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			kept := []check.Case{{From: check.Outside(net.Node(2)), To: onNode(net, 2, svc), Connection: "kept", Want: check.AnsweredBy(pods[0])}}
 			for _, c := range []candidate.Client{clients[0], clients[1], check.Host(net.Node(2))} {
-				kept = append(kept, check.Case{From: c, To: check.ServiceAddress(svc, exposedPort), Connection: "kept", Want: check.AnsweredBy(pods[0])})
+				kept = append(kept, check.Case{From: c, To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "kept", Want: check.AnsweredBy(pods[0])})
 			}
 			net.Expect(ctx, "the Service is created", kept...)
 			for _, listed := range [][]candidate.Pod{pods, {pods[1], pods[0]}, {pods[0]}} {
@@ -125,9 +126,9 @@ var _ = ginkgo.Describe("while backends change", func() {
 	check.It(spec.ProxyClusterIPOutlivesBackends, "serves the same cluster IP after all pods of a Service are replaced", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			old, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			callers := append(clients, check.Host(net.Node(2)))
-			remembered := check.ServiceAddress(svc, exposedPort)
+			remembered := check.ServiceAddress(svc, kit.ExposedPort)
 			net.Expect(ctx, "the Service is created", eachWay(remembered, check.AnsweredBy(old...), callers...)...)
 			check.Concurrently(len(old), func(i int) { net.Remove(ctx, old[i]) })
 			net.Expect(ctx, "all backends are removed", once(eachWay(remembered, check.Unanswered(), callers...))...)

@@ -11,6 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 // backendsAndClients starts backends on the nodes and, at the same time, a pod on each of the first three nodes to send from.
@@ -71,7 +73,7 @@ func eachWay(to netip.AddrPort, want check.Want, clients ...candidate.Client) []
 
 // toClusterIP are calls from each of the clients to the cluster IP of an exposed Service, by TCP and by UDP.
 func toClusterIP(svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
-	return eachWay(check.ServiceAddress(svc, exposedPort), want, clients...)
+	return eachWay(check.ServiceAddress(svc, kit.ExposedPort), want, clients...)
 }
 
 // toNodePorts are calls from each of the clients to the node ports of an exposed Service. They go to each of the first
@@ -99,14 +101,14 @@ func once(cases []check.Case) []check.Case {
 // exactlyBy demands that each of the pods answers, and that no other endpoint does, which would be chosen as often as any of n.
 func exactlyBy(n int, pods ...candidate.Pod) check.Want {
 	want := check.AnsweredByEach(pods...)
-	want.Shots = max(want.Shots, onlyBy(n).Shots)
+	want.Shots = max(want.Shots, kit.OnlyBy(n).Shots)
 	return want
 }
 
 // exposeSelectorless exposes a Service whose endpoints are those of EndpointSlices that the check makes.
 func exposeSelectorless(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	return net.Expose(ctx, exposed(name, append(slices.Clone(options), withoutSelector())...))
+	return net.Expose(ctx, kit.Exposed(name, append(slices.Clone(options), kit.WithoutSelector())...))
 }
 
 // settled waits until the sync that brought the Services so far has ended on the nodes of the clients: a Service of a
@@ -115,19 +117,13 @@ func exposeSelectorless(ctx context.Context, net *check.Network, name string, op
 // 1168 and 1454). The next demand of a check must not be blamed for that.
 func settled(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
-	net.Expect(ctx, "another Service is created", caughtUp(ctx, net, pod, clients...)...)
+	net.Expect(ctx, "another Service is created", kit.CaughtUp(ctx, net, pod, clients...)...)
 }
 
-// caughtUp are cases that hold when the nodes of the clients have followed all changes so far: a Service that is made now is served. A demand
-// that something is not served says little beside a proxy that has not come to it yet.
-func caughtUp(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) []check.Case {
-	ginkgo.GinkgoHelper()
-	defer net.Aside()()
-	marker := net.ExposeApart(ctx, func() *corev1.Service { return exposed(net.Name("marker"), withoutSelector()) })
-	net.CreateSlice(ctx, net.Slice(marker, pod))
-	var cases []check.Case
-	for _, c := range clients {
-		cases = append(cases, check.Case{From: net.Watcher(ctx, c), To: check.ServiceAddress(marker, exposedPort), Want: check.AnsweredBy(pod), Shots: 1, Aside: true})
-	}
-	return cases
-}
+// What several rows use.
+var (
+	inCluster = From(Pods(), Hosts())
+	fourPorts = Ports(TCP("p0", 80, 8080), UDP("p1", 81, 9090), TCP("p2", 82, 9091), UDP("p3", 83, 9092))
+	// fromOutside goes through each node to every address of an Exposed Service.
+	fromOutside = Outside().To(EveryNodePort).Alternating().And(Outside().To(ExternalIP, LoadBalancerIP))
+)

@@ -11,11 +11,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("a cluster IP", func() {
-	declare(row{ID: "proxy-clusterip-reachable-1", Requirement: spec.ProxyClusterIPReachable,
+	engine.Declare(engine.Row{ID: "proxy-clusterip-reachable-1", Requirement: spec.ProxyClusterIPReachable,
 		Title: "routes cluster IP traffic from pods and nodes to an endpoint on the same or another node", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0))).Then(From(Pods(0, 2), Hosts(0, 1)).To(ClusterIP).Port(0).Gets(AnyOf(A0))), // UDP has its own check
 		}})
@@ -23,7 +25,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 	check.It(spec.ProxyClusterIPOnEveryNode, "serves a cluster IP on every node", check.Also(spec.ProxyNotAnsweredBySingleHost),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			all := slices.Concat(clients, hosts(net))
 			for _, n := range net.Nodes()[3:] {
 				all = append(all, check.Host(n.Name))
@@ -69,18 +71,18 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			for i, ns := range []string{home, other} {
 				svc := exposeSelectorless(ctx, net, "app", check.InNamespace(ns))
 				net.CreateSlice(ctx, net.Slice(svc, pods[i]))
-				cases = append(cases, toClusterIP(svc, onlyBy(2, pods[i]), check.FromPod(pods[0]), check.FromPod(pods[1]), check.Host(net.Node(2)))...)
+				cases = append(cases, toClusterIP(svc, kit.OnlyBy(2, pods[i]), check.FromPod(pods[0]), check.FromPod(pods[1]), check.Host(net.Node(2)))...)
 			}
 			net.Expect(ctx, "a Service of the same name is created in two namespaces", cases...)
 		})
 
-	declare(row{ID: "proxy-clusterip-spreads-1", Requirement: spec.ProxyClusterIPSpreads,
+	engine.Declare(engine.Row{ID: "proxy-clusterip-spreads-1", Requirement: spec.ProxyClusterIPSpreads,
 		Title: "spreads each client's connections to a cluster IP over all endpoints", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1, A2))).Then(inCluster.To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1, A2))),
 		}})
 
 	traffic := From(Pods(0, 2), Hosts(1)).To(ClusterIP).Alternating()
-	declare(row{ID: "proxy-equal-ports-separate-1", Requirement: spec.ProxyEqualPortsSeparate,
+	engine.Declare(engine.Row{ID: "proxy-equal-ports-separate-1", Requirement: spec.ProxyEqualPortsSeparate,
 		Title: "routes two Services with the same port to their own endpoints", Steps: Steps{
 			When("two Services are created", Service("one", Selects(A0, A1)), Service("two", Selects(B0, B1))).Then(
 				traffic.Of("one").Gets(EachOf(A0, A1)), traffic.Of("two").Gets(EachOf(B0, B1))),
@@ -88,7 +90,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 				traffic.Of("two").Gets(EachOf(B0, B1)), Pods(0).To(ClusterIP).Of("one").Former().Gets(NoneOf(A0, A1, B0, B1))),
 		}})
 
-	declare(row{ID: "proxy-vip-for-every-type-1", Requirement: spec.ProxyVIPForEveryType,
+	engine.Declare(engine.Row{ID: "proxy-vip-for-every-type-1", Requirement: spec.ProxyVIPForEveryType,
 		Title: "serves the cluster IP of ClusterIP, NodePort and LoadBalancer Services", Steps: Steps{
 			When("Services of three types are created",
 				Service("app", Selects(A0, A1)), Service("node-port", Selects(A0, A1), TypeNodePort), Service("load-balancer", Selects(A0, A1), TypeLoadBalancer)).Then(
@@ -96,7 +98,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 		}})
 
 	served, nodePorts := From(Pods(0, 2), Hosts(2)).To(ClusterIP).Alternating().Gets(EachOf(A0, A1)), Outside(0).To(EveryNodePort).Alternating().Gets(AnyOf(A0, A1))
-	declare(row{ID: "proxy-vip-for-every-type-2", Requirement: spec.ProxyVIPForEveryType,
+	engine.Declare(engine.Row{ID: "proxy-vip-for-every-type-2", Requirement: spec.ProxyVIPForEveryType,
 		Title: "keeps serving the cluster IP when the type changes between ClusterIP, NodePort and LoadBalancer", Steps: Steps{
 			When("the Service is created", Service("app", Endpoints(A0, A1))).Then(served),
 			When("its type becomes NodePort", Service("app", TypeNodePort)).Then(served, nodePorts),
@@ -111,13 +113,13 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			stranger := net.Start(ctx, candidate.Pod{
 				PodName: candidate.PodName{Namespace: net.NewNamespace(ctx), Name: "stranger"}, Node: net.Node(2), Ports: []candidate.PodPort{},
 			})
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			var cases []check.Case
 			for _, from := range []candidate.Client{check.FromPod(stranger), check.Host(net.Node(2))} {
 				cases = append(cases, clusterIPCalls(svc, check.AnsweredByEach(pods...), from)...)
 				cases = append(cases,
-					check.Case{From: from, To: check.ServiceAddress(svc, exposedPort), Connection: "kept", Want: check.AnsweredBy(pods...)},
-					check.Case{From: from, To: check.ServiceAddress(svc, exposedPort), Path: "/", Want: check.AnsweredBy(pods...)})
+					check.Case{From: from, To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "kept", Want: check.AnsweredBy(pods...)},
+					check.Case{From: from, To: check.ServiceAddress(svc, kit.ExposedPort), Path: "/", Want: check.AnsweredBy(pods...)})
 			}
 			net.Expect(ctx, "the Service is created", cases...)
 		})
@@ -125,14 +127,14 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 	check.It(spec.ProxySourcePortShared, "serves a client that uses one source port for two Services with the same endpoint",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-			one, two := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("two", selecting("app")))
+			one, two := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("two", selecting("app")))
 			callers := []candidate.Client{clients[0], clients[2], check.Host(net.Node(1))}
 			var cases []check.Case
 			for i, c := range callers {
 				for k, svc := range []*corev1.Service{one, two} {
 					for n := range 2 {
 						cases = append(cases, check.Case{
-							From: c, To: check.ServiceAddress(svc, exposedPort), Protocol: inTurn(n), SourcePort: firstChosenPort + i, Connection: fmt.Sprintf("%d to %d", n, k), Want: check.AnsweredBy(pods...),
+							From: c, To: check.ServiceAddress(svc, kit.ExposedPort), Protocol: inTurn(n), SourcePort: firstChosenPort + i, Connection: fmt.Sprintf("%d to %d", n, k), Want: check.AnsweredBy(pods...),
 						})
 					}
 				}
@@ -144,7 +146,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 		})
 
 	// A connected socket accepts datagrams only from that address. A reply from a nearby backend may bypass the place that translated it.
-	declare(row{ID: "proxy-redirect-transparent-1", Requirement: spec.ProxyRedirectTransparent, Options: options{check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared)},
+	engine.Declare(engine.Row{ID: "proxy-redirect-transparent-1", Requirement: spec.ProxyRedirectTransparent, Options: engine.Options{check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared)},
 		Title: "sends replies from the cluster IP or node port that the client connected to", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0), TypeNodePort)).Then(
 				inCluster.To(ClusterIP).And(From(Outside(), Pods(0)).To(EveryNodePort).Alternating()).Gets(AnyOf(A0)),

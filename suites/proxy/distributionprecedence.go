@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // distributing sets trafficDistribution.
@@ -32,7 +33,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 			svc := distributed(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			client := net.ClientPod(ctx, in.near)
 			net.SetReady(ctx, pods[0], false)
-			net.Expect(ctx, "the client's node has no ready endpoint", clusterIPCalls(svc, onlyBy(4, pods[1]), client, client)...)
+			net.Expect(ctx, "the client's node has no ready endpoint", clusterIPCalls(svc, kit.OnlyBy(4, pods[1]), client, client)...)
 			net.SetReady(ctx, pods[1], false)
 			net.Expect(ctx, "the client's zone has no ready endpoint either", clusterIPCalls(svc, exactlyBy(4, pods[2:]...), client, client)...)
 		})
@@ -43,7 +44,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
 			svc, addresses := exposeOutside(ctx, net, "app", distributing(corev1.ServiceTrafficDistributionPreferClose))
 			net.Expect(ctx, "the Service is created", slices.Concat(
-				arrivals(net, place(net, in.near), svc, addresses, onlyBy(3, pods[:2]...)), arrivals(net, place(net, in.far), svc, addresses, onlyBy(3, pods[2])))...)
+				arrivals(net, place(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), arrivals(net, place(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)
 		})
 
 	check.It(spec.ProxyTopologyModeFirst, "gives the topology-mode annotation precedence over trafficDistribution when it sets hints",

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // nameOf is the DNS name of a Service, below the domain of the cluster.
@@ -46,31 +46,28 @@ func ofPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
 // named asks for the addresses of a Service in the primary family, and demands its virtual address.
 func named(net *check.Network, svc *corev1.Service) check.Lookup {
 	ginkgo.GinkgoHelper()
-	return check.Ask(primaryType(net), nameOf(svc), check.ResolvesTo(check.ServiceAddress(svc, exposedPort).Addr()))
+	return check.Ask(primaryType(net), nameOf(svc), check.ResolvesTo(check.ServiceAddress(svc, kit.ExposedPort).Addr()))
 }
-
-// missBound is how long a name may stay unknown to those that asked too early, and an address keep its former name. DNS servers of clusters remember both for 30 s at most.
-const missBound = check.ConvergenceBound + 15*time.Second
 
 var _ = ginkgo.Describe("the DNS name of a Service", func() {
 	check.It(spec.ProxyDNSClusterIP, "resolves a Service's name to its current cluster IP as the Service is deleted and recreated",
 		func(ctx context.Context, net *check.Network) {
 			net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			app, ports, empty := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("ports", onNodePorts())), exposeSelectorless(ctx, net, "empty")
+			app, ports, empty := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("ports", onNodePorts())), exposeSelectorless(ctx, net, "empty")
 			net.ExpectRecords(ctx, "Services are created", named(net, app), named(net, ports), named(net, empty))
 			net.Unexpose(ctx, app.Name)
 			net.ExpectRecords(ctx, "a Service is deleted",
 				check.Ask(primaryType(net), nameOf(app), check.NoRecords()), named(net, ports), named(net, empty))
 			// Its address is taken, so that the next one has another; by somebody else already where this is refused.
-			net.Create(ctx, exposed("other", check.WithClusterIP(app.Spec.ClusterIP)))
-			net.ExpectRecords(ctx, "a Service of the same name is created", named(net, net.Expose(ctx, exposed("app"))), named(net, ports))
+			net.Create(ctx, kit.Exposed("other", check.WithClusterIP(app.Spec.ClusterIP)))
+			net.ExpectRecords(ctx, "a Service of the same name is created", named(net, net.Expose(ctx, kit.Exposed("app"))), named(net, ports))
 		})
 
 	check.It(spec.ProxyDNSClusterIP, "resolves a Service's name that was queried before the Service existed",
 		func(ctx context.Context, net *check.Network) {
 			early := check.Service("early", check.With(func(s *corev1.Service) { s.Namespace = net.Namespace() }))
 			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryType(net), nameOf(early), check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "the Service is created", missBound, named(net, net.Expose(ctx, exposed(early.Name))))
+			net.ExpectRecordsWithin(ctx, "the Service is created", kit.MissBound, named(net, net.Expose(ctx, kit.Exposed(early.Name))))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a Service's named ports by port name and protocol",
@@ -91,16 +88,16 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 
 	check.It(spec.ProxyDNSUnnamedPort, "publishes no SRV record for an unnamed Service port",
 		func(ctx context.Context, net *check.Network) {
-			unnamed := check.WithPorts(check.Port("", corev1.ProtocolTCP, exposedPort, check.BackendPort))
+			unnamed := check.WithPorts(check.Port("", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, check.Service("one", unnamed))
 			ofPods := net.Expose(ctx, check.Service("headless", unnamed, check.Headless(), selecting("app")))
 			// That there are SRV records at all shows at a port with a name.
-			control := net.Expose(ctx, exposed("control"))
+			control := net.Expose(ctx, kit.Exposed("control"))
 			lookups := []check.Lookup{named(net, svc), resolving(net, ofPods, pods...),
-				check.Ask(candidate.SRV, portOf(control, "tcp", "tcp"), check.LeadsTo(check.Target{Name: nameOf(control), Port: exposedPort}))}
+				check.Ask(candidate.SRV, portOf(control, "tcp", "tcp"), check.LeadsTo(check.Target{Name: nameOf(control), Port: kit.ExposedPort}))}
 			for _, s := range []*corev1.Service{svc, ofPods} {
-				for _, port := range []string{strconv.Itoa(exposedPort), strconv.Itoa(check.BackendPort), "tcp", "http"} {
+				for _, port := range []string{strconv.Itoa(kit.ExposedPort), strconv.Itoa(check.BackendPort), "tcp", "http"} {
 					lookups = append(lookups, check.Ask(candidate.SRV, portOf(s, port, "tcp"), check.NoRecords()))
 				}
 			}
@@ -110,11 +107,11 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 	check.It(spec.ProxyDNSCaseInsensitive, "resolves Service, port and endpoint names case-insensitively",
 		func(ctx context.Context, net *check.Network) {
 			pod := hosted(ctx, net, 0, "pets", "web-0")
-			app, pets := net.Expose(ctx, exposed("app")), net.Expose(ctx, headless("pets"))
+			app, pets := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, headless("pets"))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(externalHost)))
 			net.ExpectRecords(ctx, "Services are created", named(net, app), resolving(net, pets, pod), aliases(alias, externalHost+".")[0])
 			of := func(l check.Lookup, name string) check.Lookup { return check.Ask(l.Type, name, l.Want) }
-			leads := check.LeadsTo(check.Target{Name: nameOf(app), Port: exposedPort})
+			leads := check.LeadsTo(check.Target{Name: nameOf(app), Port: kit.ExposedPort})
 			net.ExpectRecords(ctx, "the names are queried in a different letter case",
 				of(named(net, app), strings.ToUpper(nameOf(app))), of(named(net, app), "App."+app.Namespace+".Svc"),
 				of(resolving(net, pets, pod), strings.ToUpper(nameOf(pets))), check.Ask(primaryType(net), "Web-0."+nameOf(pets), ofPods(net, pod)),
@@ -130,8 +127,8 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 	check.It(spec.ProxyDNSDualStack, "answers A and AAAA queries with a Service's cluster IP of each IP family that it has", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			primary, other := net.PrimaryFamily(), net.OtherFamily()
-			dual, single := net.Expose(ctx, exposed("dual", inBothFamilies())), net.Expose(ctx, exposed("single"))
-			second := net.Expose(ctx, exposed("second", check.WithFamilies(other)))
+			dual, single := net.Expose(ctx, kit.Exposed("dual", inBothFamilies())), net.Expose(ctx, kit.Exposed("single"))
+			second := net.Expose(ctx, kit.Exposed("second", check.WithFamilies(other)))
 			in := func(svc *corev1.Service, family corev1.IPFamily) check.Lookup {
 				return check.Ask(addressType(family), nameOf(svc), check.ResolvesTo(atFamily(svc, family).Addr()))
 			}
@@ -151,11 +148,11 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			var lookups []check.Lookup
 			for _, name := range []string{"1", "0abc", "9-9"} {
-				svc := net.Expose(ctx, exposed(name))
+				svc := net.Expose(ctx, kit.Exposed(name))
 				lookups = append(lookups, named(net, svc),
-					check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.LeadsTo(check.Target{Name: nameOf(svc), Port: exposedPort})))
+					check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.LeadsTo(check.Target{Name: nameOf(svc), Port: kit.ExposedPort})))
 			}
-			headless := net.Expose(ctx, exposed("2headless", check.Headless(), selecting("app")))
+			headless := net.Expose(ctx, kit.Exposed("2headless", check.Headless(), selecting("app")))
 			lookups = append(lookups, check.Ask(primaryType(net), nameOf(headless), ofPods(net, pods...)))
 			alias := net.Expose(ctx, check.Service("3alias", check.ExternalName(externalHost)))
 			lookups = append(lookups, check.Ask(candidate.CNAME, nameOf(alias), check.AliasFor(externalHost+".")))

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // aliases demand that the name of a Service is an alias for a full name, whatever type of records is asked for.
@@ -54,7 +55,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 
 	check.It(spec.ProxyDNSExternalName, "returns the CNAME of an ExternalName Service with a selector or an in-cluster or missing target",
 		func(ctx context.Context, net *check.Network) {
-			target := net.Expose(ctx, exposed("target", withoutSelector()))
+			target := net.Expose(ctx, kit.Exposed("target", kit.WithoutSelector()))
 			to := func(name string, options ...check.ServiceOption) (*corev1.Service, string) {
 				full := name + "." + target.Namespace + ".svc"
 				return net.Expose(ctx, check.Service("alias-"+name, append(options, check.ExternalName(full+"."+net.ClusterDomain(ctx)))...)), full
@@ -70,9 +71,9 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 
 	check.It(spec.ProxyDNSExternalNameFollowed, "answers an address query for an ExternalName Service with its CNAME and the target's cluster IP",
 		func(ctx context.Context, net *check.Network) {
-			target := net.Expose(ctx, exposed("target", withoutSelector()))
+			target := net.Expose(ctx, kit.Exposed("target", kit.WithoutSelector()))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(nameOf(target)+"."+net.ClusterDomain(ctx))))
-			address := check.ServiceAddress(target, exposedPort).Addr()
+			address := check.ServiceAddress(target, kit.ExposedPort).Addr()
 			net.ExpectRecords(ctx, "Services are created", named(net, target), check.Ask(candidate.CNAME, nameOf(alias), aliasWithin(nameOf(target))))
 			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryType(net), nameOf(alias), leadingTo(aliasWithin(nameOf(target)), address)))
 		})
@@ -87,7 +88,7 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 
 	check.It(spec.ProxyDNSExternalNameNoSubdomains, "returns no records for subdomains of an ExternalName Service's name",
 		func(ctx context.Context, net *check.Network) {
-			net.Expose(ctx, exposed(net.Namespace(), withoutSelector()))
+			net.Expose(ctx, kit.Exposed(net.Namespace(), kit.WithoutSelector()))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(externalHost)))
 			net.ExpectRecords(ctx, "the Service is created", aliases(alias, externalHost+".")...)
 			var below []check.Lookup

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // headless is a Service without a virtual address whose one port is that of the backends, for it is not translated.
@@ -54,7 +55,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
 			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", missBound, resolving(net, svc, net.Backends(ctx, "app", net.Node(0))...))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, resolving(net, svc, net.Backends(ctx, "app", net.Node(0))...))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "resolves a pod's hostname under a headless Service even if queried before the pod existed",
@@ -62,13 +63,13 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			svc := net.Expose(ctx, headless("app"))
 			own := "first." + nameOf(svc)
 			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), own, check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", missBound, check.Ask(primaryType(net), own, ofPods(net, hosted(ctx, net, 0, "app", "first"))))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryType(net), own, ofPods(net, hosted(ctx, net, 0, "app", "first"))))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the ready endpoints of its manually created EndpointSlices",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, headless("app", withoutSelector()))
+			svc := net.Expose(ctx, headless("app", kit.WithoutSelector()))
 			first := net.Slice(svc, pods[0], pods[1])
 			no := false
 			first.Endpoints[0].Conditions = discoveryv1.EndpointConditions{} // "A nil value should be interpreted as true"
@@ -85,7 +86,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a headless Service with a manually created EndpointSlice",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, headless("app", withoutSelector()))
+			svc := net.Expose(ctx, headless("app", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "an EndpointSlice is created",
@@ -94,7 +95,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 
 	check.It(spec.ProxyDNSHeadlessSlices, "resolves a headless Service that has an EndpointSlice but no Endpoints object",
 		func(ctx context.Context, net *check.Network) {
-			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headless("app", withoutSelector()))
+			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headless("app", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pod))
 			net.ExpectRecords(ctx, "an EndpointSlice is created", resolving(net, svc, pod), check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(1)))
 		})

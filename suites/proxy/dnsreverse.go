@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // reverse asks for the names of an address. A server that does not know an address may ask others outside of the cluster. So checks ask only once a name has been found
@@ -21,12 +22,12 @@ func reverse(address netip.Addr, want check.RecordsWant) check.Lookup {
 var _ = ginkgo.Describe("the DNS name of an address", func() {
 	check.It(spec.ProxyDNSReverse, "answers a PTR query for a cluster IP with the name of the Service that currently has it",
 		func(ctx context.Context, net *check.Network) {
-			app, ports := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("ports", onNodePorts()))
-			at := func(svc *corev1.Service) netip.Addr { return check.ServiceAddress(svc, exposedPort).Addr() }
+			app, ports := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("ports", onNodePorts()))
+			at := func(svc *corev1.Service) netip.Addr { return check.ServiceAddress(svc, kit.ExposedPort).Addr() }
 			net.ExpectRecords(ctx, "Services are created", named(net, app), named(net, ports))
 			net.ExpectRecords(ctx, "their names resolve", reverse(at(app), check.Names(nameOf(app))), reverse(at(ports), check.Names(nameOf(ports))))
 			net.Unexpose(ctx, app.Name)
-			next := exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
+			next := kit.Exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
 			next.Namespace = net.Namespace()
 			if made := net.Create(ctx, next); !made.Accepted() {
 				if !allocated(ctx, net)[app.Spec.ClusterIP] {
@@ -36,12 +37,12 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 				return
 			}
 			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryType(net), nameOf(next), check.ResolvesTo(at(app))))
-			net.ExpectRecordsWithin(ctx, "its name resolves", missBound, reverse(at(app), check.Names(nameOf(next))), reverse(at(ports), check.Names(nameOf(ports))))
+			net.ExpectRecordsWithin(ctx, "its name resolves", kit.MissBound, reverse(at(app), check.Names(nameOf(next))), reverse(at(ports), check.Names(nameOf(ports))))
 		})
 
 	check.It(spec.ProxyDNSReverse, "answers PTR queries for both cluster IPs of a dual-stack Service", check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
-			dual := net.Expose(ctx, exposed("dual", inBothFamilies()))
+			dual := net.Expose(ctx, kit.Exposed("dual", inBothFamilies()))
 			var forward, back []check.Lookup
 			for _, family := range []corev1.IPFamily{net.PrimaryFamily(), net.OtherFamily()} {
 				a := atFamily(dual, family).Addr()

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // resolvesShortNames starts the pod, and asserts what it resolves through its search list.
@@ -20,7 +21,7 @@ func resolvesShortNames(ctx context.Context, net *check.Network, client candidat
 	namesake, foreign := exposeSelectorless(ctx, net, "app", inOther), exposeSelectorless(ctx, net, "foreign", inOther)
 	client.Name, client.Node, client.Ports = net.Name("client"), net.Node(0), []candidate.PodPort{}
 	client = net.Start(ctx, client)
-	srv := check.LeadsTo(check.Target{Name: nameOf(own), Port: exposedPort})
+	srv := check.LeadsTo(check.Target{Name: nameOf(own), Port: kit.ExposedPort})
 	// A cache would keep the misses of a search that came too early.
 	net.ExpectRecords(ctx, "Services are created in two namespaces",
 		named(net, own), named(net, namesake), named(net, foreign), check.Ask(candidate.SRV, portOf(own, "tcp", "tcp"), srv))

@@ -12,18 +12,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // drainTaint marks a node that the cluster autoscaler is about to delete (KEP-3836).
 const drainTaint = `{"spec":{"taints":[{"key":"ToBeDeletedByClusterAutoscaler","value":"1","effect":"NoSchedule"}]}}`
-
-// deletesNode leaves a check undecided that deletes the Node object of a node of its own, where a kubelet runs there: it does not make another one.
-func deletesNode(net *check.Network) {
-	ginkgo.GinkgoHelper()
-	if !net.Has(spec.PodObjects) { // where pods are objects alone no kubelet runs
-		check.LeaveUnjudged("--tier lab", "the kubelet would not recreate a deleted Node object")
-	}
-}
 
 // healthPort returns the case that /healthz of a node answers with a code, or none unless that port is declared.
 func healthPort(net *check.Network, node candidate.Node, code int) []check.Case {
@@ -37,10 +30,10 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node tainted ToBeDeletedByClusterAutoscaler", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
 			if !net.Has(spec.OwnNodes) {
-				asDeclared(net, spec.ProxyHealth, "port-10256")
+				kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
 			}
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			from, by := check.Outside(net.Node(0)), check.AnsweredBy(pods...)
 			to := netip.AddrPortFrom(primaryOf(net, node), uint16(svc.Spec.Ports[0].NodePort))
@@ -51,20 +44,20 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, drainTaint))
 			draining := healthPort(net, node, http.StatusServiceUnavailable)
 			if draining == nil { // then only a later change shows that the proxy has had time to see the taint
-				draining = caughtUp(ctx, net, pods[0], check.Host(node.Name))
+				draining = kit.CaughtUp(ctx, net, pods[0], check.Host(node.Name))
 			}
 			net.Expect(ctx, "the node is about to be deleted", append(draining, fresh)...)
 			net.ExpectNow(ctx, "the node is being drained", held)
 			// Every proxy must keep serving, but only one with a health port can pass this requirement.
-			asDeclared(net, spec.ProxyHealth, "port-10256")
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
 		})
 
 	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node that is being deleted", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.ProxyHealth, "port-10256")
-			deletesNode(net)
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
+			kit.DeletesNode(net)
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			address, from := primaryOf(net, node), check.Outside(net.Node(0))
 			cases := func(code int) []check.Case {

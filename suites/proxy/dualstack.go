@@ -12,6 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -28,7 +30,7 @@ func atFamily(svc *corev1.Service, family corev1.IPFamily) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	for _, ip := range svc.Spec.ClusterIPs {
 		if a, err := netip.ParseAddr(ip); err == nil && a.Is4() == (family == corev1.IPv4Protocol) {
-			return exposedAt(a)
+			return kit.ExposedAt(a)
 		}
 	}
 	check.Abort("Service %s has no %s cluster IP: %v", svc.Name, family, svc.Spec.ClusterIPs)
@@ -52,7 +54,7 @@ func onNodePortOf(net *check.Network, i int, svc *corev1.Service, k int, family 
 
 var _ = ginkgo.Describe("a dual-stack Service", func() {
 	traffic := From(inCluster, Backends(A0)).To(ClusterIP)
-	declare(row{ID: "proxy-dual-stack-addresses-1", Requirement: spec.ProxyDualStackAddresses, Options: options{check.DualStack()},
+	engine.Declare(engine.Row{ID: "proxy-dual-stack-addresses-1", Requirement: spec.ProxyDualStackAddresses, Options: engine.Options{check.DualStack()},
 		Title: "routes each cluster IP of a dual-stack Service to endpoints of the same IP family", Steps: Steps{
 			When("dual-stack Services are created",
 				Service("app", DualStack, Selects(A0, A1)), Service("by-hand", DualStack, Endpoints(A0)), Slice("by-hand", 1, Families(Secondary), Endpoints(A1))).Then(
@@ -62,7 +64,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 
 	traffic = From(Pods(), Hosts(2)).To(ClusterIP)
 	earlier, later := traffic.Of("one").In(Primary).And(traffic.Of("two").In(Secondary)), traffic.Of("one").In(Secondary).And(traffic.Of("two").In(Primary))
-	declare(row{ID: "proxy-dual-stack-addresses-3", Requirement: spec.ProxyDualStackAddresses, Options: options{check.DualStack()},
+	engine.Declare(engine.Row{ID: "proxy-dual-stack-addresses-3", Requirement: spec.ProxyDualStackAddresses, Options: engine.Options{check.DualStack()},
 		Title: "serves each IP family of a dual-stack Service once it has endpoints, in either order", Steps: Steps{
 			When("endpoints of one family are added", Service("one", DualStack, Endpoints(A0)), Service("two", DualStack), Slice("two", 1, Families(Secondary), Endpoints(A0))).Then(
 				earlier.Gets(EachOf(A0)), later.Gets(NoneOf(A0, A1))),
@@ -70,14 +72,14 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 				earlier.Gets(EachOf(A0)), later.Gets(EachOf(A1))),
 		}})
 
-	declare(row{ID: "proxy-dual-stack-addresses-2", Requirement: spec.ProxyDualStackAddresses, Options: options{check.DualStack()},
+	engine.Declare(engine.Row{ID: "proxy-dual-stack-addresses-2", Requirement: spec.ProxyDualStackAddresses, Options: engine.Options{check.DualStack()},
 		Title: "serves Services whose ipFamilies begin with the cluster's secondary IP family", Steps: Steps{
 			When("Services are created with ipFamilies in reverse order",
 				Service("app", Families(Secondary, Primary), Selects(A0, A1)), Service("single", Families(Secondary), Selects(A0, A1))).Then(
 				traffic.Of("single", "app").Gets(AnyOf(A0, A1))),
 		}})
 
-	declare(row{ID: "proxy-dual-stack-node-ports-1", Requirement: spec.ProxyDualStackNodePorts, Options: options{check.DualStack()},
+	engine.Declare(engine.Row{ID: "proxy-dual-stack-node-ports-1", Requirement: spec.ProxyDualStackNodePorts, Options: engine.Options{check.DualStack()},
 		Title: "serves the node ports of a dual-stack Service on node IPs of both families", Steps: Steps{
 			When("the Service is created", Service("app", DualStack, Selects(A0, A1), TypeNodePort)).Then(
 				From(Outside(), Pods()).To(NodePort).And(Pods(1).To(NodePortOn(0)), Pods(2).To(NodePortOn(1)), Pods(0).To(NodePortOn(2))).Gets(AnyOf(A0, A1))),
@@ -88,13 +90,13 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 		return From(Pods(node), Hosts(node)).To(ClusterIP).And(Outside(node).To(NodePort)).Gets(AnyOf(own)).And(
 			inside.Gets(NoAnswer).About(spec.ProxyInternalLocalDrops), outside.Gets(NoAnswer).About(spec.ProxyExternalLocalDrops), inside.And(outside).Gets(NoneOf(other)))
 	}
-	declare(row{ID: "proxy-dual-stack-policies-1", Requirement: spec.ProxyDualStackPolicies, Options: options{check.Needs(spec.ThreeNodes), check.DualStack()},
+	engine.Declare(engine.Row{ID: "proxy-dual-stack-policies-1", Requirement: spec.ProxyDualStackPolicies, Options: engine.Options{check.Needs(spec.ThreeNodes), check.DualStack()},
 		Title: "applies Local traffic policies to each IP family of a dual-stack Service separately", Steps: Steps{
 			When("the Service is created", Service("app", DualStack, TypeNodePort, InternalLocal, ExternalLocal, Endpoints(A0)), Slice("app", 1, Families(Secondary), Endpoints(A1))).Then(
 				localTo(0, A0, A1).In(Primary), localTo(1, A1, A0).In(Secondary)),
 		}})
 
-	declare(row{ID: "proxy-dual-stack-policies-2", Requirement: spec.ProxyDualStackAffinity, Options: options{check.KeepsTimeline(), check.DualStack()},
+	engine.Declare(engine.Row{ID: "proxy-dual-stack-policies-2", Requirement: spec.ProxyDualStackAffinity, Options: engine.Options{check.KeepsTimeline(), check.DualStack()},
 		Title: "applies session affinity in each IP family of a dual-stack Service", Steps: Steps{
 			When("the Service is created", Service("app", DualStack, AffinityClientIP, Endpoints(A0, A1, A2)), Slice("app", 1, Families(Secondary), Endpoints(A0, A1, A2))).Then(
 				traffic.Port(0).Gets(PinnedTo(A0, A1, A2))),
@@ -111,7 +113,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 			primary := clusterIPCalls(svc, check.AnsweredByEach(pods...), callers...)
 			net.Expect(ctx, "a single-stack Service is created", primary...)
 			settled(ctx, net, pods[0], clients[0], clients[2])
-			unbroken(ctx, net, check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), func() {
+			unbroken(ctx, net, check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), func() {
 				both := net.Change(ctx, svc.Name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)
 				secondary := atFamily(both, net.OtherFamily())
 				net.Expect(ctx, "the other family is added", slices.Concat(

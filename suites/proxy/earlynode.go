@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // earlyBound is how long a proxy may wait for its Node, and be started again when the Node has changed.
@@ -50,7 +51,7 @@ func early(ctx context.Context, net *check.Network, without string, lack, give f
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 	client := net.ClientPod(ctx, node.Name)
-	svc := net.Expose(ctx, exposed("app", onNodePorts()))
+	svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 	object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 	check.Must(err)
 	lack(object.DeepCopy())
@@ -85,7 +86,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 	})
 
 	check.It(spec.ProxyStartBeforeNode, "serves cluster IPs when the proxy starts before its Node exists, and node ports afterwards", check.Long(), func(ctx context.Context, net *check.Network) {
-		deletesNode(net)
+		kit.DeletesNode(net)
 		nodes := net.Client().CoreV1().Nodes()
 		early(ctx, net, "a Node object",
 			func(object *corev1.Node) {

@@ -12,6 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -41,7 +43,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 }
 
 var _ = ginkgo.Describe("endpoints", func() {
-	declare(row{ID: "proxy-selectorless-slices-used-1", Requirement: spec.ProxySelectorlessSlicesUsed, Decoys: []Backend{A1},
+	engine.Declare(engine.Row{ID: "proxy-selectorless-slices-used-1", Requirement: spec.ProxySelectorlessSlicesUsed, Decoys: []Backend{A1},
 		Title: "routes a Service without a selector to the endpoints of a manually created EndpointSlice", Steps: Steps{
 			When("an EndpointSlice is created", Service("app", TypeNodePort, Endpoints(A0, A2))).Then(
 				From(Pods(), Hosts(1)).To(ClusterIP).And(Outside(1).To(EveryNodePort)).Alternating().Gets(EachOf(A0, A2))),
@@ -70,7 +72,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 		})
 
 	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0).To(EveryNodePort)).Alternating()
-	declare(row{ID: "proxy-endpoint-added-1", Requirement: spec.ProxyEndpointAdded, Options: options{check.Also(spec.ProxyEndpointRemoved)},
+	engine.Declare(engine.Row{ID: "proxy-endpoint-added-1", Requirement: spec.ProxyEndpointAdded, Options: engine.Options{check.Also(spec.ProxyEndpointRemoved)},
 		Title: "sends cluster IP and node port traffic to added endpoints and none to removed ones", Steps: Steps{
 			When("the Service is created", Service("app", TypeNodePort, Endpoints(A0))).Then(Pods().To(ClusterIP).Gets(AnyOf(A0))),
 			When("a second endpoint is added", Service("app", Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))).Deciding(spec.ProxyEndpointAdded),
@@ -82,7 +84,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 		check.Also(spec.ProxyEndpointRemoved, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
+			svc, addresses := exposeOutside(ctx, net, "app", kit.WithoutSelector())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			var served []netip.Addr // an address that never worked says nothing about changes
 			for i, kind := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable}[:len(addresses)] {
@@ -110,7 +112,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			again := func(want check.Want) []check.Case {
 				var cases []check.Case
 				for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some had the endpoint that goes
-					cases = append(cases, check.Case{From: clients[i%2], To: check.ServiceAddress(svc, exposedPort), SourcePort: firstChosenPort + i, Want: want})
+					cases = append(cases, check.Case{From: clients[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), SourcePort: firstChosenPort + i, Want: want})
 				}
 				return cases
 			}
@@ -122,20 +124,20 @@ var _ = ginkgo.Describe("endpoints", func() {
 			net.Expect(ctx, "one of two endpoints is removed", again(check.AnsweredBy(pods[1]))...)
 		})
 
-	declare(row{ID: "proxy-endpoint-removed-1", Requirement: spec.ProxyEndpointRemoved,
+	engine.Declare(engine.Row{ID: "proxy-endpoint-removed-1", Requirement: spec.ProxyEndpointRemoved,
 		Title: "stops sending traffic to a deleted pod", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1, A2))).Then(Pods().To(ClusterIP).Alternating().Gets(EachOf(A0, A1, A2))),
 			When("a pod is deleted", Absent(A0)).Then(Pods().To(ClusterIP).Alternating().Gets(EachOf(A1, A2))),
 		}})
 
-	declare(row{ID: "proxy-ready-unset-used-1", Requirement: spec.ProxyReadyUnsetUsed,
+	engine.Declare(engine.Row{ID: "proxy-ready-unset-used-1", Requirement: spec.ProxyReadyUnsetUsed,
 		Title: "treats an endpoint whose ready condition is unset as ready", Steps: Steps{
 			When("an EndpointSlice is created", Service("app", Endpoints(A0.Conditions(nil, new(true), nil), A1.Conditions(nil, nil, nil)))).Then(
 				From(Pods(), Hosts(0)).To(ClusterIP).Alternating().Gets(EachOf(A0, A1))),
 		}})
 
 	traffic = From(Pods(), Backends(A2), Hosts(2)).To(ClusterIP).And(Outside(2).To(EveryNodePort)).Alternating()
-	declare(row{ID: "proxy-unready-endpoint-avoided-1", Requirement: spec.ProxyUnreadyEndpointAvoided,
+	engine.Declare(engine.Row{ID: "proxy-unready-endpoint-avoided-1", Requirement: spec.ProxyUnreadyEndpointAvoided,
 		Title: "sends traffic to a pod only while it is ready", Steps: Steps{
 			When("a Service with an unready pod is created", Unready(A2), Service("app", Selects(A0, A1, A2), TypeNodePort)).Then(traffic.Gets(EachOf(A0, A1))),
 			When("a pod becomes ready", Ready(A2)).Then(traffic.Gets(EachOf(A0, A1, A2))),

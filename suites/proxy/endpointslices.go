@@ -11,12 +11,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("several EndpointSlices", func() {
 	traffic := From(Pods(), Hosts(1)).To(ClusterIP).Alternating()
-	declare(row{ID: "proxy-endpoint-slices-joined-1", Requirement: spec.ProxyEndpointSlicesJoined,
+	engine.Declare(engine.Row{ID: "proxy-endpoint-slices-joined-1", Requirement: spec.ProxyEndpointSlicesJoined,
 		Title: "uses the endpoints of all of a Service's EndpointSlices as they are created, updated and deleted", Steps: Steps{
 			When("two EndpointSlices are created", Service("app"), Slice("app", 1, Endpoints(A0)), Slice("app", 2, Endpoints(A1))).Then(traffic.Gets(EachOf(A0, A1))),
 			When("a third EndpointSlice is created", Slice("app", 3, Endpoints(A2))).Then(traffic.Gets(EachOf(A0, A1, A2))),
@@ -33,14 +35,14 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			one, two := net.CreateSlice(ctx, net.Slice(svc, pods...)), net.CreateSlice(ctx, net.Slice(svc))
 			net.Expect(ctx, "the Service is created", all...)
 			settled(ctx, net, pods[0], clients[0], check.Host(net.Node(2)))
-			unbroken(ctx, net, check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), func() {
+			unbroken(ctx, net, check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), func() {
 				two.Endpoints = net.Slice(svc, pods...).Endpoints
 				two = net.UpdateSlice(ctx, two)
 				one.Endpoints = nil
 				one = net.UpdateSlice(ctx, one)
-				net.Expect(ctx, "all endpoints move to another EndpointSlice", append(slices.Clone(all), caughtUp(ctx, net, pods[0], clients...)...)...)
+				net.Expect(ctx, "all endpoints move to another EndpointSlice", append(slices.Clone(all), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 				net.DeleteSlice(ctx, one)
-				net.Expect(ctx, "their previous EndpointSlice is deleted", append(slices.Clone(all), caughtUp(ctx, net, pods[0], clients...)...)...)
+				net.Expect(ctx, "their previous EndpointSlice is deleted", append(slices.Clone(all), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
@@ -49,14 +51,14 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 		copies, deletions = append(copies, Slice("app", n, Endpoints(A0))), append(deletions, DeleteSlice("app", n))
 	}
 	traffic = Pods(0, 2).To(ClusterIP).Alternating()
-	declare(row{ID: "proxy-endpoint-duplicate-1", Requirement: spec.ProxyEndpointDuplicate,
+	engine.Declare(engine.Row{ID: "proxy-endpoint-duplicate-1", Requirement: spec.ProxyEndpointDuplicate,
 		Title: "gives no extra traffic to an endpoint that several EndpointSlices list", Steps: Steps{
 			When("nine EndpointSlices list the same endpoint, and one also lists a second endpoint", Service("app"), AtOnce(copies...), Slice("app", 9, Endpoints(A0, A1))).Then(
 				traffic.Gets(Evenly(A0, A1))).SeenBy(Pods(0, 2)),
 			When("seven of nine EndpointSlices that list an endpoint are deleted", deletions[1:]...).Then(traffic.Gets(Evenly(A0, A1))).SeenBy(Pods(0, 2)),
 		}})
 
-	declare(row{ID: "proxy-endpoint-address-reused-1", Requirement: spec.ProxyEndpointAddressReused, Options: options{check.Disruptive("it publishes contradictory endpoints")},
+	engine.Declare(engine.Row{ID: "proxy-endpoint-address-reused-1", Requirement: spec.ProxyEndpointAddressReused, Options: engine.Options{check.Disruptive("it publishes contradictory endpoints")},
 		Title: "sends traffic to an IP that is ready in one EndpointSlice and terminating in another", Steps: Steps{
 			When("EndpointSlices list the same address as both running and terminating", // in either order, by name and by time
 				Service("before", Endpoints(A0.Draining())), Slice("before", 1, Endpoints(A0, A1)),
@@ -80,7 +82,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			switch net.Declared(spec.NodelessEndpoints) {
 			case "remote":
 				none := net.NoEndpoints(net.Declared(spec.InternalLocalWithoutEndpoints))
-				nodeless = slices.Concat(nodeless, toClusterIP(local, onlyBy(2, pods[0]), atFirst...), once(toClusterIP(local, none, clients[1])))
+				nodeless = slices.Concat(nodeless, toClusterIP(local, kit.OnlyBy(2, pods[0]), atFirst...), once(toClusterIP(local, none, clients[1])))
 			case "local":
 				nodeless = slices.Concat(nodeless, clusterIPCalls(local, check.AnsweredByEach(pods...), atFirst...), toClusterIP(local, check.AnsweredBy(pods[1]), clients[1]))
 			}
@@ -118,14 +120,14 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			at := append(clients, check.Host(net.Node(1)))
 			net.Expect(ctx, "a usable EndpointSlice is created alongside unusable ones (addressType FQDN, the other IP family, no port numbers, no ports)", append(
-				toClusterIP(svc, onlyBy(4, pods[0]), at...), caughtUp(ctx, net, pods[0], clients...)...)...)
+				toClusterIP(svc, kit.OnlyBy(4, pods[0]), at...), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Expect(ctx, "the usable EndpointSlice gets another endpoint", clusterIPCalls(svc, exactlyBy(4, pods...), at...)...)
 		})
 
 	a, b := TCP("a", 80, 8080), TCP("b", 81, 9090)
-	declare(row{ID: "proxy-endpoint-slices-joined-3", Requirement: spec.ProxyEndpointSlicesJoined, Options: options{check.Also(spec.ProxyEndpointPortNameMatched)},
+	engine.Declare(engine.Row{ID: "proxy-endpoint-slices-joined-3", Requirement: spec.ProxyEndpointSlicesJoined, Options: engine.Options{check.Also(spec.ProxyEndpointPortNameMatched)},
 		Title: "serves every port of a Service whose pods are listed in one EndpointSlice per port", Steps: Steps{
 			When("one EndpointSlice per port is created", Service("app", Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(A0, A1)), Slice("app", 2, Ports(b), Endpoints(A0, A1))).Then(
 				From(Pods(), Hosts(1)).To(ClusterIP).Gets(EachOf(A0, A1).OnTargetPort())),
@@ -134,7 +136,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 	// The empty name is no wildcard on either side. Unmatched ports come first, so that a proxy has seen them once it answers.
 	offer := func(port string, pod Backend) Setting { return All(Ports(TCP(port, 80, 8080)), Endpoints(pod)) }
 	traffic = From(Pods(), Hosts(0)).To(ClusterIP)
-	declare(row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched,
+	engine.Declare(engine.Row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched,
 		Title: "matches EndpointSlice ports to Service ports by name", Steps: Steps{
 			When("one EndpointSlice per port is created",
 				Service("app", Ports(a, TCP("b", 81, 8080))), Slice("app", 1, offer("c", A2)), Slice("app", 2, offer("", B2)), Slice("app", 3, offer("a", A0)), Slice("app", 4, offer("b", A1)),

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // begins demands something of the environment variables of a pod that is started now. A process keeps the ones that it
@@ -82,9 +83,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		func(ctx context.Context, net *check.Network) {
 			first, second := net.PrimaryFamily(), net.OtherFamily()
 			services := map[string]*corev1.Service{
-				"DUAL":    net.Expose(ctx, exposed("dual", inBothFamilies())),
-				"SECOND":  net.Expose(ctx, exposed("second", check.WithFamilies(second))),
-				"REVERSE": net.Expose(ctx, exposed("reverse", inBothFamilies(), check.WithFamilies(second, first))),
+				"DUAL":    net.Expose(ctx, kit.Exposed("dual", inBothFamilies())),
+				"SECOND":  net.Expose(ctx, kit.Exposed("second", check.WithFamilies(second))),
+				"REVERSE": net.Expose(ctx, kit.Exposed("reverse", inBothFamilies(), check.WithFamilies(second, first))),
 			}
 			each := func(demand func(Gomega, map[string]string, string, *corev1.Service)) func(Gomega, map[string]string) {
 				return func(g Gomega, variables map[string]string) {
@@ -122,7 +123,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 
 	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
-		both := net.Expose(ctx, exposed("both")) // TCP and UDP on one number
+		both := net.Expose(ctx, kit.Exposed("both")) // TCP and UDP on one number
 		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			linking(g, variables, "SINGLE", single)
 			linking(g, variables, "BOTH", both)
@@ -141,7 +142,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentNameLeadingDigit, "sets environment variables for a Service whose name begins with a digit", func(ctx context.Context, net *check.Network) {
-		digit, word := net.Expose(ctx, exposed("1")), net.Expose(ctx, exposed("9app"))
+		digit, word := net.Expose(ctx, kit.Exposed("1")), net.Expose(ctx, kit.Exposed("9app"))
 		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "1", digit)
 			serving(g, variables, "9APP", word)
@@ -150,8 +151,8 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 
 	check.It(spec.ProxyEnvironmentNamespace, "sets environment variables only for Services in the pod's namespace and the kubernetes Service", func(ctx context.Context, net *check.Network) {
 		elsewhere := net.NewNamespace(ctx)
-		foreign := net.Expose(ctx, exposed("foreign", check.InNamespace(elsewhere)))
-		own := net.Expose(ctx, exposed("own"))
+		foreign := net.Expose(ctx, kit.Exposed("foreign", check.InNamespace(elsewhere)))
+		own := net.Expose(ctx, kit.Exposed("own"))
 		server := serviceOfAPIServer(ctx, net)
 		begins(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "OWN", own)
@@ -167,10 +168,10 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentHeadless, "sets no environment variables for headless and ExternalName Services", func(ctx context.Context, net *check.Network) {
-		net.Expose(ctx, exposed("headless", check.Headless()))
-		net.Expose(ctx, exposed("alias", check.ExternalName(externalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, 0))))
+		net.Expose(ctx, kit.Exposed("headless", check.Headless()))
+		net.Expose(ctx, kit.Exposed("alias", check.ExternalName(externalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, 0))))
 		// A pod that knows the last one knows those before it.
-		last := net.Expose(ctx, exposed("last"))
+		last := net.Expose(ctx, kit.Exposed("last"))
 		begins(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "LAST", last)
 			g.Expect(about(variables, "HEADLESS")).To(BeEmpty(), "variables of the headless Service")
@@ -179,7 +180,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
-		app := net.Expose(ctx, exposed("app"))
+		app := net.Expose(ctx, kit.Exposed("app"))
 		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
 		// The node knows the Service now.
 		begins(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
@@ -202,7 +203,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentCurrent, "sets environment variables from the Services as they are when the container starts", func(ctx context.Context, net *check.Network) {
-		app := net.Expose(ctx, exposed("app"))
+		app := net.Expose(ctx, kit.Exposed("app"))
 		tells := func(what string) {
 			ginkgo.GinkgoHelper()
 			begins(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
@@ -211,20 +212,20 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		former := app.Spec.ClusterIP
 		net.Unexpose(ctx, app.Name)
 		// The next Service of that name must get another address. If this request is rejected, some other Service holds the old one.
-		net.Create(ctx, exposed("holder", check.WithClusterIP(former)))
-		other := net.Expose(ctx, exposed("other"))
+		net.Create(ctx, kit.Exposed("holder", check.WithClusterIP(former)))
+		other := net.Expose(ctx, kit.Exposed("other"))
 		begins(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
 			serving(g, variables, "OTHER", other)
 			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of a Service that was deleted")
 		})
-		app = net.Expose(ctx, exposed("app"))
+		app = net.Expose(ctx, kit.Exposed("app"))
 		tells("a Service with the same name is created")
 		app = net.Change(ctx, app.Name, `{"spec":{"ports":[{"name":"tcp","port":81,"targetPort":8080},{"name":"new","port":82,"targetPort":8080}]}}`)
 		tells("its ports are changed")
 	})
 
 	check.It(spec.ProxyEnvironmentOwnFirst, "lets a container's own env entries override Service environment variables", func(ctx context.Context, net *check.Network) {
-		app := net.Expose(ctx, exposed("app"))
+		app := net.Expose(ctx, kit.Exposed("app"))
 		own := candidate.Pod{Variables: map[string]string{"APP_SERVICE_HOST": "own.example.com", "APP_PORT": "", "OWN": "mine"}}
 		begins(ctx, net, "a Service is created", own, func(g Gomega, variables map[string]string) {
 			port := fmt.Sprint(app.Spec.Ports[0].Port)
@@ -236,14 +237,14 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentReferences, "expands references to Service environment variables in a container's env entries", func(ctx context.Context, net *check.Network) {
-		app := net.Expose(ctx, exposed("app"))
+		app := net.Expose(ctx, kit.Exposed("app"))
 		referring := candidate.Pod{Variables: map[string]string{
 			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",
 		}}
 		begins(ctx, net, "a Service is created", referring, func(g Gomega, variables map[string]string) {
 			ip := app.Spec.ClusterIP
 			g.Expect(variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that references a Service variable")
-			g.Expect(variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, exposedPort)), "a variable that references two Service variables")
+			g.Expect(variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, kit.ExposedPort)), "a variable that references two Service variables")
 			g.Expect(variables).To(HaveKeyWithValue("ESCAPED", "$(APP_SERVICE_HOST)"), "a variable with an escaped reference")
 		})
 	})

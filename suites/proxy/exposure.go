@@ -13,25 +13,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
-
-// exposed is a Service with port 80 for TCP and for UDP, which lead to the port of the backends.
-func exposed(name string, options ...check.ServiceOption) *corev1.Service {
-	ports := check.WithPorts(
-		check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, exposedPort, check.BackendPort))
-	return check.Service(name, append([]check.ServiceOption{ports}, options...)...)
-}
-
-const exposedPort = 80
 
 // selecting sets the selector to app=<app>.
 func selecting(app string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": app} })
-}
-
-// withoutSelector leaves the endpoints to the check.
-func withoutSelector() check.ServiceOption {
-	return check.With(func(s *corev1.Service) { s.Spec.Selector = nil })
 }
 
 // onNodePorts makes the type NodePort.
@@ -115,7 +102,7 @@ func exposeOutside(ctx context.Context, net *check.Network, name string, options
 	if net.Has(spec.LoadBalancer) {
 		kind = balanced()
 	}
-	svc := net.Expose(ctx, exposed(name, append(options, kind, onExternalIPs(addresses...))...))
+	svc := net.Expose(ctx, kit.Exposed(name, append(options, kind, onExternalIPs(addresses...))...))
 	if net.Has(spec.LoadBalancer) {
 		addresses = append(addresses, net.ExternalAddress())
 		announce(ctx, net, svc, addresses[1])
@@ -143,7 +130,7 @@ func calls(from candidate.Client, addresses []netip.Addr, want check.Want) []che
 func toOutside(addresses []netip.Addr, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, a := range addresses {
-		cases = append(cases, eachWay(exposedAt(a), want, clients...)...)
+		cases = append(cases, eachWay(kit.ExposedAt(a), want, clients...)...)
 	}
 	return cases
 }
@@ -163,7 +150,7 @@ func connections(cases []check.Case) []check.Case {
 func clusterIPCalls(svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for i, c := range clients {
-		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, exposedPort), Protocol: inTurn(i), Want: want})
+		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, kit.ExposedPort), Protocol: inTurn(i), Want: want})
 	}
 	return cases
 }
@@ -180,24 +167,3 @@ func ownAddress(ctx context.Context, net *check.Network, client candidate.Client
 	ginkgo.GinkgoHelper()
 	return net.SourceIP(ctx, client, pod, net.PrimaryFamily())
 }
-
-// asDeclared ends the check unless the implementation declares the value: what it may decide is judged by what it says of it.
-func asDeclared(net *check.Network, d spec.Declarable, value string) {
-	ginkgo.GinkgoHelper()
-	switch declared := net.Declared(d); declared {
-	case value:
-	case "":
-		check.LeaveUnjudged(check.ByImplementation, "the check requires %s to be declared as %q, but it is not declared", d, value)
-	default:
-		check.DoesNotBind("it applies only if %s is declared as %q, but the implementation declares %q", d, value, declared)
-	}
-}
-
-// onlyBy demands that each shot is answered by one of the pods. It sends as many shots as tell an answer by another
-// endpoint that is chosen as often as any of n.
-func onlyBy(n int, pods ...candidate.Pod) check.Want {
-	return answeredOften(check.TrialsUntil(1/float64(n)), pods...)
-}
-
-// exposedAt is the port of an exposed Service at one of its addresses.
-func exposedAt(a netip.Addr) netip.AddrPort { return netip.AddrPortFrom(a, exposedPort) }

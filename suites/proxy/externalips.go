@@ -9,11 +9,13 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("an external IP", func() {
-	declare(row{ID: "proxy-external-ip-reachable-1", Requirement: spec.ProxyExternalIPReachable, Options: options{check.Aside(spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod)},
+	engine.Declare(engine.Row{ID: "proxy-external-ip-reachable-1", Requirement: spec.ProxyExternalIPReachable, Options: engine.Options{check.Aside(spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod)},
 		Title: "routes traffic for an external IP to the Service's endpoints from every node", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), ExternalIPs(0, 1))).Then(
 				From(Outside(), Pods()).To(ExternalIP).And(Pods(0).To(ClusterIP)).Gets(EachOf(A0, A1))),
@@ -28,18 +30,20 @@ var _ = ginkgo.Describe("an external IP", func() {
 			svc := exposeSelectorless(ctx, net, "app", onExternalIPs(one))
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			callers := append(outsiders(net), clients[2])
-			served := func(a netip.Addr) []check.Case { return eachWay(exposedAt(a), check.AnsweredBy(pods...), callers...) }
+			served := func(a netip.Addr) []check.Case {
+				return eachWay(kit.ExposedAt(a), check.AnsweredBy(pods...), callers...)
+			}
 			silent := func(a netip.Addr, port uint16) []check.Case {
 				return once(eachWay(netip.AddrPortFrom(a, port), check.NotBy(pods...), callers...))
 			}
-			other := net.Expose(ctx, exposed("other", selecting("app"), onNodePorts()))
+			other := net.Expose(ctx, kit.Exposed("other", selecting("app"), onNodePorts()))
 			net.Expect(ctx, "the Service is created", slices.Concat(
-				served(one), silent(one, exposedPort+1), silent(one, check.BackendPort), silent(one, uint16(other.Spec.Ports[0].NodePort)), silent(two, exposedPort))...)
+				served(one), silent(one, kit.ExposedPort+1), silent(one, check.BackendPort), silent(one, uint16(other.Spec.Ports[0].NodePort)), silent(two, kit.ExposedPort))...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":["`+two.String()+`"]}}`)
-			net.Expect(ctx, "the external IP is replaced", append(served(two), silent(one, exposedPort)...)...)
+			net.Expect(ctx, "the external IP is replaced", append(served(two), silent(one, kit.ExposedPort)...)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":null}}`)
 			net.Expect(ctx, "the external IP is removed",
-				append(silent(two, exposedPort), toClusterIP(svc, check.AnsweredBy(pods...), clients...)...)...)
+				append(silent(two, kit.ExposedPort), toClusterIP(svc, check.AnsweredBy(pods...), clients...)...)...)
 		})
 
 	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on an external IP or load balancer IP", check.Needs(spec.RoutedClient), check.Claiming(spec.FeatureExternalIPs),

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("the feature gate AllowServiceExternalIPs", func() {
@@ -20,10 +21,10 @@ var _ = ginkgo.Describe("the feature gate AllowServiceExternalIPs", func() {
 			external := addresses[0]
 			each := check.AnsweredByEach(pods...)
 			net.Expect(ctx, "the Service is created", slices.Concat(
-				eachWay(check.ServiceAddress(svc, exposedPort), each, client, check.Host(node.Name)),
+				eachWay(check.ServiceAddress(svc, kit.ExposedPort), each, client, check.Host(node.Name)),
 				nodePortsAt(primaryOf(net, node), node.Name, svc, each),
 				toOutside(addresses[1:], each, check.Outside(node.Name), client),
-				eachWay(exposedAt(external), each, check.Outside(net.Node(0))), // where the gate is on
-				once(eachWay(exposedAt(external), check.Unanswered(), check.Outside(node.Name), client)))...)
+				eachWay(kit.ExposedAt(external), each, check.Outside(net.Node(0))), // where the gate is on
+				once(eachWay(kit.ExposedAt(external), check.Unanswered(), check.Outside(node.Name), client)))...)
 		})
 })

@@ -10,6 +10,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -21,14 +23,14 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
-			alias := net.Expose(ctx, exposed("app", selecting("app"), onExternalIPs(external), check.OfType(corev1.ServiceTypeExternalName),
+			alias := net.Expose(ctx, kit.Exposed("app", selecting("app"), onExternalIPs(external), check.OfType(corev1.ServiceTypeExternalName),
 				check.With(func(s *corev1.Service) { s.Spec.ExternalName = externalHost })))
 			net.CreateSlice(ctx, net.Slice(alias, pods...))
 			callers := append(outsiders(net), clients...)
 			// The same address is served where a Service that is proxied has it.
 			net.Expose(ctx, check.Service("other", selecting("app"), onExternalIPs(external),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
-			cases := slices.Concat(once(eachWay(exposedAt(external), check.NotBy(pods...), callers...)), caughtUp(ctx, net, pods[0], clients...))
+			cases := slices.Concat(once(eachWay(kit.ExposedAt(external), check.NotBy(pods...), callers...)), kit.CaughtUp(ctx, net, pods[0], clients...))
 			for _, c := range callers {
 				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
 			}
@@ -50,7 +52,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			settled(ctx, net, pods[0], clients...)
 			var cases []check.Case
 			for _, a := range addresses {
-				cases = append(cases, connections(eachWay(netip.AddrPortFrom(a, uint16(port)), notBy(pods...), clients...))...)
+				cases = append(cases, connections(eachWay(netip.AddrPortFrom(a, uint16(port)), kit.NotBy(pods...), clients...))...)
 			}
 			net.Expect(ctx, "a Service of type ExternalName is created, and then another", cases...)
 		})
@@ -65,16 +67,16 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			everywhere := func(svc *corev1.Service, want check.Want) []check.Case {
 				return slices.Concat(
 					toClusterIP(svc, want, inside...), toNodePorts(net, svc, want, outsiders(net)...),
-					eachWay(exposedAt(external), want, outsiders(net)...))
+					eachWay(kit.ExposedAt(external), want, outsiders(net)...))
 			}
 			net.Expect(ctx, "the Service is created", everywhere(svc, check.AnsweredBy(pods...))...)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"`+externalHost+`"}}`)
-			net.Expect(ctx, "its type becomes ExternalName", append(once(everywhere(svc, check.NotBy(pods...))), caughtUp(ctx, net, pods[0], inside...)...)...)
+			net.Expect(ctx, "its type becomes ExternalName", append(once(everywhere(svc, check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], inside...)...)...)
 			now := net.Change(ctx, svc.Name, `{"spec":{"type":"NodePort","externalName":null}}`)
 			net.Expect(ctx, "its type becomes NodePort", everywhere(now, check.AnsweredByEach(pods...))...)
 		})
 
-	declare(row{ID: "proxy-externalname-stops-proxying-2", Requirement: spec.ProxyExternalNameStopsProxying,
+	engine.Declare(engine.Row{ID: "proxy-externalname-stops-proxying-2", Requirement: spec.ProxyExternalNameStopsProxying,
 		Title: "starts proxying a Service that was created as ExternalName when its type changes", Steps: Steps{
 			When("another Service is created", Service("app", TypeExternalName, Endpoints(A0, A1))).SeenBy(Pods()),
 			When("its type becomes ClusterIP", Service("app", TypeClusterIP)).Then(Pods().To(ClusterIP).Gets(AnyOf(A0, A1))),

@@ -10,11 +10,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("externalTrafficPolicy Cluster", func() {
-	declare(row{ID: "proxy-external-cluster-all-endpoints-1", Requirement: spec.ProxyExternalClusterAllEndpoints,
+	engine.Declare(engine.Row{ID: "proxy-external-cluster-all-endpoints-1", Requirement: spec.ProxyExternalClusterAllEndpoints,
 		Title: "spreads external traffic evenly over all endpoints with externalTrafficPolicy Cluster", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed)).Then(
 				Outside().To(ExternalAddresses).Gets(EachOf(A0, B0, A1)), Outside().To(NodePort).Port(0).Gets(Evenly(A0, B0, A1))),
@@ -22,7 +24,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Cluster", func() {
 })
 
 var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
-	declare(row{ID: "proxy-external-local-node-endpoints-1", Requirement: spec.ProxyExternalLocalNodeEndpoints,
+	engine.Declare(engine.Row{ID: "proxy-external-local-node-endpoints-1", Requirement: spec.ProxyExternalLocalNodeEndpoints,
 		Title: "sends external traffic only to node-local endpoints with externalTrafficPolicy Local", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
 				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(1).To(ExternalAddresses).Gets(AnyOf(A1))),
@@ -30,9 +32,9 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 
 	check.It(spec.ProxyExternalLocalNodeEndpoints, "sends external traffic to a node-local hostNetwork endpoint with externalTrafficPolicy Local", check.Deepens(),
 		func(ctx context.Context, net *check.Network) {
-			program, number := hostBackend(ctx, net, "program", net.Node(0))
-			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, number), check.Port("udp", corev1.ProtocolUDP, exposedPort, number))
-			plain := net.Expose(ctx, exposed("plain", selecting("program"), onNodePorts(), ports))
+			program, number := kit.HostBackend(ctx, net, "program", net.Node(0))
+			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, number), check.Port("udp", corev1.ProtocolUDP, kit.ExposedPort, number))
+			plain := net.Expose(ctx, kit.Exposed("plain", selecting("program"), onNodePorts(), ports))
 			svc, addresses := exposeOutside(ctx, net, "program", ports, externalLocal)
 			want := check.AnsweredBy(program)
 			// If the endpoint is unreachable without the policy too, the policy is not to blame.
@@ -42,7 +44,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			}
 		})
 
-	declare(row{ID: "proxy-external-local-node-endpoints-2", Requirement: spec.ProxyExternalLocalNodeEndpoints, Options: options{check.KeepsTimeline()},
+	engine.Declare(engine.Row{ID: "proxy-external-local-node-endpoints-2", Requirement: spec.ProxyExternalLocalNodeEndpoints, Options: engine.Options{check.KeepsTimeline()},
 		Title: "applies an update of externalTrafficPolicy from Cluster to Local and back", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed)).Then(Outside(0, 1).To(ExternalAddresses).Gets(EachOf(A0, B0, A1))),
 			When("externalTrafficPolicy becomes Local", Service("app", ExternalLocal)).Then(
@@ -82,33 +84,33 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			}
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: everywhere}))
 			pods := net.Backends(ctx, "app", net.Node(0), node.Name)
-			svc := net.Expose(ctx, exposed("app", onNodePorts(), externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts(), externalLocal))
 			from := check.Outside(node.Name)
 			want := check.AllOf(check.AnsweredBy(pods[1]), check.SeenFrom(ownAddress(ctx, net, from, pods[1])))
 			net.Expect(ctx, "the Service is created", append(nodePortsAt(primaryOf(net, node), node.Name, svc, want), nodePortsAt(secondary, node.Name, svc, want)...)...)
 		})
 
 	served, unserved := Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), Outside(2).To(ExternalAddresses).Gets(AsDeclared(spec.ExternalLocalWithoutEndpoints))
-	declare(row{ID: "proxy-external-local-drops-1", Requirement: spec.ProxyExternalLocalDrops, Options: options{check.KeepsTimeline(), check.Long()}, Spare: []Backend{A1},
+	engine.Declare(engine.Row{ID: "proxy-external-local-drops-1", Requirement: spec.ProxyExternalLocalDrops, Options: engine.Options{check.KeepsTimeline(), check.Long()}, Spare: []Backend{A1},
 		Title: "serves no external traffic on a node without local endpoints with externalTrafficPolicy Local", Steps: Steps{
 			When("the Service is created", Absent(A2), Service("app", Selects(A0, B0, A1, A2), Exposed, ExternalLocal)).Then(served, unserved),
 			When("an endpoint is added on the node", Ready(A2)).Then(unserved.Gets(AnyOf(A2))),
 			When("the node's only endpoint is removed", Absent(A2)).Then(served, unserved),
 		}})
 
-	declare(row{ID: "proxy-external-local-silent-1", Requirement: spec.ProxyExternalLocalSilent, Options: options{check.Long()}, Spare: []Backend{A1},
+	engine.Declare(engine.Row{ID: "proxy-external-local-silent-1", Requirement: spec.ProxyExternalLocalSilent, Options: engine.Options{check.Long()}, Spare: []Backend{A1},
 		Title: "silently drops external traffic on a node without endpoints with externalTrafficPolicy Local", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(served, unserved.Gets(Dropped)),
 		}})
 
-	declare(row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope,
+	engine.Declare(engine.Row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope,
 		Title: "does not apply externalTrafficPolicy Local to cluster IP traffic", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
 				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
 				From(Pods(0, 2), Hosts(2, 1)).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
 		}})
 
-	declare(row{ID: "proxy-external-local-from-cluster-1", Requirement: spec.ProxyExternalLocalFromCluster,
+	engine.Declare(engine.Row{ID: "proxy-external-local-from-cluster-1", Requirement: spec.ProxyExternalLocalFromCluster,
 		Title: "does not apply externalTrafficPolicy Local to in-cluster traffic to external and load balancer IPs", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
 				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
@@ -121,7 +123,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 var _ = ginkgo.Describe("the traffic policies", func() {
 	localInside := Pods(0).To(ClusterIP).Gets(EachOf(A0, B0)).And(Pods(1).To(ClusterIP).Gets(AnyOf(A1))).Port(0).And(Outside().To(NodePort).Gets(EachOf(A0, B0, A1)))
 	localOutside := Outside(0).To(NodePort).Gets(EachOf(A0, B0)).And(Outside(1).To(NodePort).Gets(AnyOf(A1)), Pods().To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1)))
-	declare(row{ID: "proxy-policies-independent-1", Requirement: spec.ProxyPoliciesIndependent, Options: options{check.KeepsTimeline()},
+	engine.Declare(engine.Row{ID: "proxy-policies-independent-1", Requirement: spec.ProxyPoliciesIndependent, Options: engine.Options{check.KeepsTimeline()},
 		Title: "applies internalTrafficPolicy and externalTrafficPolicy independently", Steps: Steps{
 			When("two Services with opposite policies are created",
 				Service("one", Selects(A0, B0, A1), TypeNodePort, InternalLocal), Service("two", Selects(A0, B0, A1), TypeNodePort, ExternalLocal)).Then(
@@ -137,10 +139,10 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 			net.SetReady(ctx, unready, false)
 			net.SetReady(ctx, alone, false)
 			clients := clientPods(ctx, net)
-			cluster := net.Expose(ctx, exposed("cluster", selecting("app"), onNodePorts()))
-			local := net.Expose(ctx, exposed("local", selecting("app"), onNodePorts(), internalLocal, externalLocal))
+			cluster := net.Expose(ctx, kit.Exposed("cluster", selecting("app"), onNodePorts()))
+			local := net.Expose(ctx, kit.Exposed("local", selecting("app"), onNodePorts(), internalLocal, externalLocal))
 			both := check.AnsweredByEach(ready, far)
-			here := onlyBy(len(pods), ready)
+			here := kit.OnlyBy(len(pods), ready)
 			if far.Node == ready.Node {
 				here = exactlyBy(len(pods), ready, far)
 			}
@@ -154,7 +156,7 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 			three := check.AnsweredByEach(ready, alone, far)
 			net.Expect(ctx, "a backend becomes ready", slices.Concat(
 				clusterIPCalls(cluster, three, clients[0]), arrivals(net, 1, cluster, nil, three),
-				clusterIPCalls(local, onlyBy(len(pods), alone), clients[1]), arrivals(net, 1, local, nil, onlyBy(len(pods), alone)))...)
+				clusterIPCalls(local, kit.OnlyBy(len(pods), alone), clients[1]), arrivals(net, 1, local, nil, kit.OnlyBy(len(pods), alone)))...)
 		})
 })
 

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // stoppable is a node whose proxy the check may stop and start: one of its own, or a shared one where the check runs alone (check.AloneUnless).
@@ -53,12 +54,12 @@ func gap(ctx context.Context, net *check.Network, node candidate.Node, what stri
 	come(node.Name)
 	net.Expect(ctx, what, slices.Concat(
 		toClusterIP(comes, each, inside...), toClusterIP(stays, each, inside...),
-		toClusterIP(shrinks, onlyBy(2, pods[1]), inside...), nodePorts(onlyBy(2, pods[1])),
+		toClusterIP(shrinks, kit.OnlyBy(2, pods[1]), inside...), nodePorts(kit.OnlyBy(2, pods[1])),
 		once(toClusterIP(ends, check.NotBy(pods...), inside...)),
 		toClusterIP(many, exactlyBy(len(manySlices.pods), manySlices.pods[1:]...), inside...))...)
 	slice.Endpoints = net.Slice(shrinks, pods[0]).Endpoints
 	net.UpdateSlice(ctx, slice)
-	net.Expect(ctx, "endpoints change after the proxy recovers", append(toClusterIP(shrinks, onlyBy(2, pods[0]), inside...), nodePorts(onlyBy(2, pods[0]))...)...)
+	net.Expect(ctx, "endpoints change after the proxy recovers", append(toClusterIP(shrinks, kit.OnlyBy(2, pods[0]), inside...), nodePorts(kit.OnlyBy(2, pods[0]))...)...)
 }
 
 var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
@@ -78,11 +79,11 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 			node := stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			net.SetReady(ctx, pods[1], false)
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			paths := func(want check.Want) []check.Case {
 				return append(toClusterIP(svc, want, client, check.Host(node.Name)), nodePortsAt(primaryOf(net, node), node.Name, svc, want)...)
 			}
-			net.Expect(ctx, "one of two endpoints is ready", paths(onlyBy(2, pods[0]))...)
+			net.Expect(ctx, "one of two endpoints is ready", paths(kit.OnlyBy(2, pods[0]))...)
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			net.SetReady(ctx, pods[1], true)
 			lists(ctx, net, svc, "both endpoints are ready", pods...)
@@ -91,7 +92,7 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			net.SetReady(ctx, pods[0], false)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-			net.Expect(ctx, "the proxy is restarted", paths(onlyBy(2, pods[1]))...)
+			net.Expect(ctx, "the proxy is restarted", paths(kit.OnlyBy(2, pods[1]))...)
 		})
 })
 
@@ -151,18 +152,18 @@ var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			inside := []candidate.Client{client, check.Host(node.Name), check.Host(net.Node(2))}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
-			stays, changes, goes := net.Expose(ctx, exposed("stays", selecting("app"))), exposeSelectorless(ctx, net, "changes"), net.Expose(ctx, exposed("goes", selecting("app")))
+			stays, changes, goes := net.Expose(ctx, kit.Exposed("stays", selecting("app"))), exposeSelectorless(ctx, net, "changes"), net.Expose(ctx, kit.Exposed("goes", selecting("app")))
 			slice := net.CreateSlice(ctx, net.Slice(changes, pods...))
 			for _, svc := range []*corev1.Service{stays, changes, goes} {
 				net.Expect(ctx, "the Services are created", toClusterIP(svc, each, inside...)...)
 			}
 			lossless(ctx, net, spec.ProxyRestartKeepsTraffic, func() { net.Restart(ctx) }, connections(toClusterIP(stays, by, inside...))...)
-			comes := net.Expose(ctx, exposed("comes", selecting("app")))
+			comes := net.Expose(ctx, kit.Exposed("comes", selecting("app")))
 			slice.Endpoints = net.Slice(changes, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Unexpose(ctx, goes.Name)
 			net.Expect(ctx, "the API server is available again", slices.Concat(
-				toClusterIP(stays, each, inside...), toClusterIP(comes, each, inside...), toClusterIP(changes, onlyBy(2, pods[1]), inside...),
+				toClusterIP(stays, each, inside...), toClusterIP(comes, each, inside...), toClusterIP(changes, kit.OnlyBy(2, pods[1]), inside...),
 				once(toClusterIP(goes, check.NotBy(pods...), inside...)))...)
 		})
 })

@@ -1,110 +1,33 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
-	"maps"
-	"net/netip"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
-	corev1 "k8s.io/api/core/v1"
 
-	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/model/scenario"
-	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+	"github.com/service-conformance/conformance/internal/engine"
 )
 
-// missedRace is the probability with which the stated bound on a race may be wrong.
-const missedRace = 0.01
-
 var _ = ginkgo.Describe("generated histories", func() {
-	check.It(spec.ProxyServicesIndependent, "generated: serves every Service while others with similar names and addresses change", diagnosing, narrowing, check.Long(),
+	check.It(spec.ProxyServicesIndependent, "generated: serves every Service while others with similar names and addresses change", engine.Diagnosing, engine.DiagnosingHistories, check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			st.runHistories(ctx, st.world().Colliding(net.Rand()))
+			st := engine.NewStage(net)
+			st.RunHistories(ctx, st.World().Colliding(net.Rand()))
 		})
 
-	check.It(spec.ProxyServiceRemoved, "generated: serves a cluster IP each time that it passes from a deleted Service to a new one", diagnosing, narrowing,
+	check.It(spec.ProxyServiceRemoved, "generated: serves a cluster IP each time that it passes from a deleted Service to a new one", engine.Diagnosing, engine.DiagnosingHistories,
 		check.Disruptive("it keeps requesting cluster IPs that it has just released"),
 		func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			st.copies = coverage.GroupSize
-			st.runHistories(ctx, st.world().Races())
-			check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
-				st.handOvers, 100*check.ShareMissed(st.handOvers, missedRace), 100*missedRace)
+			engine.NewStage(net).RunRaces(ctx)
 		})
 
-	check.It(spec.ProxyClusterIPOnEveryNode, "generated: serves every Service on a node that changes, and whose proxy restarts", diagnosing, narrowing,
+	check.It(spec.ProxyClusterIPOnEveryNode, "generated: serves every Service on a node that changes, and whose proxy restarts", engine.Diagnosing, engine.DiagnosingHistories,
 		check.Also(spec.ProxyNodePortEveryNode), check.Needs(spec.OwnNodes), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			st.addNode(ctx)
-			st.runHistories(ctx, st.world().NodeEvents(net.Rand()))
+			st := engine.NewStage(net)
+			st.AddNode(ctx)
+			st.RunHistories(ctx, st.World().NodeEvents(net.Rand()))
 		})
 })
-
-func (st *stage) world() *histories.World {
-	return &histories.World{Lifecycle: st.lifecycle(), Supports: st.supports, Machines: st.net.Has(spec.PodObjects)} // no kubelet minds there
-}
-
-// addNode makes a node of the check's own the one that scenarios change.
-func (st *stage) addNode(ctx context.Context) {
-	ginkgo.GinkgoHelper()
-	shared := st.net.Nodes()
-	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
-	st.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], st.net.AddNode(ctx, candidate.ProxyConfiguration{})}
-	st.withoutZones = st.withoutZones || shared[other].Zone == shared[0].Zone
-	check.Must(st.env.ControlNode(ctx, st.net.OwnNodes(), st.net.Has(spec.PodObjects)))
-}
-
-// needRequestsHonored ends the check if the first Service with a loadBalancerIP gets no address. No document promises that it does.
-func (st *stage) needRequestsHonored(ctx context.Context) {
-	await, honored := st.env.AwaitIngress, false
-	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
-		if svc.Spec.LoadBalancerIP != "" && !honored {
-			honored = st.net.Poll(ctx, st.bound, func() bool {
-				now := st.net.Get(ctx, svc.Name)
-				return now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0
-			})
-			if !honored {
-				check.LeaveUnjudged("a provider that accepts loadBalancerIP", "a Service that requests the address of a deleted one gets no load balancer")
-			}
-		}
-		return await(svc)
-	}
-}
-
-// useSingleAddressPool ends the check if two Services get different addresses from the pool, which is then not exhausted.
-func (st *stage) useSingleAddressPool() {
-	await, only := st.env.AwaitIngress, netip.Addr{}
-	st.env.SingleAddressPool, st.env.AwaitIngress = st.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
-		svc = await(svc)
-		got := ingressIPs(svc)[0]
-		if only = cmp.Or(only, got); got != only {
-			check.LeaveUnjudged(check.ByImplementation, "loadBalancer.singleAddressPool must select a pool with one address, but Services got %s and %s", only, got)
-		}
-		return svc
-	}
-}
-
-// runHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
-func (st *stage) runHistories(ctx context.Context, all []scenario.Scenario) {
-	ginkgo.GinkgoHelper()
-	cidr := st.net.CIDROf(st.net.PrimaryFamily())
-	bands, taken := check.BandsOf(cidr), map[netip.Addr]bool{}
-	st.ofHistories, st.env.FreeClusterIPs = true, func() []netip.Addr {
-		used := st.net.AddressesInUse(ctx, cidr)
-		maps.Copy(used, taken)
-		free := scenario.SimilarAddresses(bands.DynamicFirst, bands.Last, used, st.net.Rand())
-		for _, a := range free {
-			taken[a] = true
-		}
-		return free
-	}
-	st.net.NeedAddresses(ctx, scenario.MaxServices*len(all))
-	st.runScenarios(ctx, all, len(all), 0, "")
-}

@@ -7,7 +7,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 )
 
@@ -22,38 +23,38 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 		{spec.ProxyInternalLocalNodeEndpoints, "applies internalTrafficPolicy Local", coverage.InternalLocalRule},
 		{spec.ProxyExternalLocalNodeEndpoints, "applies externalTrafficPolicy Local, with its source IP and health check", coverage.ExternalLocalRule},
 	} {
-		check.It(c.requirement, "generated: "+c.title+everywhere, diagnosing, check.Long(), func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			st.runPlan(ctx, c.requirement, st.planner(c.rule).Scenarios())
+		check.It(c.requirement, "generated: "+c.title+everywhere, engine.Diagnosing, check.Long(), func(ctx context.Context, net *check.Network) {
+			st := engine.NewStage(net)
+			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).Scenarios())
 		})
-		check.It(c.requirement, "generated: "+c.title+", with three and four endpoints on a node", diagnosing, func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			st.env.Nodes[2] = st.env.Nodes[1]
-			st.runPlan(ctx, c.requirement, st.planner(c.rule).Crowded())
+		check.It(c.requirement, "generated: "+c.title+", with three and four endpoints on a node", engine.Diagnosing, func(ctx context.Context, net *check.Network) {
+			st := engine.NewStage(net)
+			st.UseTwoNodes()
+			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).Crowded())
 		})
 	}
 
-	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+everywhere, diagnosing, check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+everywhere, engine.Diagnosing, check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			st := newTimingStage(net)
-			st.runPlan(ctx, spec.ProxyAffinityTimeout, st.planner(coverage.TimeoutRule).Scenarios())
+			st := engine.NewTimingStage(net)
+			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Planner(coverage.TimeoutRule).Scenarios())
 		})
 
 	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for each timeout from 10 to 180 seconds and no longer, on every kind of path",
-		check.MayFail(spec.ProxyAffinityTimeoutDefault), diagnosing, check.Long(),
+		check.MayFail(spec.ProxyAffinityTimeoutDefault), engine.Diagnosing, check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			st := newTimingStage(net)
-			st.runPlan(ctx, spec.ProxyAffinityTimeout, st.lifecycle().Ladder(st.supportsAll))
+			st := engine.NewTimingStage(net)
+			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Lifecycle().Ladder(st.SupportsAll))
 		})
 })
 
-func (st *stage) planner(rule *coverage.Rule) *coverage.Planner {
-	return &coverage.Planner{Lifecycle: st.lifecycle(), Rule: rule, Supported: st.supportsAll}
-}
-
-// runPlan creates the Services of a rule together, so that they share each wait.
-func (st *stage) runPlan(ctx context.Context, rule spec.ID, plan []scenario.Scenario) {
-	ginkgo.GinkgoHelper()
-	st.together = true
-	st.runScenarios(ctx, plan, len(plan), 0, rule)
-}
+var _ = ginkgo.Describe("generated scenarios", func() {
+	check.It(spec.ProxyAffinityTimeout, "generated: expires session affinity for pairs of field values", check.Long(), engine.Diagnosing,
+		func(ctx context.Context, net *check.Network) {
+			kit.SettableTimeout(net)
+			st := engine.NewStage(net)
+			scenarios, err := st.Lifecycle().Expiring(st.SupportsAll)
+			check.Must(err)
+			st.RunScenarios(ctx, scenarios, len(scenarios), 0, "")
+		})
+})

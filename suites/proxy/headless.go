@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("a headless Service", func() {
@@ -17,14 +18,14 @@ var _ = ginkgo.Describe("a headless Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
-			net.Expose(ctx, exposed("app", check.Headless(), onExternalIPs(external)))
+			net.Expose(ctx, kit.Exposed("app", check.Headless(), onExternalIPs(external)))
 			callers := append(outsiders(net), clients...)
 			// The same address is served where a Service that is proxied has it.
 			net.Expose(ctx, check.Service("other", selecting("app"), onExternalIPs(external),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
 			cases := slices.Concat(
-				once(eachWay(exposedAt(external), check.NotBy(pods...), callers...)),
-				caughtUp(ctx, net, pods[0], clients...))
+				once(eachWay(kit.ExposedAt(external), check.NotBy(pods...), callers...)),
+				kit.CaughtUp(ctx, net, pods[0], clients...))
 			for _, c := range callers {
 				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
 			}
@@ -32,7 +33,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 				a := check.AddressOf(pod.Addresses, net.PrimaryFamily())
 				cases = append(cases, slices.Concat(
 					eachWay(netip.AddrPortFrom(a, check.BackendPort), check.AnsweredBy(pod), clients...),
-					once(eachWay(exposedAt(a), check.NotBy(pods...), clients...)))...)
+					once(eachWay(kit.ExposedAt(a), check.NotBy(pods...), clients...)))...)
 			}
 			net.Expect(ctx, "a headless Service is created, and then others", cases...)
 		})

@@ -15,6 +15,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -64,7 +66,7 @@ func tellsHealth(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
 
 var _ = ginkgo.Describe("the health check node port", func() {
 	local, first, second, third := All(TypeLoadBalancer, ExternalLocal), Outside(0).To(HealthCheck), Outside(1).To(HealthCheck), Outside(2).To(HealthCheck)
-	declare(row{ID: "proxy-health-check-local-endpoints-1", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: options{check.Needs(spec.ThreeNodes)},
+	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-1", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: engine.Options{check.Needs(spec.ThreeNodes)},
 		Title: "returns 200 on healthCheckNodePort only while the node has ready endpoints, and 503 otherwise", Steps: Steps{
 			When("the Service is created", Absent(A2), Service("app", local, Selects(A0, B0, A1, A2))).Then(first.And(second).Gets(Healthy), third.Gets(Unhealthy)),
 			When("the only endpoint of a node becomes unready", Unready(A1)).Then(first.Gets(Healthy), second.And(third).Gets(Unhealthy)),
@@ -72,21 +74,21 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			When("a node's only endpoint is removed", Absent(A2)).Then(first.And(second).Gets(Healthy), third.Gets(Unhealthy)),
 		}})
 
-	declare(row{ID: "proxy-health-check-local-endpoints-2", Requirement: spec.ProxyHealthCheckLocalEndpoints,
+	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-2", Requirement: spec.ProxyHealthCheckLocalEndpoints,
 		Title: "returns 503 on healthCheckNodePort on every node while the Service has no ready endpoints", Steps: Steps{
 			When("the Service is created without endpoints", Absent(A0), Service("app", local, Selects(A0))).Then(first.And(second, third).Gets(Unhealthy)),
 			When("an endpoint is added", Ready(A0)).Then(first.Gets(Healthy), second.And(third).Gets(Unhealthy)),
 			When("the only endpoint becomes unready", Unready(A0)).Then(first.And(second, third).Gets(Unhealthy)),
 		}})
 
-	declare(row{ID: "proxy-health-check-local-endpoints-3", Requirement: spec.ProxyHealthCheckLocalEndpoints,
+	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-3", Requirement: spec.ProxyHealthCheckLocalEndpoints,
 		Title: "reports each Service's own local endpoints on its healthCheckNodePort", Steps: Steps{
 			When("the Services are created", Service("one", local, Selects(A0)), Service("two", local, Selects(A1))).Then(
 				first.Of("one").Gets(Healthy), second.Of("one").Gets(Unhealthy), first.Of("two").Gets(Unhealthy), second.Of("two").Gets(Healthy)),
 		}})
 
 	a, b := TCP("first", 80, 8080), TCP("second", 81, 8080)
-	declare(row{ID: "proxy-health-check-local-endpoints-4", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: options{check.Needs(spec.ThreeNodes)},
+	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-4", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: engine.Options{check.Needs(spec.ThreeNodes)},
 		Title: "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports", Steps: Steps{
 			When("each port is backed by a pod on a different node",
 				Service("app", local, Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(A0)), Slice("app", 2, Ports(b), Endpoints(A1))).Then(
@@ -96,7 +98,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 	check.It(spec.ProxyHealthCheckResponse, "reports the local endpoint count in the JSON body and weight header on healthCheckNodePort",
 		func(ctx context.Context, net *check.Network) {
 			first, _, _ := lopsided(ctx, net, "app")
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal))
 			contents := func(local ...int) (cases []check.Case) {
 				for i := range nodeCount(net) {
 					cases = append(cases, healthAt(net, i, svc, healthContent(svc, local[i])))

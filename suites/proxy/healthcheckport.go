@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // noHealth demands that nobody answers for the health of the Service. Somebody else may have been given the port meanwhile, and answer.
@@ -72,7 +73,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 		check.It(spec.ProxyHealthCheckPortCloses, "closes healthCheckNodePort on every node when "+c.when,
 			func(ctx context.Context, net *check.Network) {
 				lopsided(ctx, net, "app")
-				svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+				svc := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal))
 				net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1, 0)...)
 				c.end(ctx, net, svc)
 				net.Expect(ctx, c.when, healthOfAll(net, svc, false, 2, 1, 0)...)
@@ -82,7 +83,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 	check.It(spec.ProxyHealthCheckPortCloses, "stops returning 200 on open healthCheckNodePort connections when the Service is deleted",
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := lopsided(ctx, net, "app")
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal))
 			// Until a proxy has caught up, the port may still be open for a deleted Service, whose connections then break.
 			settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)))
 			net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1)...)
@@ -103,7 +104,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			// Another Service could be allocated a port of the dynamic band while the host process has it.
 			port, node := net.FreeNodePorts(ctx, 1)[0], net.Nodes()[1]
 			onPort := check.With(func(s *corev1.Service) { s.Spec.HealthCheckNodePort = port })
-			first := net.Expose(ctx, exposed("first", selecting("app"), balanced(), externalLocal, onPort))
+			first := net.Expose(ctx, kit.Exposed("first", selecting("app"), balanced(), externalLocal, onPort))
 			net.Expect(ctx, "a Service is created", healthAt(net, 1, first, health(1)))
 			net.Unexpose(ctx, first.Name)
 			check.Deciding(func() { net.Expect(ctx, "the Service is deleted", healthAt(net, 1, first, noHealth(first))) }, spec.ProxyHealthCheckPortCloses)
@@ -111,7 +112,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 				PodName: candidate.PodName{Name: net.Name("program")}, Node: node.Name, HostNetwork: true,
 				Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: int(port)}},
 			})
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal, onPort))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal, onPort))
 			settled(ctx, net, pods[0], check.Host(node.Name)) // the proxy has tried to open the port while it is in use
 			net.Expect(ctx, "the Service is created", healthAt(net, 0, svc, health(2)), healthAt(net, 1, svc, check.AnsweredBy(program)), healthAt(net, 2, svc, health(0)))
 			net.Remove(ctx, program)
@@ -123,7 +124,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 	check.It(spec.ProxyHealthCheckPortFollows, "moves the health check to the new port on every node when healthCheckNodePort changes",
 		func(ctx context.Context, net *check.Network) {
 			lopsided(ctx, net, "app")
-			first := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+			first := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal))
 			net.Expect(ctx, "the Service is created", healthOfAll(net, first, true, 2, 1, 0)...)
 			again := anotherHealthPort(ctx, net, first)
 			net.Expect(ctx, "the Service gets a different healthCheckNodePort",
@@ -132,11 +133,11 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 
 	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion",
 		func(ctx context.Context, net *check.Network) {
-			asDeclared(net, spec.ProxyHealth, "port-10256") // it tells that the node has heard of its drain
-			net.Backends(ctx, "app", net.Node(0))           // on another node, which controls need
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // it tells that the node has heard of its drain
+			net.Backends(ctx, "app", net.Node(0))               // on another node, which controls need
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", node.Name)
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal))
 			address := check.AddressOf(node.Addresses, net.PrimaryFamily())
 			at := func(port int32, path string, code int) check.Case {
 				return check.Case{From: check.Outside(net.Node(0)), To: netip.AddrPortFrom(address, uint16(port)), Path: path, Want: check.HTTPStatus(code)}

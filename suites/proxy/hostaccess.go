@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("a process in the host network", func() {
@@ -22,7 +23,7 @@ var _ = ginkgo.Describe("a process in the host network", func() {
 			for _, pod := range pods {
 				svc := exposeSelectorless(ctx, net, net.Name("app"))
 				net.CreateSlice(ctx, net.Slice(svc, pod))
-				to := check.ServiceAddress(svc, exposedPort)
+				to := check.ServiceAddress(svc, kit.ExposedPort)
 				served = append(served, check.Case{From: client, To: to, Want: check.AnsweredBy(pod)})
 				probes = append(probes, candidate.Probe{From: check.Host(net.Node(0)), To: to, Protocol: corev1.ProtocolTCP, Count: 3})
 			}

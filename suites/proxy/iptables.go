@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // atRandom demands that each of the pods answers with the same probability, and in no fixed order. A pod answers twice
@@ -69,21 +70,21 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 	check.It(spec.ProxyIptablesRandom, "chooses endpoints at random with equal probability in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			want := atRandom(pods...)
-			net.Expect(ctx, "the Service is created", append(eachWay(check.ServiceAddress(svc, exposedPort), want, clients[0]),
+			net.Expect(ctx, "the Service is created", append(eachWay(check.ServiceAddress(svc, kit.ExposedPort), want, clients[0]),
 				check.Case{From: check.Outside(net.Node(1)), To: onNode(net, 1, svc), Want: want})...)
 		})
 
 	check.It(spec.ProxyIptablesAffinityOrRandom, "keeps a client on one endpoint with session affinity and uses all without it in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			free, bound := net.Expose(ctx, exposed("app")), net.Expose(ctx, exposed("bound", selecting("app"), sticky()))
+			free, bound := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("bound", selecting("app"), sticky()))
 			random, same := check.AnsweredByEach(pods...), check.AlwaysBySame(pods...)
 			paths := func(first, second check.Want) []check.Case {
 				return append(
-					eachWay(check.ServiceAddress(free, exposedPort), first, clients[0], clients[1]),
-					eachWay(check.ServiceAddress(bound, exposedPort), second, clients[0], clients[1])...)
+					eachWay(check.ServiceAddress(free, kit.ExposedPort), first, clients[0], clients[1]),
+					eachWay(check.ServiceAddress(bound, kit.ExposedPort), second, clients[0], clients[1])...)
 			}
 			net.Expect(ctx, "two Services are created, one with session affinity and one without", paths(random, same)...)
 			net.Change(ctx, free.Name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
@@ -96,9 +97,9 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			net.Expect(ctx, "the Service is created", eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), clients[2])...)
+			net.Expect(ctx, "the Service is created", eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), clients[2])...)
 			net.Remove(ctx, pods[1]) // the slice, which the check has made, still names it
-			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, exposedPort)}, pods[0])
+			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, kit.ExposedPort)}, pods[0])
 		})
 
 	check.It(spec.ProxyIptablesNoRetry, "does not retry with another endpoint when the chosen one refuses the connection in iptables mode",
@@ -106,8 +107,8 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := exposeSelectorless(ctx, net, "app")
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
-			net.Expect(ctx, "the Service is created", eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), clients[2])...)
+			net.Expect(ctx, "the Service is created", eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), clients[2])...)
 			net.Kill(ctx, pods[1])
-			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, exposedPort)}, pods[0])
+			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, kit.ExposedPort)}, pods[0])
 		})
 })

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // ipvsNode adds a node in ipvs mode, and a pod on it to send from.
@@ -30,7 +31,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[:2]...))
 			paths := func(want check.Want) []check.Case {
 				return slices.Concat(
-					eachWay(check.ServiceAddress(svc, exposedPort), want, client), nodePortsAt(primaryOf(net, node), node.Name, svc, want))
+					eachWay(check.ServiceAddress(svc, kit.ExposedPort), want, client), nodePortsAt(primaryOf(net, node), node.Name, svc, want))
 			}
 			net.Expect(ctx, "the Service is created", paths(exactlyBy(3, pods[:2]...))...)
 			for _, now := range [][]candidate.Pod{pods, pods[1:], pods[2:]} {
@@ -39,19 +40,19 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				net.Expect(ctx, "its endpoints change", paths(exactlyBy(3, now...))...)
 			}
 			net.Unexpose(ctx, svc.Name)
-			net.Expect(ctx, "the Service is deleted", append(once(paths(notBy(pods...))), caughtUp(ctx, net, pods[0], client)...)...)
+			net.Expect(ctx, "the Service is deleted", append(once(paths(kit.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], client)...)...)
 		})
 
 	check.It(spec.ProxyIPVSBalances, "spreads traffic over all of a Service's endpoints, and no others, in ipvs mode",
 		func(ctx context.Context, net *check.Network) {
 			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{})
 			pods, others := net.Backends(ctx, "app", net.Node(0), net.Node(1), node.Name), net.Backends(ctx, "other", net.Node(0))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
-			other := net.Expose(ctx, exposed("other"))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
+			other := net.Expose(ctx, kit.Exposed("other"))
 			net.Expect(ctx, "Services are created", slices.Concat(
-				eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), client, check.Host(node.Name)),
+				eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), client, check.Host(node.Name)),
 				nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)),
-				eachWay(check.ServiceAddress(other, exposedPort), check.AnsweredBy(others...), client))...)
+				eachWay(check.ServiceAddress(other, kit.ExposedPort), check.AnsweredBy(others...), client))...)
 		})
 
 	// Somebody meddles with the real servers, and nothing changes in the API. The backends are three, so that what one of them would get shows.
@@ -59,8 +60,8 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 		ginkgo.GinkgoHelper()
 		node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{SyncPeriod: "2s"})
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-		svc := net.Expose(ctx, exposed("app"))
-		paths := eachWay(check.ServiceAddress(svc, exposedPort), exactlyBy(len(pods)+1, pods...), client)
+		svc := net.Expose(ctx, kit.Exposed("app"))
+		paths := eachWay(check.ServiceAddress(svc, kit.ExposedPort), exactlyBy(len(pods)+1, pods...), client)
 		net.Expect(ctx, "the Service is created", paths...)
 		for range 2 {
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, what))
@@ -85,10 +86,10 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 			const tries = 5
 			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{SyncPeriod: interferencePeriod.String()})
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
-			served := eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), client, check.Host(node.Name))
+			svc := net.Expose(ctx, kit.Exposed("app"))
+			served := eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), client, check.Host(node.Name))
 			net.Expect(ctx, "the Service is created", served...)
-			at := check.ServiceAddress(svc, exposedPort)
+			at := check.ServiceAddress(svc, kit.ExposedPort)
 			twin := netip.AddrPortFrom(candidate.TwinAddress(at.Addr()), at.Port())
 			by := check.Host(node.Name)
 			for try := 0; ; try++ {
@@ -100,6 +101,6 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 					check.Abort("a virtual server was added %d times at %s but never responded", tries+1, twin)
 				}
 			}
-			net.Expect(ctx, "a virtual server is added manually", append(served, check.Case{From: by, To: twin, Want: turnedAway()})...)
+			net.Expect(ctx, "a virtual server is added manually", append(served, check.Case{From: by, To: twin, Want: kit.TurnedAway()})...)
 		})
 })

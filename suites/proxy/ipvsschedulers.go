@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // inRotation demands that the pods answer one after the other, over and over, in one and the same order.
@@ -44,7 +45,7 @@ func scheduled(ctx context.Context, net *check.Network, scheduler string) (candi
 func prefersIdle(scheduler string) check.TrafficBody {
 	return func(ctx context.Context, net *check.Network) {
 		_, from, pods, svc := scheduled(ctx, net, scheduler)
-		to := check.ServiceAddress(svc, exposedPort)
+		to := check.ServiceAddress(svc, kit.ExposedPort)
 		net.Expect(ctx, "the Service is created", check.Case{From: from, To: to, Want: check.AnsweredBy(pods...), Shots: 2})
 		settled(ctx, net, pods[0], from)
 		free := slices.Clone(pods)
@@ -67,7 +68,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 	check.It(spec.ProxyIPVSSchedulerRr, "chooses endpoints in round-robin order with the IPVS scheduler rr",
 		func(ctx context.Context, net *check.Network) {
 			_, client, pods, svc := scheduled(ctx, net, "rr")
-			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: inRotation(pods...)})
+			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: inRotation(pods...)})
 		})
 
 	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", prefersIdle("lc"))
@@ -81,7 +82,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 			cases := func(want check.Want) []check.Case {
 				var cases []check.Case
 				for _, from := range clients {
-					cases = append(cases, check.Case{From: from, To: check.ServiceAddress(svc, exposedPort), Want: want})
+					cases = append(cases, check.Case{From: from, To: check.ServiceAddress(svc, kit.ExposedPort), Want: want})
 				}
 				return cases
 			}

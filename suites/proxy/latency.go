@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 const (
@@ -50,7 +51,7 @@ var _ = ginkgo.Describe("the removal of an endpoint", func() {
 		svc := exposeSelectorless(ctx, net, "app")
 		slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
 		net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredByEach(pods...), client)...)
-		probe := candidate.Probe{From: client, To: check.ServiceAddress(svc, exposedPort), Protocol: corev1.ProtocolTCP, Count: onlyBy(2).Shots}
+		probe := candidate.Probe{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Protocol: corev1.ProtocolTCP, Count: kit.OnlyBy(2).Shots}
 		fastest := check.ConvergenceBound
 		for i := range changesTimed {
 			left := pods[1-i%2]

@@ -11,6 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -19,20 +21,20 @@ func throughEach(net *check.Network, addresses []netip.Addr, want check.Want) []
 	var cases []check.Case
 	for i := range 3 {
 		for k, a := range addresses {
-			cases = append(cases, check.Case{From: check.Outside(net.Node(i)), To: exposedAt(a), Protocol: inTurn(i + k), Want: want})
+			cases = append(cases, check.Case{From: check.Outside(net.Node(i)), To: kit.ExposedAt(a), Protocol: inTurn(i + k), Want: want})
 		}
 	}
 	return cases
 }
 
 var _ = ginkgo.Describe("a load-balancer address", func() {
-	declare(row{ID: "proxy-loadbalancer-reachable-1", Requirement: spec.ProxyLoadBalancerReachable, Options: options{check.Needs(spec.RoutedClient)},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-reachable-1", Requirement: spec.ProxyLoadBalancerReachable, Options: engine.Options{check.Needs(spec.RoutedClient)},
 		Title: "routes traffic for each load balancer IP to the Service's endpoints from every node", Steps: Steps{
 			When("load balancer ingress addresses are set", Service("app", Selects(A0, B0, A1), Ingress(0, 1))).Then(
 				Outside().To(LoadBalancerIP).Alternating().Gets(EachOf(A0, B0, A1))),
 		}})
 
-	declare(row{ID: "proxy-loadbalancer-client-address-altered-1", Requirement: spec.ProxyLoadBalancerClientAddressAltered, Options: options{check.Needs(spec.RoutedClient)},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-client-address-altered-1", Requirement: spec.ProxyLoadBalancerClientAddressAltered, Options: engine.Options{check.Needs(spec.RoutedClient)},
 		Title: "masquerades the client source IP on a load balancer IP with externalTrafficPolicy Cluster", Steps: Steps{
 			When("a load balancer IP is set", Service("app", Selects(A0, B0, A1), Ingress(0))).Then(Outside().To(LoadBalancerIP).Gets(EachOf(A0, B0, A1).Masqueraded())),
 		}})
@@ -43,32 +45,25 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 			net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "apart"}, Ports: []candidate.PodPort{
 				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: check.BackendPort},
 				{Name: "udp", Protocol: corev1.ProtocolUDP, Number: check.BackendPort + 1}}})
-			same := net.Expose(ctx, exposed("app", balanced()))
+			same := net.Expose(ctx, kit.Exposed("app", balanced()))
 			// The protocols of one number lead to ports of their own.
 			different := net.Expose(ctx, check.Service("apart", balanced(), check.WithPorts(
-				check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, exposedPort, check.BackendPort+1))))
+				check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, kit.ExposedPort, check.BackendPort+1))))
 			a, b := net.ExternalAddress(), net.ExternalAddress()
 			announce(ctx, net, same, a)
 			announce(ctx, net, different, b)
 			from := routedOrPod(ctx, net, 0)
 			each := check.AnsweredByEach(pods...)
 			net.Expect(ctx, "load balancer ingress addresses are set",
-				check.Case{From: from, To: exposedAt(a), Want: each},
-				check.Case{From: from, To: exposedAt(a), Protocol: corev1.ProtocolUDP, Want: each},
-				check.Case{From: from, To: exposedAt(b), Want: check.OnPort(check.BackendPort)},
-				check.Case{From: from, To: exposedAt(b), Protocol: corev1.ProtocolUDP, Want: check.OnPort(check.BackendPort + 1)})
+				check.Case{From: from, To: kit.ExposedAt(a), Want: each},
+				check.Case{From: from, To: kit.ExposedAt(a), Protocol: corev1.ProtocolUDP, Want: each},
+				check.Case{From: from, To: kit.ExposedAt(b), Want: check.OnPort(check.BackendPort)},
+				check.Case{From: from, To: kit.ExposedAt(b), Protocol: corev1.ProtocolUDP, Want: check.OnPort(check.BackendPort + 1)})
 		})
 })
 
-// notBy is check.NotBy with one shot, which silence may make long.
-func notBy(pods ...candidate.Pod) check.Want {
-	want := check.NotBy(pods...)
-	want.Shots = 1
-	return want
-}
-
 var _ = ginkgo.Describe("ipMode", func() {
-	declare(row{ID: "proxy-loadbalancer-from-cluster-1", Requirement: spec.ProxyLoadBalancerFromCluster,
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-from-cluster-1", Requirement: spec.ProxyLoadBalancerFromCluster,
 		Title: "routes traffic from pods and nodes for a load balancer IP to the Service's endpoints", Steps: Steps{
 			When("a load balancer IP is set", Service("app", Selects(A0, B0, A1), Ingress(0))).Then(inCluster.To(LoadBalancerIP).Gets(EachOf(A0, B0, A1))),
 		}})
@@ -79,8 +74,8 @@ var _ = ginkgo.Describe("ipMode", func() {
 			clients := clientPods(ctx, net)
 			// The load balancer is a pod, which can be told from the endpoints.
 			balancer := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "balancer"}, Node: net.Node(2), Ports: []candidate.PodPort{
-				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: exposedPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: exposedPort}}})
-			svc := net.Expose(ctx, exposed("app", balanced()))
+				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: kit.ExposedPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: kit.ExposedPort}}})
+			svc := net.Expose(ctx, kit.Exposed("app", balanced()))
 			a := []netip.Addr{check.AddressOf(balancer.Addresses, net.PrimaryFamily())}
 			announceAs(ctx, net, svc, corev1.LoadBalancerIPModeProxy, a...)
 			net.Expect(ctx, "a load balancer IP with ipMode Proxy is set", slices.Concat(
@@ -92,7 +87,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 		})
 
 	traffic, vip := Outside(0, 2).To(LoadBalancerIP).Gets(EachOf(A0, B0, A1)), IPMode(corev1.LoadBalancerIPModeVIP)
-	declare(row{ID: "proxy-loadbalancer-ip-mode-proxy-2", Requirement: spec.ProxyLoadBalancerIPModeProxy, Options: options{check.Needs(spec.RoutedClient), check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP)},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-ip-mode-proxy-2", Requirement: spec.ProxyLoadBalancerIPModeProxy, Options: engine.Options{check.Needs(spec.RoutedClient), check.Long(), check.Also(spec.ProxyLoadBalancerIPModeVIP)},
 		Title: "applies an update of a load balancer IP's ipMode from VIP to Proxy and back", Steps: Steps{
 			When("a load balancer IP with ipMode VIP is set", Service("app", Selects(A0, B0, A1), Ingress(0), vip)).Then(traffic).Deciding(spec.ProxyLoadBalancerIPModeVIP),
 			When("ipMode becomes Proxy", Service("app", IPMode(corev1.LoadBalancerIPModeProxy))).Then(

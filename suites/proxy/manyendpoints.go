@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // perSlice is how many endpoints the controllers put into an EndpointSlice.
@@ -54,7 +55,7 @@ var _ = ginkgo.Describe("a Service with a thousand endpoints", func() {
 			})
 			changes := func(when string) {
 				ginkgo.GinkgoHelper()
-				other := net.Expose(ctx, exposed(net.Name("other"), selecting("app")))
+				other := net.Expose(ctx, kit.Exposed(net.Name("other"), selecting("app")))
 				net.Expect(ctx, fmt.Sprintf("a Service is created %s", when), toClusterIP(other, each, callers...)...)
 				net.Unexpose(ctx, other.Name)
 				net.Expect(ctx, fmt.Sprintf("that Service is deleted %s", when), once(toClusterIP(other, check.NotBy(pods...), callers...))...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // manyPorts is more ports than the 100 that the document of EndpointSlice once named as its limit.
@@ -66,7 +67,7 @@ var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 p
 	check.It(spec.ProxyEndpointsObjectTruncated, "truncates and annotates an Endpoints object above 1,000 addresses and restores it below that", check.Needs(spec.PodObjects), check.Slow(),
 		func(ctx context.Context, net *check.Network) {
 			pods := podObjects(ctx, net, "app", objectCapacity+2, net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, exposed("app", selecting("app"), check.Headless()))
+			svc := net.Expose(ctx, kit.Exposed("app", selecting("app"), check.Headless()))
 			holds := func(what string, n int, truncated bool) {
 				ginkgo.GinkgoHelper()
 				converge(ctx, net, what, func(g Gomega) {

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // syncedWithin looks at how often the proxy has synced between two readings. That is not more often than a time of at
@@ -67,7 +68,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			calls := func(pod candidate.Pod) []check.Case {
 				var cases []check.Case
 				for _, svc := range svcs {
-					cases = append(cases, check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredBy(pod), Shots: 1})
+					cases = append(cases, check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredBy(pod), Shots: 1})
 				}
 				return cases
 			}

@@ -15,13 +15,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // endpointsByHand exposes a headless Service without a selector, which concerns no proxy. It makes the Endpoints object
 // of its name with n addresses that nobody has.
 func endpointsByHand(ctx context.Context, net *check.Network, name string, n int, labels map[string]string) (*corev1.Service, *corev1.Endpoints) {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, exposed(name, withoutSelector(), check.Headless()))
+	svc := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), check.Headless()))
 	subset := corev1.EndpointSubset{Ports: []corev1.EndpointPort{{Name: "tcp", Port: check.BackendPort, Protocol: corev1.ProtocolTCP}}}
 	address := firstAddress(net.PrimaryFamily())
 	for range n {
@@ -83,7 +84,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually edited Endpoints object after its Service's selector is removed", check.Long(), func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0))
-		svc := net.Expose(ctx, exposed("app"))
+		svc := net.Expose(ctx, kit.Exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		undisturbed(ctx, net, "app", pods...) // the controllers have seen the Service without a selector
@@ -123,7 +124,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors an Endpoints object created before its Service and routes traffic to it", func(ctx context.Context, net *check.Network) {
 		pod, client := net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(1))
-		early := exposed("early", withoutSelector())
+		early := kit.Exposed("early", kit.WithoutSelector())
 		early.Namespace = net.Namespace()
 		object := endpointsOf(ctx, net, early, pod)
 		svc := net.Expose(ctx, early)

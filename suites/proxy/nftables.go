@@ -12,13 +12,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("the nftables mode", func() {
 	check.It(spec.ProxyNftablesUnusedPortRejected, "rejects traffic to a cluster IP port that the Service does not define in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			all := append(clients, check.Host(net.Node(0)), check.Outside(net.Node(1)))
 			served := func(port int32) []check.Case {
 				return eachWay(check.ServiceAddress(svc, port), check.AnsweredBy(pods...), all...)
@@ -26,11 +27,11 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			unused := func(port int32) []check.Case {
 				return eachWay(check.ServiceAddress(svc, port), check.ConnectionRefused(), all...)
 			}
-			net.Expect(ctx, "the Service is created", slices.Concat(served(exposedPort), unused(81), unused(check.BackendPort))...)
+			net.Expect(ctx, "the Service is created", slices.Concat(served(kit.ExposedPort), unused(81), unused(check.BackendPort))...)
 			moved := fmt.Sprintf(`[{"name":"tcp","protocol":"TCP","port":81,"targetPort":%[1]d},{"name":"udp","protocol":"UDP","port":81,"targetPort":%[1]d}]`,
 				check.BackendPort)
 			net.Change(ctx, svc.Name, `{"spec":{"ports":`+moved+`}}`)
-			net.Expect(ctx, "its ports change", slices.Concat(served(81), unused(exposedPort))...)
+			net.Expect(ctx, "its ports change", slices.Concat(served(81), unused(kit.ExposedPort))...)
 		})
 
 	check.It(spec.ProxyNftablesFailedUpdateFull, "restores all Services after the next change when its nftables table is deleted",
@@ -39,12 +40,12 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			served := func(svc *corev1.Service) []check.Case {
 				each := check.AnsweredByEach(pods...)
-				return append(eachWay(check.ServiceAddress(svc, exposedPort), each, client, check.Host(node.Name)), nodePortsAt(primaryOf(net, node), node.Name, svc, each)...)
+				return append(eachWay(check.ServiceAddress(svc, kit.ExposedPort), each, client, check.Host(node.Name)), nodePortsAt(primaryOf(net, node), node.Name, svc, each)...)
 			}
-			before := net.Expose(ctx, exposed("before", selecting("app"), onNodePorts()))
+			before := net.Expose(ctx, kit.Exposed("before", selecting("app"), onNodePorts()))
 			net.Expect(ctx, "a Service is created", served(before)...)
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
-			after := net.Expose(ctx, exposed("after", selecting("app"), onNodePorts()))
+			after := net.Expose(ctx, kit.Exposed("after", selecting("app"), onNodePorts()))
 			net.ExpectWithin(ctx, "the nftables table is deleted externally, and another Service is created", repairBound, append(served(before), served(after)...)...)
 		})
 
@@ -52,14 +53,14 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
 			a := unallocated(ctx, net, net.CIDR(), forUnallocatedTraffic)
-			free := once(eachWay(netip.AddrPortFrom(a, exposedPort), check.Dropped(), clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))
+			free := once(eachWay(netip.AddrPortFrom(a, kit.ExposedPort), check.Dropped(), clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))
 			net.Expect(ctx, "no Service has "+a.String(), free...)
 			if allocated(ctx, net)[a.String()] {
 				check.Abort("%s was allocated to an unrelated Service in the meantime", a)
 			}
-			svc := net.Expose(ctx, exposed("app", check.WithClusterIP(a.String())))
+			svc := net.Expose(ctx, kit.Exposed("app", check.WithClusterIP(a.String())))
 			net.Expect(ctx, "a Service gets "+a.String(),
-				eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), clients[0], check.Host(net.Node(1)))...)
+				eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), clients[0], check.Host(net.Node(1)))...)
 			net.Unexpose(ctx, svc.Name)
 			net.Expect(ctx, "the Service is deleted", free...)
 		})
@@ -73,14 +74,14 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 				added = netip.MustParsePrefix("fd00:10:97::9/128")
 			}
 			net.AddServiceCIDR(ctx, added.String())
-			net.Expect(ctx, "a ServiceCIDR adds "+added.String(), once(eachWay(netip.AddrPortFrom(added.Addr(), exposedPort), check.Dropped(),
+			net.Expect(ctx, "a ServiceCIDR adds "+added.String(), once(eachWay(netip.AddrPortFrom(added.Addr(), kit.ExposedPort), check.Dropped(),
 				clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))...)
 		})
 
 	check.It(spec.ProxyNftablesNodePortsPrimary, "serves node ports only on the primary node IP by default, and not on loopback, in nftables mode", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			serves := func(what string, p candidate.ProxyConfiguration, onSecondary check.Want) {
 				ginkgo.GinkgoHelper()
 				node := net.AddNode(ctx, p)
@@ -89,11 +90,11 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 					cases = append(cases, nodePortsAt(secondary, node.Name, svc, onSecondary)...)
 				}
 				if net.PrimaryFamily() == corev1.IPv4Protocol {
-					cases = append(cases, check.Case{From: check.Host(node.Name), To: onLoopback(uint16(svc.Spec.Ports[0].NodePort)), Want: turnedAway()})
+					cases = append(cases, check.Case{From: check.Host(node.Name), To: onLoopback(uint16(svc.Spec.Ports[0].NodePort)), Want: kit.TurnedAway()})
 				}
 				net.Expect(ctx, what, cases...)
 			}
-			serves("a node is added whose proxy has nodePortAddresses unset", candidate.ProxyConfiguration{Mode: candidate.NFTables}, turnedAway())
+			serves("a node is added whose proxy has nodePortAddresses unset", candidate.ProxyConfiguration{Mode: candidate.NFTables}, kit.TurnedAway())
 			serves("a node is added whose proxy has nodePortAddresses covering all addresses", candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: everywhere},
 				check.AnsweredByEach(pods...))
 		})

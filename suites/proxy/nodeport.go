@@ -9,17 +9,19 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("a node port", func() {
-	declare(row{ID: "proxy-nodeport-reachable-1", Requirement: spec.ProxyNodePortReachable,
+	engine.Declare(engine.Row{ID: "proxy-nodeport-reachable-1", Requirement: spec.ProxyNodePortReachable,
 		Title: "routes node port traffic from external clients, pods and nodes to the Service's endpoints", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(
 				Outside().To(EveryNodePort).Alternating().Gets(EachOf(A0, A1)), inCluster.To(EveryNodePort).Alternating().Gets(AnyOf(A0, A1))),
 		}})
 
-	declare(row{ID: "proxy-nodeport-reachable-2", Requirement: spec.ProxyNodePortReachable,
+	engine.Declare(engine.Row{ID: "proxy-nodeport-reachable-2", Requirement: spec.ProxyNodePortReachable,
 		Title: "routes each node port to the targetPort of its own Service port", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, fourPorts)).Then(Outside(2).To(NodePort).Gets(AnyOf(A0, A1).OnTargetPort())),
 		}})
@@ -27,7 +29,7 @@ var _ = ginkgo.Describe("a node port", func() {
 	check.It(spec.ProxyNodePortEveryNode, "serves a node port on every node, including nodes without endpoints",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			var cases []check.Case
 			for i, n := range net.Nodes() {
 				cases = append(cases, eachWay(onNode(net, i, svc), check.AnsweredBy(pods...), check.Outside(n.Name))[0],
@@ -37,7 +39,7 @@ var _ = ginkgo.Describe("a node port", func() {
 		})
 
 	traffic := Pods(0, 2).To(ClusterIP).And(Outside(0, 2).To(EveryNodePort)).Alternating()
-	declare(row{ID: "proxy-nodeport-same-endpoints-1", Requirement: spec.ProxyNodePortSameEndpoints,
+	engine.Declare(engine.Row{ID: "proxy-nodeport-same-endpoints-1", Requirement: spec.ProxyNodePortSameEndpoints,
 		Title: "routes a node port and the cluster IP to the same endpoints as these change", Steps: Steps{
 			When("the Service is created", Service("app", TypeNodePort, Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))),
 			When("an endpoint is replaced", Service("app", Endpoints(A1, A2))).Then(traffic.Gets(EachOf(A1, A2))),
@@ -50,14 +52,14 @@ var _ = ginkgo.Describe("a node port", func() {
 				check.NeedOtherServiceCIDR("(IPv4)", "the check uses the IPv4 loopback address")
 			}
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			loopback, served := onLoopback(uint16(svc.Spec.Ports[0].NodePort)), declared == "served"
 			if declared == "" { // then every node must do what the first one does
 				settled(ctx, net, pods[0], check.Host(net.Node(0)))
 				first := net.Send(ctx, candidate.Probe{From: check.Host(net.Node(0)), To: loopback, Protocol: corev1.ProtocolTCP, Count: 3})[0]
 				served = !check.NotBy(pods...).Met(first)
 			}
-			want := turnedAway()
+			want := kit.TurnedAway()
 			if served {
 				want = check.AnsweredBy(pods...)
 			}
@@ -72,7 +74,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			}
 		})
 
-	declare(row{ID: "proxy-nodeport-clusterip-1", Requirement: spec.ProxyNodePortClusterIP,
+	engine.Declare(engine.Row{ID: "proxy-nodeport-clusterip-1", Requirement: spec.ProxyNodePortClusterIP,
 		Title: "serves the cluster IP of a NodePort Service", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(inCluster.To(ClusterIP).Alternating().Gets(EachOf(A0, A1))),
 		}})

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // everywhere are the ranges that hold all addresses.
@@ -27,15 +28,15 @@ func nodePortsOn(ctx context.Context, net *check.Network, onPrimary, onSecondary
 	check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: choose(primary, secondary)}))
 	app := net.Name("app")
 	pods := net.Backends(ctx, app, net.Node(0), net.Node(1))
-	svc := net.Expose(ctx, exposed(app, onNodePorts()))
+	svc := net.Expose(ctx, kit.Exposed(app, onNodePorts()))
 	want := func(served bool) check.Want {
 		if served {
 			return check.AnsweredByEach(pods...)
 		}
-		return turnedAway()
+		return kit.TurnedAway()
 	}
 	net.Expect(ctx, "the Service is created", slices.Concat(
-		eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
+		eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
 		nodePortsAt(primary, node.Name, svc, want(onPrimary)),
 		nodePortsAt(secondary, node.Name, svc, want(onSecondary)))...)
 }
@@ -50,7 +51,7 @@ var _ = ginkgo.Describe("nodePortAddresses", func() {
 			}
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: []string{alone(secondary).String()}}))
 			net.Backends(ctx, "app", net.Node(0), node.Name)
-			svc := net.Expose(ctx, exposed("app", balanced(), externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced(), externalLocal))
 			at := func(a netip.Addr, want check.Want) check.Case {
 				return check.Case{From: check.Outside(node.Name), To: netip.AddrPortFrom(a, uint16(svc.Spec.HealthCheckNodePort)), Path: candidate.HealthCheckPath, Want: want}
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // unusedPort is one that no program of a node has, and that is no node port.
@@ -34,7 +35,7 @@ var _ = ginkgo.Describe("a node port", func() {
 					check.LeaveUnjudged("nodes that refuse connections to closed ports", "a connection to closed port %s was not refused (result: %s)", unused[i].To, shots[0].Result)
 				}
 			}
-			svc := net.Expose(ctx, exposed("app", onNodePorts(), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts(), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))
 			var cases []check.Case
 			for i := range 2 {
 				for _, c := range callers(i) {

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // toTheZone labels a node of the check's own with a zone, or takes the label away.
@@ -40,9 +41,9 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		toTheZone(ctx, net, node.Name, "")
 		reach("a node has no zone", check.AnsweredByEach(a, b))
 		toTheZone(ctx, net, node.Name, z.names[1])
-		reach("a zone label is added to a running node", onlyBy(2, b))
+		reach("a zone label is added to a running node", kit.OnlyBy(2, b))
 		toTheZone(ctx, net, node.Name, z.names[0])
-		reach("a node's zone label changes", onlyBy(2, a))
+		reach("a node's zone label changes", kit.OnlyBy(2, a))
 		toTheZone(ctx, net, node.Name, "")
 		reach("a node's zone label is removed", check.AnsweredByEach(a, b))
 	})
@@ -65,7 +66,7 @@ func zonesInSlices(ctx context.Context, net *check.Network, touch bool) {
 		services = services[:1]
 	}
 	for i := range services {
-		services[i] = net.Expose(ctx, exposed(fmt.Sprintf("zoned-%d", i), selecting("zoned"), check.With(func(s *corev1.Service) {
+		services[i] = net.Expose(ctx, kit.Exposed(fmt.Sprintf("zoned-%d", i), selecting("zoned"), check.With(func(s *corev1.Service) {
 			if net.OfVersion(">=1.31") {
 				s.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
 			}

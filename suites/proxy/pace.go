@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // lookAgain is the time between two looks at something that is to come.
@@ -46,15 +47,15 @@ func newSwitching(ctx context.Context, net *check.Network, name string, nodes ..
 func switchingFor(ctx context.Context, net *check.Network, name string) *switching {
 	ginkgo.GinkgoHelper()
 	s := &switching{net: net, pods: net.Backends(ctx, name, net.Node(0), net.Node(1)), cost: time.Hour}
-	port := check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort)
-	s.svc = net.Expose(ctx, check.Service(name, withoutSelector(), check.WithPorts(port)))
+	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort)
+	s.svc = net.Expose(ctx, check.Service(name, kit.WithoutSelector(), check.WithPorts(port)))
 	s.slice = net.CreateSlice(ctx, net.Slice(s.svc, s.pods[0]))
 	return s
 }
 
 // call is a call from a node, with the demand that the endpoint answers that there is now.
 func (s *switching) call(node string) check.Case {
-	return check.Case{From: check.Host(node), To: check.ServiceAddress(s.svc, exposedPort), Want: check.AnsweredBy(s.pods[0])}
+	return check.Case{From: check.Host(node), To: check.ServiceAddress(s.svc, kit.ExposedPort), Want: check.AnsweredBy(s.pods[0])}
 }
 
 // change exchanges the endpoint.
@@ -76,7 +77,7 @@ type watched struct {
 
 // probe is a look at which endpoint the node uses.
 func (w *watched) probe() candidate.Probe {
-	return candidate.Probe{From: check.Host(w.node), To: check.ServiceAddress(w.svc, exposedPort), Protocol: corev1.ProtocolTCP}
+	return candidate.Probe{From: check.Host(w.node), To: check.ServiceAddress(w.svc, kit.ExposedPort), Protocol: corev1.ProtocolTCP}
 }
 
 // changeFor exchanges the endpoint, to be seen by the node within the time.

@@ -10,17 +10,19 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 )
 
 var _ = ginkgo.Describe("what clients do on the wire", func() {
 	for _, c := range coverage.WireChecks {
 		ids := c.Requirements()
-		check.It(ids[0], c.Title, check.Also(ids[1:]...), check.Needs(c.Needs...), diagnosing, func(ctx context.Context, net *check.Network) {
-			st := newStage(net)
-			scenarios, err := c.Scenarios(st.supportsAll)
+		check.It(ids[0], c.Title, check.Also(ids[1:]...), check.Needs(c.Needs...), engine.Diagnosing, func(ctx context.Context, net *check.Network) {
+			st := engine.NewStage(net)
+			scenarios, err := c.Scenarios(st.SupportsAll)
 			check.Must(err)
-			st.runScenarios(ctx, scenarios, len(scenarios), 0, "")
+			st.RunScenarios(ctx, scenarios, len(scenarios), 0, "")
 		})
 	}
 })
@@ -86,7 +88,7 @@ var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
 			hostsOutside = append(hostsOutside, net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("host")}, Node: net.Node(i), Ports: anyPorts, Outside: true}))
 		}
 		clients := clientPods(ctx, net)
-		svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
+		svc, addresses := exposeOutside(ctx, net, "app", kit.WithoutSelector())
 		for _, h := range hostsOutside { // each has ports of its own
 			slice := net.Slice(svc, h)
 			for i := range slice.Ports {

@@ -15,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // ownBackends starts a backend of its own on each of the nodes: one that no other check gets.
@@ -62,9 +63,9 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 	ginkgo.GinkgoHelper()
 	pods := ownBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2))
 	clients := clientPods(ctx, net)
-	plain := net.Expose(ctx, exposed("plain", selecting("app")))
+	plain := net.Expose(ctx, kit.Exposed("plain", selecting("app")))
 	services := []*corev1.Service{
-		plain, net.Expose(ctx, exposed("published", selecting("app"), publishingNotReady())), net.Expose(ctx, exposed("headless", selecting("app"), check.Headless())),
+		plain, net.Expose(ctx, kit.Exposed("published", selecting("app"), publishingNotReady())), net.Expose(ctx, kit.Exposed("headless", selecting("app"), check.Headless())),
 	}
 	list := func(what string, left ...candidate.Pod) {
 		ginkgo.GinkgoHelper()
@@ -91,9 +92,9 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 	list("a pod is evicted", pods[1:]...)
 	end(pods[1], corev1.PodSucceeded)
 	list("a pod runs to completion", pods[2])
-	services = append(services, net.Expose(ctx, exposed("later", selecting("app"))))
+	services = append(services, net.Expose(ctx, kit.Exposed("later", selecting("app"))))
 	list("a Service is created after pods have terminated", pods[2])
-	net.Expect(ctx, "two of three pods have terminated", clusterIPCalls(plain, onlyBy(3, pods[2]), clients...)...)
+	net.Expect(ctx, "two of three pods have terminated", clusterIPCalls(plain, kit.OnlyBy(3, pods[2]), clients...)...)
 }
 
 var _ = ginkgo.Describe("a pod that has ended", func() {
@@ -146,7 +147,7 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 				o.odd(object)
 				createPodObject(ctx, net, object)
 				ginkgo.DeferCleanup(func(ctx context.Context) { removePodObject(ctx, net, object.Name) })
-				services[i] = net.Expose(ctx, exposed(o.name, check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{o.name: "yes"} })))
+				services[i] = net.Expose(ctx, kit.Exposed(o.name, check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{o.name: "yes"} })))
 			})
 			listed := func(what string) {
 				ginkgo.GinkgoHelper()

@@ -10,6 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
@@ -23,7 +25,7 @@ func listening(ctx context.Context, net *check.Network, app string, numbers []in
 // listeningOn is listening with pods like the one that is given. They are named by their label.
 func listeningOn(ctx context.Context, net *check.Network, like candidate.Pod, numbers []int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
-	ports := tcpAndUDP(numbers...)
+	ports := kit.TCPAndUDP(numbers...)
 	pods := make([]candidate.Pod, len(nodes))
 	check.Concurrently(len(nodes), func(i int) {
 		pod := like
@@ -33,13 +35,6 @@ func listeningOn(ctx context.Context, net *check.Network, like candidate.Pod, nu
 	return pods
 }
 
-func tcpAndUDP(numbers ...int) (ports []candidate.PodPort) {
-	for _, n := range numbers {
-		ports = append(ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: n}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: n})
-	}
-	return ports
-}
-
 // onPort demands an answer of one of the pods on the port.
 func onPort(port int, pods ...candidate.Pod) check.Want {
 	return check.AllOf(check.AnsweredBy(pods...), check.OnPort(port))
@@ -47,7 +42,7 @@ func onPort(port int, pods ...candidate.Pod) check.Want {
 
 var _ = ginkgo.Describe("the ports of a Service", func() {
 	traffic, unused := From(Pods(0, 2), Hosts(1)).To(ClusterIP), AsDeclared(spec.UnusedPort)
-	declare(row{ID: "proxy-captures-port-1", Requirement: spec.ProxyCapturesPort,
+	engine.Declare(engine.Row{ID: "proxy-captures-port-1", Requirement: spec.ProxyCapturesPort,
 		Title: "forwards only the Service's own ports on its cluster IP", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(
 				traffic.Alternating().Gets(EachOf(A0, A1)), traffic.UnusedPorts(DefaultPort+1, check.BackendPort, FirstNodePort).Gets(unused)),
@@ -57,39 +52,39 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			programs, number := hostBackends(ctx, net, "program")
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			inside := append(clients, hosts(net)...)
 			net.Expect(ctx, "host processes listen on the nodes", append(programsAnswer(net, programs, number, clients), toClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
 			net.Expect(ctx, "the Service is created", once(eachWay(check.ServiceAddress(svc, int32(number)), check.NotBy(append(programs, pods...)...), inside...))...)
 		})
 
-	declare(row{ID: "proxy-captures-port-2", Requirement: spec.ProxyCapturesPort, Options: options{check.Claiming(spec.FeatureUDP)},
+	engine.Declare(engine.Row{ID: "proxy-captures-port-2", Requirement: spec.ProxyCapturesPort, Options: engine.Options{check.Claiming(spec.FeatureUDP)},
 		Title: "forwards only the protocol that a Service port specifies", Steps: Steps{
 			When("Services with one port are created", Service("tcp", Selects(A0, A1), Ports(TCP("", 80, 8080))), Service("udp", Selects(A0, A1), Ports(UDP("", 80, 8080)))).Then(
 				traffic.Of("tcp", "udp").Gets(AnyOf(A0, A1)),
 				traffic.Of("tcp").UnusedProtocol(corev1.ProtocolUDP).Gets(unused), traffic.Of("udp").UnusedProtocol(corev1.ProtocolTCP).Gets(unused)),
 		}})
 
-	declare(row{ID: "proxy-captures-protocol-1", Requirement: spec.ProxyCapturesProtocol,
+	engine.Declare(engine.Row{ID: "proxy-captures-protocol-1", Requirement: spec.ProxyCapturesProtocol,
 		Title: "routes TCP and UDP ports with the same number to their own targetPort", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, ExternalIPs(0), Ports(TCP("tcp", 53, 8080), UDP("udp", 53, 9090)))).Then(
 				From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0, 2).To(NodePort), Outside(2).To(ExternalIP)).Gets(AnyOf(A0, A1).OnTargetPort())),
 		}})
 
 	served, ignored := Pods().To(ClusterIP).Gets(AnyOf(A0, A1)), Pods().To(ClusterIP).Gets(NoneOf(A0, A1))
-	declare(row{ID: "proxy-captures-port-5", Requirement: spec.ProxyCapturesPort, Options: options{check.Claiming(spec.FeatureUDP)},
+	engine.Declare(engine.Row{ID: "proxy-captures-port-5", Requirement: spec.ProxyCapturesPort, Options: engine.Options{check.Claiming(spec.FeatureUDP)},
 		Title: "applies an update of a Service port's protocol from TCP to UDP and back", Steps: Steps{
 			When("the Service is created", Service("app", Endpoints(A0, A1), Ports(TCP("app", 80, 8080)))).Then(served, ignored.UnusedProtocol(corev1.ProtocolUDP)),
 			When("the protocol of the port becomes UDP", Service("app", Ports(UDP("app", 80, 8080)))).Then(served, ignored.UnusedProtocol(corev1.ProtocolTCP)),
 			When("the protocol of the port becomes TCP", Service("app", Ports(TCP("app", 80, 8080)))).Then(served, ignored.UnusedProtocol(corev1.ProtocolUDP)),
 		}})
 
-	declare(row{ID: "proxy-ports-independent-1", Requirement: spec.ProxyPortsIndependent,
+	engine.Declare(engine.Row{ID: "proxy-ports-independent-1", Requirement: spec.ProxyPortsIndependent,
 		Title: "routes each port of a multi-port Service to its own targetPort", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), fourPorts)).Then(From(Pods(), Hosts(2)).To(ClusterIP).Gets(AnyOf(A0, A1).OnTargetPort())),
 		}})
 
-	declare(row{ID: "proxy-target-port-number-1", Requirement: spec.ProxyTargetPortNumber, Options: options{check.Also(spec.ProxyCapturesPort)},
+	engine.Declare(engine.Row{ID: "proxy-target-port-number-1", Requirement: spec.ProxyTargetPortNumber, Options: engine.Options{check.Also(spec.ProxyCapturesPort)},
 		Title: "routes to the new targetPort and stops serving removed ports when a Service's ports change", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, fourPorts)).Then(
 				Pods(0).To(ClusterIP).Gets(AnyOf(A0, A1).OnTargetPort())).Deciding(spec.ProxyTargetPortNumber),
@@ -120,7 +115,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 	for i, name := range []string{"http", "https", "kubernetes.io/h2c", "kubernetes.io/ws", "conformance.example.com/unknown", "no-such-protocol"} {
 		ports = append(ports, scenario.Port{Name: fmt.Sprint("p", i), Protocol: corev1.ProtocolTCP, Number: int32(80 + i), AppProtocol: name})
 	}
-	declare(row{ID: "proxy-app-protocol-forwarded-1", Requirement: spec.ProxyAppProtocolForwarded,
+	engine.Declare(engine.Row{ID: "proxy-app-protocol-forwarded-1", Requirement: spec.ProxyAppProtocolForwarded,
 		Title: "forwards a Service port regardless of its appProtocol", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort, Ports(ports...))).Then(
 				From(Pods(0, 2), Hosts(0)).To(ClusterIP).And(Outside(2).To(NodePort)).Gets(AnyOf(A0, A1))),

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // forwards demands that a port of the protocol is forwarded, for every kind of client.
@@ -25,7 +26,7 @@ func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol)
 		}
 		pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i), Labels: map[string]string{"app": "app"}, Ports: ports})
 	})
-	options := []check.ServiceOption{check.WithPorts(check.Port("", protocol, exposedPort, 9090))}
+	options := []check.ServiceOption{check.WithPorts(check.Port("", protocol, kit.ExposedPort, 9090))}
 	var external netip.Addr
 	if protocol == corev1.ProtocolSCTP { // the others are sent to node ports and external IPs by the checks of these
 		external = net.ExternalAddress()
@@ -38,12 +39,12 @@ func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol)
 			cases = append(cases, check.Case{From: c, To: to, Protocol: protocol, Want: want})
 		}
 	}
-	call(check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), append(clients, check.Host(net.Node(0)), check.Host(net.Node(2)))...)
+	call(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), append(clients, check.Host(net.Node(0)), check.Host(net.Node(2)))...)
 	if external.IsValid() {
 		for i := range 3 {
 			call(onNode(net, i, svc), check.AnsweredBy(pods...), check.Outside(net.Node(i)), clients[2])
 		}
-		call(exposedAt(external), check.AnsweredBy(pods...), append(outsiders(net), clients[0])...)
+		call(kit.ExposedAt(external), check.AnsweredBy(pods...), append(outsiders(net), clients[0])...)
 	}
 	net.Expect(ctx, "the Service is created", cases...)
 }
@@ -52,13 +53,13 @@ var _ = ginkgo.Describe("a port of a Service", func() {
 	check.It(spec.ProxyTCPForwarded, "forwards TCP to a Service's endpoints and keeps connections open when another Service is created", func(ctx context.Context, net *check.Network) {
 		forwards(ctx, net, corev1.ProtocolTCP)
 		pod := net.Backends(ctx, "kept", net.Node(1))[0]
-		svc := net.Expose(ctx, exposed("kept", onNodePorts()))
+		svc := net.Expose(ctx, kit.Exposed("kept", onNodePorts()))
 		kept := []check.Case{
-			{From: check.Host(net.Node(0)), To: check.ServiceAddress(svc, exposedPort), Connection: "kept", Want: check.AnsweredBy(pod)},
+			{From: check.Host(net.Node(0)), To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "kept", Want: check.AnsweredBy(pod)},
 			{From: check.Outside(net.Node(2)), To: onNode(net, 2, svc), Connection: "kept", Want: check.AnsweredBy(pod)},
 		}
 		net.Expect(ctx, "a second Service is created", kept...)
-		net.Expect(ctx, "a third Service is created", append(kept, caughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
+		net.Expect(ctx, "a third Service is created", append(kept, kit.CaughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
 	})
 	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolUDP) })
 	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolSCTP) })

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // nowhere are ranges in which no node has an address (RFC 5737, RFC 3849).
@@ -42,10 +43,10 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			func(ctx context.Context, net *check.Network) {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
 				pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-				svc := net.Expose(ctx, exposed("app", onNodePorts()))
+				svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 				net.Expect(ctx, "a node with proxy mode "+mode+" is added", slices.Concat(
 					[]check.Case{runsIn(node.Name, mode)},
-					eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
+					eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
 					nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))...)
 			})
 	}
@@ -57,7 +58,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			client := net.ClientPod(ctx, node.Name)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			inside := []candidate.Client{client, check.Host(node.Name)}
-			empty, full := exposeSelectorless(ctx, net, "empty"), net.Expose(ctx, exposed("app"))
+			empty, full := exposeSelectorless(ctx, net, "empty"), net.Expose(ctx, kit.Exposed("app"))
 			each := check.AnsweredByEach(pods...)
 			net.Expect(ctx, "one of two Services has no endpoints", append(
 				toClusterIP(full, each, inside...), once(toClusterIP(empty, check.NotBy(pods...), inside...))...)...)
@@ -76,10 +77,10 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 				Mode: mode, Flags: []string{"--proxy-mode=" + other, "--nodeport-addresses=" + strings.Join(nowhere, ",")},
 			})
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			net.Expect(ctx, "a node is added whose proxy has both a configuration file and flags", slices.Concat(
 				[]check.Case{runsIn(node.Name, mode)},
-				eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredBy(pods...), check.Host(node.Name)),
+				eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), check.Host(node.Name)),
 				nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredBy(pods...)))...)
 		})
 
@@ -87,9 +88,9 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", net.Node(0))
-			served, turned := check.AnsweredBy(pods...), turnedAway()
+			served, turned := check.AnsweredBy(pods...), kit.TurnedAway()
 			watcher := net.Watcher(ctx, check.Host(node.Name))
-			first := net.Expose(ctx, exposed("app", onNodePorts()))
+			first := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			address := primaryOf(net, node)
 			net.Expect(ctx, "a node is added", nodePortsAt(address, node.Name, first, served)...)
 
@@ -97,7 +98,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			rewritten := changed
 			rewritten.Rewrite = true
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, rewritten))
-			second := net.Expose(ctx, exposed("second", selecting("app"), onNodePorts()))
+			second := net.Expose(ctx, kit.Exposed("second", selecting("app"), onNodePorts()))
 			// Either the proxy goes on, and serves the next Service as it did the first; or it ends, and leaves its rules as they are.
 			ended := false
 			check.Converge(ctx, "the proxy exits or serves another Service", check.ConvergenceBound, func(g Gomega) {
@@ -105,7 +106,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 				state, err := net.OwnNodes().ProxyState(ctx, node.Name)
 				check.Must(err)
 				ended = !state.Running
-				o := net.Send(ctx, candidate.Probe{From: watcher, To: check.ServiceAddress(second, exposedPort), Protocol: corev1.ProtocolTCP})[0][0]
+				o := net.Send(ctx, candidate.Probe{From: watcher, To: check.ServiceAddress(second, kit.ExposedPort), Protocol: corev1.ProtocolTCP})[0][0]
 				g.Expect(ended || o.Result == candidate.Answered).To(BeTrue(), "the proxy exited or served another Service")
 			})
 			check.Record("the proxy after its configuration changed", "%s", map[bool]string{true: "exited", false: "kept running"}[ended])
@@ -115,7 +116,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			}
 
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, changed))
-			anew := eachWay(check.ServiceAddress(second, exposedPort), served, check.Host(node.Name))
+			anew := eachWay(check.ServiceAddress(second, kit.ExposedPort), served, check.Host(node.Name))
 			check.Deciding(func() { net.Expect(ctx, "the proxy is restarted", anew...) }, spec.ProxyRestartKeepsTraffic)
 			net.Expect(ctx, "the proxy is restarted with nodePortAddresses that match none of the node's addresses", slices.Concat(
 				anew, nodePortsAt(address, node.Name, first, turned), nodePortsAt(address, node.Name, second, turned))...)

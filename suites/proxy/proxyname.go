@@ -8,6 +8,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -19,7 +21,7 @@ func withLabel(label, value string) check.ServiceOption {
 var _ = ginkgo.Describe("the label service-proxy-name", func() {
 	inside := From(Pods(), Hosts(0))
 	ignored := inside.To(ClusterIP).And(fromOutside).Gets(NoneOf(A0, A1))
-	declare(row{ID: "proxy-service-proxy-name-1", Requirement: spec.ProxyServiceProxyName, Options: options{check.Long()},
+	engine.Declare(engine.Row{ID: "proxy-service-proxy-name-1", Requirement: spec.ProxyServiceProxyName, Options: engine.Options{check.Long()},
 		Title: "does not proxy a Service while it has the service-proxy-name label", Steps: Steps{
 			When("a Service with the label is created, and then another", Service("app", Selects(A0, A1), Exposed, OtherProxy(true))).Then(ignored).SeenBy(inside),
 			When("the label is removed", Service("app", OtherProxy(false))).Then(
@@ -33,7 +35,7 @@ var _ = ginkgo.Describe("the label headless", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			callers := append(clients, hosts(net)...)
-			labelled, later := net.Expose(ctx, exposed("app", withLabel(corev1.IsHeadlessService, ""))), net.Expose(ctx, exposed("later", selecting("app")))
+			labelled, later := net.Expose(ctx, kit.Exposed("app", withLabel(corev1.IsHeadlessService, ""))), net.Expose(ctx, kit.Exposed("later", selecting("app")))
 			served := func(svc *corev1.Service) []check.Case { return toClusterIP(svc, check.AnsweredBy(pods...), callers...) }
 			net.Expect(ctx, "Services with and without the label are created", append(served(labelled), served(later)...)...)
 			net.Change(ctx, later.Name, `{"metadata":{"labels":{"`+corev1.IsHeadlessService+`":""}}}`)

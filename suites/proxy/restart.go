@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("a restart of the proxy", func() {
@@ -17,16 +18,16 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			for i := range 20 { // a proxy that writes before it has seen everything has something to see
-				net.Expose(ctx, exposed(fmt.Sprintf("more-%d", i), selecting("app")))
+				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), selecting("app")))
 			}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
 			paths := func(want check.Want) []check.Case {
 				return slices.Concat(
-					eachWay(check.ServiceAddress(svc, exposedPort), want, client, check.Host(node.Name)), nodePortsAt(primaryOf(net, node), node.Name, svc, want))
+					eachWay(check.ServiceAddress(svc, kit.ExposedPort), want, client, check.Host(node.Name)), nodePortsAt(primaryOf(net, node), node.Name, svc, want))
 			}
-			held := check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Connection: "held", Want: by}
+			held := check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "held", Want: by}
 			net.Expect(ctx, "the Service is created", paths(each)...)
 			settled(ctx, net, pods[0], check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
@@ -35,15 +36,15 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			// A proxy that deals in turn may deal one pod to each of two clients, once. Only what is looked at again
 			// can demand each.
 			net.ExpectNow(ctx, "the proxy is stopped", append(paths(by), held)...)
-			late := net.Expose(ctx, exposed("late", selecting("app")))
+			late := net.Expose(ctx, kit.Exposed("late", selecting("app")))
 			everyShot(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				net.Expect(ctx, "the proxy is started", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(late, exposedPort), Want: each})
+				net.Expect(ctx, "the proxy is started", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(late, kit.ExposedPort), Want: each})
 			}, connections(paths(by))...)
 			everyShot(ctx, net, func() {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				later := net.Expose(ctx, exposed("later", selecting("app")))
-				net.Expect(ctx, "the proxy is restarted", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(later, exposedPort), Want: each})
+				later := net.Expose(ctx, kit.Exposed("later", selecting("app")))
+				net.Expect(ctx, "the proxy is restarted", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(later, kit.ExposedPort), Want: each})
 			}, connections(paths(by))...)
 			net.ExpectNow(ctx, "the proxy has been restarted", append(paths(by), held)...)
 			net.Expect(ctx, "the proxy has been restarted", paths(each)...)
@@ -58,7 +59,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			callers := []candidate.Client{client, check.Host(node.Name)}
 			var held []check.Case
 			for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some lead to each endpoint
-				held = append(held, check.Case{From: callers[i%2], To: check.ServiceAddress(svc, exposedPort), Connection: fmt.Sprintf("held-%d", i), Want: check.AnsweredBy(pods...)})
+				held = append(held, check.Case{From: callers[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), Connection: fmt.Sprintf("held-%d", i), Want: check.AnsweredBy(pods...)})
 			}
 			net.Expect(ctx, "the Service is created", toClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)
 			settled(ctx, net, pods[0], check.Host(node.Name))
@@ -67,8 +68,8 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			net.ExpectNow(ctx, "the proxy is stopped", held...)
 			for _, what := range []string{"started", "restarted"} {
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				marker := net.Expose(ctx, exposed(net.Name("marker"), selecting("app")))
-				net.Expect(ctx, "the proxy is "+what, check.Case{From: check.Host(node.Name), To: check.ServiceAddress(marker, exposedPort), Want: check.AnsweredByEach(pods...)})
+				marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), selecting("app")))
+				net.Expect(ctx, "the proxy is "+what, check.Case{From: check.Host(node.Name), To: check.ServiceAddress(marker, kit.ExposedPort), Want: check.AnsweredByEach(pods...)})
 				net.ExpectNow(ctx, "the proxy has been "+what, held...)
 			}
 			net.Expect(ctx, "the proxy has been restarted", toClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)

@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // quiet makes Services of several kinds, which do not change. It returns calls to all of them by way of the first node, and one of a
@@ -21,19 +22,19 @@ func quiet(ctx context.Context, net *check.Network) (all []check.Case, steady ch
 	ginkgo.GinkgoHelper()
 	pods, clients := backendsAndClients(ctx, net, "quiet", net.Node(0), net.Node(1))
 	external := net.ExternalAddress()
-	plain := net.Expose(ctx, exposed("plain", selecting("quiet"), onNodePorts(), onExternalIPs(external)))
-	faithful := net.Expose(ctx, exposed("sticky", selecting("quiet"), sticky()))
-	local := net.Expose(ctx, exposed("local", selecting("quiet"), onNodePorts(), internalLocal, externalLocal))
-	empty := net.Expose(ctx, exposed("empty"))
-	each, near := check.AnsweredByEach(pods...), onlyBy(len(pods), pods[0])
+	plain := net.Expose(ctx, kit.Exposed("plain", selecting("quiet"), onNodePorts(), onExternalIPs(external)))
+	faithful := net.Expose(ctx, kit.Exposed("sticky", selecting("quiet"), sticky()))
+	local := net.Expose(ctx, kit.Exposed("local", selecting("quiet"), onNodePorts(), internalLocal, externalLocal))
+	empty := net.Expose(ctx, kit.Exposed("empty"))
+	each, near := check.AnsweredByEach(pods...), kit.OnlyBy(len(pods), pods[0])
 	from := []candidate.Client{clients[0], check.Host(net.Node(0))}
-	steady = check.Case{From: check.Host(net.Node(0)), To: check.ServiceAddress(plain, exposedPort), Want: check.AnsweredBy(pods...)}
+	steady = check.Case{From: check.Host(net.Node(0)), To: check.ServiceAddress(plain, kit.ExposedPort), Want: check.AnsweredBy(pods...)}
 	all = slices.Concat(
-		eachWay(check.ServiceAddress(plain, exposedPort), each, from...), arrivals(net, 0, plain, nil, each),
+		eachWay(check.ServiceAddress(plain, kit.ExposedPort), each, from...), arrivals(net, 0, plain, nil, each),
 		calls(check.Outside(net.Node(0)), []netip.Addr{external}, each),
-		eachWay(check.ServiceAddress(faithful, exposedPort), check.AlwaysBySame(pods...), from...),
-		eachWay(check.ServiceAddress(local, exposedPort), near, from...), arrivals(net, 0, local, nil, near),
-		once(eachWay(check.ServiceAddress(empty, exposedPort), check.Unanswered(), clients[0])))
+		eachWay(check.ServiceAddress(faithful, kit.ExposedPort), check.AlwaysBySame(pods...), from...),
+		eachWay(check.ServiceAddress(local, kit.ExposedPort), near, from...), arrivals(net, 0, local, nil, near),
+		once(eachWay(check.ServiceAddress(empty, kit.ExposedPort), check.Unanswered(), clients[0])))
 	return all, steady
 }
 
@@ -43,19 +44,19 @@ func churn(ctx context.Context, net *check.Network, s *switching, rounds int) {
 	for i := range rounds {
 		s.change(ctx)
 		name := fmt.Sprintf("passing-%d", i)
-		passing := net.Expose(ctx, exposed(name, withoutSelector(), onNodePorts()))
+		passing := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), onNodePorts()))
 		slice := net.CreateSlice(ctx, net.Slice(passing, s.pods...))
 		to := func(port int32, want check.Want) check.Case {
 			return check.Case{From: check.Host(net.Node(0)), To: check.ServiceAddress(passing, port), Want: want}
 		}
-		net.Expect(ctx, "a Service is created and another one changed", s.call(net.Node(0)), to(exposedPort, check.AnsweredByEach(s.pods...)))
+		net.Expect(ctx, "a Service is created and another one changed", s.call(net.Node(0)), to(kit.ExposedPort, check.AnsweredByEach(s.pods...)))
 		switch i % 3 {
 		case 0:
 			net.Change(ctx, name, `{"spec":{"ports":[{"name":"tcp","protocol":"TCP","port":81,"targetPort":8080}]}}`)
 			net.Expect(ctx, "the port of a Service changes", to(81, check.AnsweredByEach(s.pods...)))
 		case 1:
 			net.Change(ctx, name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
-			net.Expect(ctx, "session affinity is enabled on a Service", to(exposedPort, check.AlwaysBySame(s.pods...)))
+			net.Expect(ctx, "session affinity is enabled on a Service", to(kit.ExposedPort, check.AlwaysBySame(s.pods...)))
 		}
 		net.Unexpose(ctx, name)
 		net.DeleteSlice(ctx, slice)
@@ -78,27 +79,27 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables})
 			s := newSwitching(ctx, net, "app", node.Name)
 			pods := net.Backends(ctx, "quiet", net.Node(0), net.Node(1))
-			stays := net.Expose(ctx, exposed("quiet", onNodePorts()))
-			goes := net.Expose(ctx, exposed("goes", selecting("quiet"), onNodePorts()))
-			shrinks := net.Expose(ctx, exposed("shrinks", withoutSelector()))
+			stays := net.Expose(ctx, kit.Exposed("quiet", onNodePorts()))
+			goes := net.Expose(ctx, kit.Exposed("goes", selecting("quiet"), onNodePorts()))
+			shrinks := net.Expose(ctx, kit.Exposed("shrinks", kit.WithoutSelector()))
 			slice := net.CreateSlice(ctx, net.Slice(shrinks, pods...))
 			each := check.AnsweredByEach(pods...)
 			paths := func(by candidate.Node, going, shrinking check.Want) []check.Case {
 				address := primaryOf(net, by)
 				return slices.Concat([]check.Case{s.call(by.Name)},
-					eachWay(check.ServiceAddress(stays, exposedPort), each, check.Host(by.Name)), nodePortsAt(address, by.Name, stays, each),
-					eachWay(check.ServiceAddress(goes, exposedPort), going, check.Host(by.Name)), nodePortsAt(address, by.Name, goes, going),
-					eachWay(check.ServiceAddress(shrinks, exposedPort), shrinking, check.Host(by.Name)))
+					eachWay(check.ServiceAddress(stays, kit.ExposedPort), each, check.Host(by.Name)), nodePortsAt(address, by.Name, stays, each),
+					eachWay(check.ServiceAddress(goes, kit.ExposedPort), going, check.Host(by.Name)), nodePortsAt(address, by.Name, goes, going),
+					eachWay(check.ServiceAddress(shrinks, kit.ExposedPort), shrinking, check.Host(by.Name)))
 			}
 			net.Expect(ctx, "Services are created", paths(node, each, each)...)
 			s.change(ctx)
 			net.Unexpose(ctx, goes.Name)
 			slice.Endpoints = net.Slice(shrinks, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
-			gone := notBy(pods...)
-			net.Expect(ctx, "one Service is updated, one is deleted, and one loses an endpoint", paths(node, gone, onlyBy(2, pods[1]))...)
+			gone := kit.NotBy(pods...)
+			net.Expect(ctx, "one Service is updated, one is deleted, and one loses an endpoint", paths(node, gone, kit.OnlyBy(2, pods[1]))...)
 			fresh := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables}) // its proxy writes everything
-			net.Expect(ctx, "another proxy starts", append(paths(fresh, gone, onlyBy(2, pods[1])), paths(node, gone, onlyBy(2, pods[1]))...)...)
+			net.Expect(ctx, "another proxy starts", append(paths(fresh, gone, kit.OnlyBy(2, pods[1])), paths(node, gone, kit.OnlyBy(2, pods[1]))...)...)
 		})
 })
 

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // rolling is a Service with a pod on each of the first two nodes, which are replaced, and clients that go on using it.
@@ -60,7 +61,7 @@ func (r *rolling) replace(ctx context.Context, net *check.Network, i int, served
 			net.SetReady(ctx, next, true)
 			net.Terminate(ctx, old)
 			r.pods[i] = next
-			net.Expect(ctx, "a new pod is ready and the pod it replaces is terminating", r.fresh(onlyBy(len(all), r.pods...))...)
+			net.Expect(ctx, "a new pod is ready and the pod it replaces is terminating", r.fresh(kit.OnlyBy(len(all), r.pods...))...)
 		}, r.fresh(check.AnsweredBy(all...))...)
 	}, served)
 	check.Deciding(func() {
@@ -76,7 +77,7 @@ func (r *rolling) replace(ctx context.Context, net *check.Network, i int, served
 			net.Remove(ctx, old)
 			lists(ctx, net, r.svc, "the terminating pod has exited", r.pods...)
 			net.Expect(ctx, "the terminating pod has exited, then another Service is created",
-				append(r.fresh(current), caughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
+				append(r.fresh(current), kit.CaughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
 		}, r.fresh(current)...)
 	}, served)
 }
@@ -86,8 +87,8 @@ var _ = ginkgo.Describe("a rolling update", func() {
 		check.Also(spec.ProxyTerminatingConnectionsKept), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", internalLocal))
-			to := check.ServiceAddress(svc, exposedPort)
+			svc := net.Expose(ctx, kit.Exposed("app", internalLocal))
+			to := check.ServiceAddress(svc, kit.ExposedPort)
 			r := roll(ctx, net, svc, pods,
 				check.Case{From: net.ClientPod(ctx, net.Node(0)), To: to}, check.Case{From: check.Host(net.Node(0)), To: to},
 				check.Case{From: net.ClientPod(ctx, net.Node(1)), To: to})
@@ -100,7 +101,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 		check.Also(spec.ProxyTerminatingConnectionsKept), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts(), externalLocal))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts(), externalLocal))
 			r := roll(ctx, net, svc, pods,
 				check.Case{From: arriving(net, 0), To: onNode(net, 0, svc)}, check.Case{From: arriving(net, 1), To: onNode(net, 1, svc)})
 			for i := range pods {
@@ -112,7 +113,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 					net.Terminate(ctx, r.pods[0])
 					// That the node has followed shows at the cluster IP: its policy is Cluster, and another pod is ready.
 					net.Expect(ctx, "the last pod on a node starts terminating",
-						append(r.fresh(by), clusterIPCalls(svc, onlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
+						append(r.fresh(by), clusterIPCalls(svc, kit.OnlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
 				}, r.fresh(by)...)
 			}, spec.ProxyTerminatingDrains)
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // byWriters runs f(0) … f(n-1), a few at a time. A slow API server gives up requests, those of other checks too, when
@@ -40,7 +41,7 @@ var _ = ginkgo.Describe("many Services", func() {
 				var cases []check.Case
 				for i, svc := range services {
 					for k, c := range clients {
-						cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, exposedPort), Protocol: inTurn(i + k), Want: check.AnsweredBy(pods...), Shots: 1})
+						cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, kit.ExposedPort), Protocol: inTurn(i + k), Want: check.AnsweredBy(pods...), Shots: 1})
 					}
 				}
 				return cases

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // labelled starts a pod with labels.
@@ -33,7 +34,7 @@ func relabel(ctx context.Context, net *check.Network, pod candidate.Pod, labels 
 // their time for an earlier Service.
 func undisturbed(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	later := net.Expose(ctx, exposed(net.Name("later"), selecting(app)))
+	later := net.Expose(ctx, kit.Exposed(net.Name("later"), selecting(app)))
 	lists(ctx, net, later, "another Service is created", pods...)
 }
 
@@ -64,18 +65,18 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		}
 		check.Concurrently(len(starts), func(i int) { starts[i]() })
 		both := pods[:2:2]
-		svc := net.Expose(ctx, exposed("shop", check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "shop", "tier": "front"} })))
+		svc := net.Expose(ctx, kit.Exposed("shop", check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "shop", "tier": "front"} })))
 		lists(ctx, net, svc, "the Service is created", both...)
 		// The last pod shows that the controllers have seen those before it.
 		both = append(both, labelled(ctx, net, map[string]string{"app": "shop", "tier": "front"}))
 		lists(ctx, net, svc, "a pod that matches every label of the selector is started", both...)
 		net.Expect(ctx, "a pod that matches every label of the selector is started",
-			check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(both...)})
+			check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(both...)})
 	})
 
 	check.It(spec.ProxySelectorAllLabels, "updates a Service's endpoints when pod labels change", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-		svc := net.Expose(ctx, exposed("app"))
+		svc := net.Expose(ctx, kit.Exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
 		relabel(ctx, net, pods[0], `{"app":"other"}`)
 		lists(ctx, net, svc, "the value of a pod label changes", pods[1])
@@ -87,7 +88,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 
 	check.It(spec.ProxySelectorAllLabels, "updates a Service's endpoints when its selector changes", func(ctx context.Context, net *check.Network) {
 		a, b := net.Backends(ctx, "a", net.Node(0))[0], net.Backends(ctx, "b", net.Node(1))[0]
-		svc := net.Expose(ctx, exposed("a"))
+		svc := net.Expose(ctx, kit.Exposed("a"))
 		lists(ctx, net, svc, "the Service is created", a)
 		net.Change(ctx, svc.Name, `{"spec":{"selector":{"app":"b"}}}`)
 		lists(ctx, net, svc, "the selector changes", b)
@@ -98,7 +99,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			byHand, first, second := net.Backends(ctx, "by-hand", net.Node(0))[0], net.Backends(ctx, "first", net.Node(1))[0], net.Backends(ctx, "second", net.Node(2))[0]
 			all := []candidate.Pod{byHand, first, second}
 			clients := clientPods(ctx, net)
-			svc := net.Expose(ctx, exposed("app", withoutSelector()))
+			svc := net.Expose(ctx, kit.Exposed("app", kit.WithoutSelector()))
 			object := endpointsOf(ctx, net, svc, byHand)
 			selects := func(what, app string, pods ...candidate.Pod) {
 				ginkgo.GinkgoHelper()
@@ -106,7 +107,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 					net.Change(ctx, svc.Name, `{"spec":{"selector":{"app":"`+app+`"}}}`)
 				}
 				lists(ctx, net, svc, what, pods...)
-				net.Expect(ctx, what, clusterIPCalls(svc, onlyBy(len(all), pods...), clients...)...)
+				net.Expect(ctx, what, clusterIPCalls(svc, kit.OnlyBy(len(all), pods...), clients...)...)
 			}
 			selects("an Endpoints object is created manually", "", byHand)
 			selects("a selector is added to a Service with a manually managed Endpoints object", "first", first)
@@ -126,7 +127,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			old := net.Backends(ctx, "app", net.Node(0))[0]
 			client := net.ClientPod(ctx, net.Node(1))
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			lists(ctx, net, svc, "the Service is created", old)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"`+externalHost+`","selector":null,"clusterIP":null,"clusterIPs":null}}`)
 			undisturbed(ctx, net, "app", old)
@@ -136,14 +137,14 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			lists(ctx, net, svc, "a former ExternalName Service has a selector again", young)
 			now := net.Get(ctx, svc.Name)
 			Expect(now).To(check.BeAccepted())
-			net.Expect(ctx, "a former ExternalName Service has a selector again", clusterIPCalls(now.Service, onlyBy(2, young), client)...)
+			net.Expect(ctx, "a former ExternalName Service has a selector again", clusterIPCalls(now.Service, kit.OnlyBy(2, young), client)...)
 		})
 
 	check.It(spec.ProxyExternalNameNoEndpoints, "creates no EndpointSlices or Endpoints for an ExternalName Service with a selector", func(ctx context.Context, net *check.Network) {
 		pod := net.Backends(ctx, "app", net.Node(0))[0]
 		alias := net.Expose(ctx, check.Service("alias", check.ExternalName("example.com"), selecting("app")))
-		ported := net.Expose(ctx, exposed("ported", check.ExternalName("example.com"), selecting("app"),
-			check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, exposedPort, check.BackendPort))))
+		ported := net.Expose(ctx, kit.Exposed("ported", check.ExternalName("example.com"), selecting("app"),
+			check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))))
 		undisturbed(ctx, net, "app", pod)
 		for _, svc := range []*corev1.Service{alias, ported} {
 			Expect(addressesIn(slicesNaming(ctx, net, svc))).To(BeEmpty(), "endpoints of Service %s", svc.Name)
@@ -156,8 +157,8 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() {
 	check.It(spec.ProxySelectorlessUntouched, "does not create or modify EndpointSlices for a Service without a selector", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-		svc := net.Expose(ctx, exposed("byhand", withoutSelector()))
-		none := net.Expose(ctx, exposed("none", withoutSelector()))
+		svc := net.Expose(ctx, kit.Exposed("byhand", kit.WithoutSelector()))
+		none := net.Expose(ctx, kit.Exposed("none", kit.WithoutSelector()))
 		unmanaged := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 		managed := net.Slice(svc, pods[0])
 		managed.Labels[discoveryv1.LabelManagedBy] = "somebody.example.com"
@@ -179,7 +180,7 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 
 	check.It(spec.ProxySelectorlessUntouched, "stops managing a Service's EndpointSlices when its selector is removed", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0))
-		svc := net.Expose(ctx, exposed("app"))
+		svc := net.Expose(ctx, kit.Exposed("app"))
 		lists(ctx, net, svc, "the Service is created", pods...)
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		later := net.Backends(ctx, "app", net.Node(1))[0]

@@ -9,6 +9,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -17,7 +19,7 @@ const keeping = "conformance.example.com/keep"
 
 var _ = ginkgo.Describe("a Service", func() {
 	traffic := inCluster.To(ClusterIP)
-	declare(row{ID: "proxy-service-added-1", Requirement: spec.ProxyServiceAdded,
+	engine.Declare(engine.Row{ID: "proxy-service-added-1", Requirement: spec.ProxyServiceAdded,
 		Title: "serves a new Service whether its EndpointSlice is created before or after it", Steps: Steps{
 			When("an EndpointSlice is created", Slice("early", 0, Endpoints(A0))),
 			When("Services are created", Service("early"), Service("late", Endpoints(A1)), Service("app", Selects(A0, A1))).Then(
@@ -26,7 +28,7 @@ var _ = ginkgo.Describe("a Service", func() {
 
 	others, nodePorts := From(Outside(), Pods(2), Hosts(1)), All(TypeNodePort, Endpoints(A0, A1))
 	traffic = traffic.And(others.To(EveryNodePort).Alternating(), others.To(ExternalIP, LoadBalancerIP))
-	declare(row{ID: "proxy-service-removed-1", Requirement: spec.ProxyServiceRemoved,
+	engine.Declare(engine.Row{ID: "proxy-service-removed-1", Requirement: spec.ProxyServiceRemoved,
 		Title: "stops serving every address of a deleted Service", Steps: Steps{
 			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(AnyOf(A0, A1))),
 			When("the Service is deleted", Delete("app")).Then(traffic.Former().Gets(NoneOf(A0, A1))),
@@ -41,7 +43,7 @@ var _ = ginkgo.Describe("a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			held := check.With(func(s *corev1.Service) { s.Finalizers = []string{keeping, keeping + "-longer"} })
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector(), held)
+			svc, addresses := exposeOutside(ctx, net, "app", kit.WithoutSelector(), held)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			paths := func(want check.Want) []check.Case {
 				return everyAddress(net, svc, addresses, want, slices.Concat(clients, hosts(net)), append(outsiders(net), clients[2]))
@@ -49,7 +51,7 @@ var _ = ginkgo.Describe("a Service", func() {
 			net.Expect(ctx, "the Service is created", paths(check.AnsweredBy(pods[0]))...)
 			net.Unexpose(ctx, svc.Name)
 			net.Expect(ctx, "its deletion is requested, then another Service is created",
-				append(paths(check.AnsweredBy(pods[0])), caughtUp(ctx, net, pods[0], clients...)...)...)
+				append(paths(check.AnsweredBy(pods[0])), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice.Endpoints = net.Slice(svc, pods...).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Change(ctx, svc.Name, `{"metadata":{"finalizers":["`+keeping+`"]}}`)

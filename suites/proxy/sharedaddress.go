@@ -11,13 +11,15 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
 var _ = ginkgo.Describe("two Services on different ports of one load-balancer address", func() {
 	both := From(Outside(0), OtherOutside(0)).To(LoadBalancerIP)
-	declare(row{ID: "proxy-loadbalancer-address-shared-1", Requirement: spec.ProxyLoadBalancerAddressShared, Options: options{check.Needs(spec.RoutedClient), check.Long()},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-address-shared-1", Requirement: spec.ProxyLoadBalancerAddressShared, Options: engine.Options{check.Needs(spec.RoutedClient), check.Long()},
 		Title: "keeps the source ranges, policies and deletion of two Services on one load balancer IP independent", Steps: Steps{
 			When("one Service has loadBalancerSourceRanges, and the other has externalTrafficPolicy Local",
 				Service("one", Selects(A0, A1), Ingress(0), SourceRanges(scenario.FirstExternal)), Service("two", Selects(B0, B1), Ingress(0), PortNumber(81), ExternalLocal)).Then(
@@ -40,16 +42,16 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			ingress := net.ExternalAddress()
-			svc := net.Expose(ctx, exposed("app", balanced()))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced()))
 			announce(ctx, net, svc, otherFamilyThan(ingress), ingress)
 			served := func(svc *corev1.Service) []check.Case {
 				return toClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...)
 			}
-			net.Expect(ctx, "the Service gets a load balancer IP of the other IP family", append(served(svc), eachWay(exposedAt(ingress), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
-			later := net.Expose(ctx, exposed("later", selecting("app")))
+			net.Expect(ctx, "the Service gets a load balancer IP of the other IP family", append(served(svc), eachWay(kit.ExposedAt(ingress), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
+			later := net.Expose(ctx, kit.Exposed("later", selecting("app")))
 			net.Expect(ctx, "another Service is created", served(later)...)
 			announce(ctx, net, svc, otherFamilyThan(ingress))
-			net.Expect(ctx, "only the load balancer IP of the other IP family remains", append(served(svc), once(eachWay(exposedAt(ingress), check.NotBy(pods...), outsiders(net)...))...)...)
+			net.Expect(ctx, "only the load balancer IP of the other IP family remains", append(served(svc), once(eachWay(kit.ExposedAt(ingress), check.NotBy(pods...), outsiders(net)...))...)...)
 		})
 })
 
@@ -59,19 +61,19 @@ var _ = ginkgo.Describe("an external IP of another family", func() {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
 			other := otherFamilyThan(external)
-			svc := net.Expose(ctx, exposed("app", onNodePorts(), onExternalIPs(other, external)))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts(), onExternalIPs(other, external)))
 			paths := func(svc *corev1.Service) []check.Case {
 				return slices.Concat(
 					toClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...),
 					toNodePorts(net, svc, check.AnsweredByEach(pods...), check.Outside(net.Node(1))))
 			}
 			net.Expect(ctx, "a Service with an external IP of the other IP family is created",
-				append(paths(svc), eachWay(exposedAt(external), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
-			later := net.Expose(ctx, exposed("later", selecting("app"), onNodePorts()))
+				append(paths(svc), eachWay(kit.ExposedAt(external), check.AnsweredByEach(pods...), outsiders(net)...)...)...)
+			later := net.Expose(ctx, kit.Exposed("later", selecting("app"), onNodePorts()))
 			net.Expect(ctx, "another Service is created", paths(later)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":["`+other.String()+`"]}}`)
 			net.Expect(ctx, "only the external IP of the other IP family remains", append(paths(svc),
-				once(eachWay(exposedAt(external), check.NotBy(pods...), outsiders(net)...))...)...)
+				once(eachWay(kit.ExposedAt(external), check.NotBy(pods...), outsiders(net)...))...)...)
 		})
 })
 
@@ -81,9 +83,9 @@ var _ = ginkgo.Describe("an external IP that is an address of a node", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
 			others := net.Backends(ctx, "other", net.Node(0), net.Node(1))
-			program, number := hostBackend(ctx, net, "program", node.Name)
+			program, number := kit.HostBackend(ctx, net, "program", node.Name)
 			address := primaryOf(net, node)
-			beside := net.Expose(ctx, exposed("other", onNodePorts()))
+			beside := net.Expose(ctx, kit.Exposed("other", onNodePorts()))
 			each, ofOther := check.AnsweredByEach(pods...), check.AnsweredByEach(others...)
 			// From the node itself, its pods, another node, its pods, and outside.
 			near := []candidate.Client{client, check.Host(node.Name), check.Host(net.Node(0)), net.ClientPod(ctx, net.Node(1)), check.Outside(node.Name)}
@@ -98,9 +100,9 @@ var _ = ginkgo.Describe("an external IP that is an address of a node", func() {
 				return append(cases, eachWay(netip.AddrPortFrom(address, uint16(number)), check.AnsweredBy(program), near...)...)
 			}
 			net.Expect(ctx, "a Service with node ports is created, and a host process listens on the node", besides()...)
-			svc := net.Expose(ctx, exposed("app", onExternalIPs(address)))
-			net.Expect(ctx, "a Service uses the node IP as an external IP", append(besides(), eachWay(exposedAt(address), each, near...)...)...)
+			svc := net.Expose(ctx, kit.Exposed("app", onExternalIPs(address)))
+			net.Expect(ctx, "a Service uses the node IP as an external IP", append(besides(), eachWay(kit.ExposedAt(address), each, near...)...)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":null}}`)
-			net.Expect(ctx, "the node IP is removed from externalIPs", append(besides(), once(eachWay(exposedAt(address), check.NotBy(pods...), near...))...)...)
+			net.Expect(ctx, "the node IP is removed from externalIPs", append(besides(), once(eachWay(kit.ExposedAt(address), check.NotBy(pods...), near...))...)...)
 		})
 })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("the shares of endpoints", func() {
@@ -16,9 +17,9 @@ var _ = ginkgo.Describe("the shares of endpoints", func() {
 			seven := net.Backends(ctx, "seven", a, b, c, a, b, c, a)
 			three := net.Backends(ctx, "three", a, b, c)
 			client := net.ClientPod(ctx, b)
-			few, many := net.Expose(ctx, exposed("three")), net.Expose(ctx, exposed("seven"))
+			few, many := net.Expose(ctx, kit.Exposed("three")), net.Expose(ctx, kit.Exposed("seven"))
 			net.Expect(ctx, "the Services are created",
-				check.Case{From: client, To: check.ServiceAddress(few, exposedPort), Want: check.Equally(three...)},
-				check.Case{From: client, To: check.ServiceAddress(many, exposedPort), Want: check.Evenly(seven...)})
+				check.Case{From: client, To: check.ServiceAddress(few, kit.ExposedPort), Want: check.Equally(three...)},
+				check.Case{From: client, To: check.ServiceAddress(many, kit.ExposedPort), Want: check.Evenly(seven...)})
 		})
 })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 var _ = ginkgo.Describe("the label for headless Services", func() {
@@ -41,7 +42,7 @@ var _ = ginkgo.Describe("the label for headless Services", func() {
 		net.Expect(ctx, "two EndpointSlices are created", clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)
 		slice.Labels[corev1.IsHeadlessService] = ""
 		slice = net.UpdateSlice(ctx, slice)
-		net.Expect(ctx, "one of them gets the label", clusterIPCalls(svc, onlyBy(2, pods[0]), clients...)...)
+		net.Expect(ctx, "one of them gets the label", clusterIPCalls(svc, kit.OnlyBy(2, pods[0]), clients...)...)
 		delete(slice.Labels, corev1.IsHeadlessService)
 		net.UpdateSlice(ctx, slice)
 		net.Expect(ctx, "the label is removed", clusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)

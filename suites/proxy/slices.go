@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
@@ -217,11 +218,11 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 				Node: net.Node(i), Labels: map[string]string{"app": "app"}, Ports: []candidate.PodPort{{Name: "web", Protocol: corev1.ProtocolTCP, Number: number}},
 			})
 		}
-		port := check.Port("http", corev1.ProtocolTCP, exposedPort, 0)
+		port := check.Port("http", corev1.ProtocolTCP, kit.ExposedPort, 0)
 		port.TargetPort = intstr.FromString("web")
 		svc := net.Expose(ctx, check.Service("app", check.WithPorts(port)))
 		client := net.ClientPod(ctx, net.Node(0))
-		net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(pods...)})
+		net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(pods...)})
 		for i, number := range []string{"http 8080/TCP", "http 9090/TCP"} {
 			e, slice := endpointOf(slicesNaming(ctx, net, svc), pods[i])
 			Expect(e, check.As("the entry of pod %s in the EndpointSlices", pods[i].Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "pod %s is not an endpoint", pods[i].Name)
@@ -300,7 +301,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 	check.It(spec.ProxySliceConditions, "sets the ready, serving and terminating conditions of an endpoint from its pod's state", func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), net.Node(1))
-		svc := net.Expose(ctx, exposed("app"))
+		svc := net.Expose(ctx, kit.Exposed("app"))
 		conditions := func(what string, want ...string) {
 			ginkgo.GinkgoHelper()
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -329,8 +330,8 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 
 	check.It(spec.ProxyPublishNotReadySlices, "marks the endpoints of unready pods as ready with publishNotReadyAddresses", func(ctx context.Context, net *check.Network) {
 		pod := net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: map[string]string{"app": "app"}, Unready: true})
-		published := net.Expose(ctx, exposed("published", selecting("app"), publishingNotReady()))
-		plain := net.Expose(ctx, exposed("plain", selecting("app")))
+		published := net.Expose(ctx, kit.Exposed("published", selecting("app"), publishingNotReady()))
+		plain := net.Expose(ctx, kit.Exposed("plain", selecting("app")))
 		demand := func(svc *corev1.Service, what, condition string, ready, notReady []string) {
 			ginkgo.GinkgoHelper()
 			generated(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -370,7 +371,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 				if len(families) > 1 {
 					policy = corev1.IPFamilyPolicyRequireDualStack
 				}
-				svc := net.Expose(ctx, exposed(name, selecting("app"), check.WithPolicy(policy), check.WithFamilies(families...)))
+				svc := net.Expose(ctx, kit.Exposed(name, selecting("app"), check.WithPolicy(policy), check.WithFamilies(families...)))
 				generated(ctx, net, svc, fmt.Sprintf("a Service with ipFamilies %v is created", families), func(g Gomega, found []discoveryv1.EndpointSlice) {
 					byType := map[discoveryv1.AddressType][]string{}
 					for _, s := range found {
@@ -387,7 +388,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 	check.It(spec.ProxySliceSize, "puts at most 100 endpoints in an EndpointSlice", func(ctx context.Context, net *check.Network) {
 		pods := podObjects(ctx, net, "app", 101, net.Node(0), net.Node(1), net.Node(2))
 		// A headless Service has as many endpoints, and no proxy has to do with them.
-		svc := net.Expose(ctx, exposed("app", selecting("app"), check.Headless()))
+		svc := net.Expose(ctx, kit.Exposed("app", selecting("app"), check.Headless()))
 		generated(ctx, net, svc, "a Service with 101 pods is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(compared(addressesIn(found), addressesOf(net.PrimaryFamily(), pods...), "endpoints in the EndpointSlices")).To(BeEmpty(), "endpoints")
 			for _, s := range found {
@@ -398,7 +399,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 
 	check.It(spec.ProxySliceLabels, "sets the service-name and managed-by labels and the owner reference on an EndpointSlice", func(ctx context.Context, net *check.Network) {
 		pod := net.Backends(ctx, "app", net.Node(0))[0]
-		svc := net.Expose(ctx, exposed("app"))
+		svc := net.Expose(ctx, kit.Exposed("app"))
 		converge(ctx, net, "the Service is created", func(g Gomega) {
 			list, err := net.Client().DiscoveryV1().EndpointSlices(svc.Namespace).List(ctx, metav1.ListOptions{})
 			check.Must(err)

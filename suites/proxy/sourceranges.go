@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // sourceRanges sets loadBalancerSourceRanges.
@@ -42,13 +43,6 @@ func neighbours(ctx context.Context, net *check.Network, gateway string, pod can
 	return clients, addresses
 }
 
-// turnedAway demands that nobody answers: how an address refuses those that it does not serve is not said.
-func turnedAway() check.Want {
-	want := check.Unanswered()
-	want.Shots = 1
-	return want
-}
-
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
 		check.Aside(spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs),
@@ -58,7 +52,7 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 			clients, own := neighbours(ctx, net, net.Node(0), all[0])
 			pod := alone(ownAddress(ctx, net, inside, all[0]))
 			external := []netip.Addr{net.ExternalAddress()}
-			svc := net.Expose(ctx, exposed("app", balanced(), onExternalIPs(external...), sourceRanges(alone(own[0]), pod)))
+			svc := net.Expose(ctx, kit.Exposed("app", balanced(), onExternalIPs(external...), sourceRanges(alone(own[0]), pod)))
 			a := []netip.Addr{net.ExternalAddress()}
 			announce(ctx, net, svc, a...)
 			each := check.AnsweredByEach(all...)
@@ -66,11 +60,11 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				clusterIPCalls(svc, each, inside, check.Host(net.Node(1))),
 				[]check.Case{{From: clients[0], To: onNode(net, 0, svc), Want: each}, {From: clients[1], To: onNode(net, 0, svc), Want: each}})
 			net.Expect(ctx, "a load balancer IP is set on a Service with loadBalancerSourceRanges", slices.Concat(
-				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, turnedAway()), untouched)...)
+				calls(clients[0], a, each), calls(inside, a, each), calls(clients[1], a, kit.TurnedAway()), untouched)...)
 			net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":[%q]}}`, alone(own[1])))
 			net.Expect(ctx, "loadBalancerSourceRanges changes", slices.Concat(
-				calls(clients[0], a, turnedAway()), calls(clients[1], a, each), untouched,
-				check.About(spec.ProxyLoadBalancerSourceRangesInCluster, calls(inside, a, turnedAway())...),
+				calls(clients[0], a, kit.TurnedAway()), calls(clients[1], a, each), untouched,
+				check.About(spec.ProxyLoadBalancerSourceRangesInCluster, calls(inside, a, kit.TurnedAway())...),
 				check.About(spec.ProxyLoadBalancerSourceRangesExternalIPs, calls(clients[0], external, each)...))...)
 			net.Change(ctx, svc.Name, `{"spec":{"loadBalancerSourceRanges":null}}`)
 			net.Expect(ctx, "loadBalancerSourceRanges is removed", slices.Concat(
@@ -88,8 +82,8 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				clients = [2]candidate.Client(clientPods(ctx, net))
 				own[0] = ownAddress(ctx, net, clients[0], all[0])
 			}
-			only := net.Expose(ctx, exposed("only", selecting("app"), balanced(), sourceRanges(everybody(own[0]))))
-			among := net.Expose(ctx, exposed("among", selecting("app"), balanced(), sourceRanges(alone(own[0]), everybody(own[0]))))
+			only := net.Expose(ctx, kit.Exposed("only", selecting("app"), balanced(), sourceRanges(everybody(own[0]))))
+			among := net.Expose(ctx, kit.Exposed("among", selecting("app"), balanced(), sourceRanges(alone(own[0]), everybody(own[0]))))
 			a, b := []netip.Addr{net.ExternalAddress()}, []netip.Addr{net.ExternalAddress()}
 			announce(ctx, net, only, a...)
 			announce(ctx, net, among, b...)

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // localPorts counts the ports of Services of other namespaces that have a Local policy: internal and external.
@@ -72,7 +73,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			made := map[*corev1.Service]*discoveryv1.EndpointSlice{}
 			for kind, options := range kinds {
 				for i := range counts[kind] {
-					svc := net.Expose(ctx, check.Service(fmt.Sprintf("%s-%d", kind, i), append(options, withoutSelector())...))
+					svc := net.Expose(ctx, check.Service(fmt.Sprintf("%s-%d", kind, i), append(options, kit.WithoutSelector())...))
 					made[svc] = net.CreateSlice(ctx, net.Slice(svc, far))
 				}
 			}
@@ -114,9 +115,9 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			net.Pass(ctx, precision) // what changed before the proxy of this node started is not counted
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, exposed("app"))
+			svc := net.Expose(ctx, kit.Exposed("app"))
 			call := func() check.Case {
-				return check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(pods...)}
+				return check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(pods...)}
 			}
 			net.Expect(ctx, "the Service is created", call())
 			before := metricsOf(ctx, net, node.Name)

@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // The period that is configured; the bound on repairs, half of kube-proxy's default period; and how long rules are left
@@ -33,9 +34,9 @@ func newInterfered(ctx context.Context, net *check.Network) *interfered {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: interferencePeriod.String()})
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
-	svc := net.Expose(ctx, exposed("app", onNodePorts()))
+	svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 	paths := slices.Concat(
-		eachWay(check.ServiceAddress(svc, exposedPort), check.AnsweredByEach(pods...), client, check.Host(node.Name)),
+		eachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), client, check.Host(node.Name)),
 		nodePortsAt(primaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))
 	net.Expect(ctx, "the Service is created", paths...)
 	begun := time.Now()
@@ -46,7 +47,7 @@ func newInterfered(ctx context.Context, net *check.Network) *interfered {
 	// Changes that others make bring the rules back too: nothing of them may reach the node, and what has reached it must be programmed.
 	check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.CutOff))
 	net.Pass(ctx, interferencePeriod)
-	return &interfered{net: net, node: node, from: client, to: check.ServiceAddress(svc, exposedPort), paths: paths}
+	return &interfered{net: net, node: node, from: client, to: check.ServiceAddress(svc, kit.ExposedPort), paths: paths}
 }
 
 // served reports whether one connection is answered.

@@ -14,6 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -88,7 +90,7 @@ func newMixed(ctx context.Context, net *check.Network, which mixture, readyElsew
 	}
 	m.services = make([]*corev1.Service, len(mixes))
 	check.Concurrently(len(mixes), func(i int) {
-		svc := net.Expose(ctx, exposed(mixName(mixes[i]), append(slices.Clone(options), withoutSelector(), onNodePorts())...))
+		svc := net.Expose(ctx, kit.Exposed(mixName(mixes[i]), append(slices.Clone(options), kit.WithoutSelector(), onNodePorts())...))
 		slice := net.Slice(svc)
 		for k, c := range conditions {
 			if mixes[i]&(1<<k) != 0 {
@@ -119,7 +121,7 @@ func (m *mixed) expect(ctx context.Context, net *check.Network, i int, internal,
 
 func (m *mixed) internal(client candidate.Client, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
-		cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, exposedPort), Want: want})
+		cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: want})
 	}
 	return cases
 }
@@ -134,7 +136,7 @@ func (m *mixed) external(net *check.Network, want check.Want) (cases []check.Cas
 func (m *mixed) await(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
 	// That nobody answers says nothing of proxies that have not come to these Services yet.
-	cases = append(cases, caughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
+	cases = append(cases, kit.CaughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
 	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.mixture), cases...)
 }
 
@@ -142,7 +144,7 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, true, internalLocal, externalLocal)
-			m.expect(ctx, net, 0, onlyBy(4, m.draining), onlyBy(4, m.draining))
+			m.expect(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy",
@@ -156,19 +158,19 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isReady}, true, internalLocal, externalLocal)
-			m.expect(ctx, net, 0, onlyBy(5, m.ready), onlyBy(5, m.ready))
+			m.expect(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isReady}, false)
-			m.expect(ctx, net, 2, onlyBy(4, m.ready), onlyBy(4, m.ready))
+			m.expect(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists",
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, false)
-			m.expect(ctx, net, 2, onlyBy(3, m.draining), onlyBy(3, m.draining))
+			m.expect(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy",
@@ -191,8 +193,8 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				net.Terminate(ctx, pods[0])
 				// That the node has followed shows at the cluster IP: its policy is Cluster, and another pod is ready.
 				net.Expect(ctx, "the last pod on a node starts terminating", append(
-					arrivals(net, 0, svc, addresses, onlyBy(2, pods[0])),
-					clusterIPCalls(svc, onlyBy(2, pods[1]), check.Host(net.Node(0)))...)...)
+					arrivals(net, 0, svc, addresses, kit.OnlyBy(2, pods[0])),
+					clusterIPCalls(svc, kit.OnlyBy(2, pods[1]), check.Host(net.Node(0)))...)...)
 			}, connections(arrivals(net, 0, svc, addresses, last))...)
 			net.Remove(ctx, pods[0])
 			// A pod that is gone is as silent as what is demanded: the node must have followed.
@@ -201,7 +203,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "the last pod on a node has exited", check.About(spec.ProxyExternalLocalDrops, arrivals(net, 0, svc, addresses, check.Unanswered())...)...)
 		})
 
-	declare(row{ID: "proxy-terminating-health-check-fails-1", Requirement: spec.ProxyTerminatingHealthCheckFails, Options: options{check.Also(spec.ProxyTerminatingDrains), check.Claiming(spec.FeatureHealthCheckNodePort)},
+	engine.Declare(engine.Row{ID: "proxy-terminating-health-check-fails-1", Requirement: spec.ProxyTerminatingHealthCheckFails, Options: engine.Options{check.Also(spec.ProxyTerminatingDrains), check.Claiming(spec.FeatureHealthCheckNodePort)},
 		Title: "returns 503 on healthCheckNodePort but keeps serving when all of a node's pods are terminating", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), TypeLoadBalancer, ExternalLocal, Ingress(0))).Then(
 				Outside(0, 1).To(HealthCheck).Gets(Healthy)).Deciding(spec.ProxyTerminatingHealthCheckFails),
@@ -212,7 +214,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 		}})
 
 	app, traffic := All(Selects(A0, B0, A1), TypeNodePort), Pods(0).To(ClusterIP).Port(0).And(Outside(0).To(NodePort))
-	declare(row{ID: "proxy-terminating-avoided-3", Requirement: spec.ProxyTerminatingAvoided, Options: options{check.KeepsTimeline()},
+	engine.Declare(engine.Row{ID: "proxy-terminating-avoided-3", Requirement: spec.ProxyTerminatingAvoided, Options: engine.Options{check.KeepsTimeline()},
 		Title: "stops sending new connections to a terminating pod while other pods are ready", Steps: Steps{
 			When("the Services are created", Service("cluster", app), Service("local", app, InternalLocal, ExternalLocal)).Then(
 				traffic.Of("cluster").Gets(EachOf(A0, B0, A1)), traffic.Of("local").Gets(EachOf(A0, B0))),
@@ -220,14 +222,14 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 		}})
 
 	traffic = Pods(2).To(ClusterIP).Port(0).And(Outside(2).To(NodePort))
-	declare(row{ID: "proxy-terminating-cluster-used-3", Requirement: spec.ProxyTerminatingClusterUsed, Options: options{check.KeepsTimeline()},
+	engine.Declare(engine.Row{ID: "proxy-terminating-cluster-used-3", Requirement: spec.ProxyTerminatingClusterUsed, Options: engine.Options{check.KeepsTimeline()},
 		Title: "sends traffic to terminating pods with a Cluster traffic policy when all pods are terminating", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, A1), TypeNodePort)).Then(traffic.Gets(EachOf(A0, A1))),
 			When("one of two pods starts terminating", Terminating(A0)).Then(traffic.Gets(AnyOf(A1))),
 			When("all pods are terminating", Terminating(A1)).Then(traffic.Gets(EachOf(A0, A1))),
 		}})
 
-	declare(row{ID: "proxy-condition-unset-1", Requirement: spec.ProxyConditionUnset,
+	engine.Declare(engine.Row{ID: "proxy-condition-unset-1", Requirement: spec.ProxyConditionUnset,
 		Title: "treats an endpoint's unset serving condition as true and unset terminating condition as false", Steps: Steps{
 			When("Services are created whose endpoints set only some of their conditions",
 				Service("serving-unset", Endpoints(A0.Conditions(new(false), nil, new(true)))),
@@ -238,7 +240,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 
 	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to the only pod of a Service while it terminates", func(ctx context.Context, net *check.Network) {
 		pods, clients := backendsAndClients(ctx, net, "app", net.Node(0))
-		svc := net.Expose(ctx, exposed("app", onNodePorts()))
+		svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 		held := append(connections(toClusterIP(svc, check.AnsweredBy(pods...), clients...)), check.Case{From: arriving(net, 1), To: onNode(net, 1, svc), Want: check.AnsweredBy(pods...)})
 		net.Expect(ctx, "the Service is created", held...)
 		settled(ctx, net, pods[0], clients...)
@@ -259,18 +261,18 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			// Its readiness changes while it terminates, so it has a name.
 			first := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(0), Labels: map[string]string{"app": "app"}})
 			client := net.ClientPod(ctx, net.Node(1))
-			svc := net.Expose(ctx, exposed("app", onNodePorts()))
+			svc := net.Expose(ctx, kit.Exposed("app", onNodePorts()))
 			held := func(want check.Want) []check.Case {
 				return []check.Case{
-					{From: client, To: check.ServiceAddress(svc, exposedPort), Connection: "cluster IP", Want: want},
-					{From: check.Host(net.Node(2)), To: check.ServiceAddress(svc, exposedPort), Connection: "cluster IP, host", Want: want},
+					{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "cluster IP", Want: want},
+					{From: check.Host(net.Node(2)), To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "cluster IP, host", Want: want},
 					{From: arriving(net, 1), To: onNode(net, 1, svc), Connection: "node port", Want: want},
 				}
 			}
 			fresh := func(want check.Want) []check.Case {
 				return []check.Case{
-					{From: client, To: check.ServiceAddress(svc, exposedPort), Want: want},
-					{From: check.Host(net.Node(2)), To: check.ServiceAddress(svc, exposedPort), Want: want},
+					{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: want},
+					{From: check.Host(net.Node(2)), To: check.ServiceAddress(svc, kit.ExposedPort), Want: want},
 					{From: arriving(net, 1), To: onNode(net, 1, svc), Want: want},
 				}
 			}
@@ -281,7 +283,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			net.Expect(ctx, "a second endpoint is added", fresh(check.AnsweredByEach(first, second))...)
 			everyShot(ctx, net, func() {
 				net.Terminate(ctx, first)
-				net.Expect(ctx, "the first endpoint starts terminating", fresh(onlyBy(2, second))...)
+				net.Expect(ctx, "the first endpoint starts terminating", fresh(kit.OnlyBy(2, second))...)
 			}, held(check.AnsweredBy(first))...)
 			// Not serving either, the pod gets no new connection even where it is the only one.
 			net.SetReady(ctx, first, false)

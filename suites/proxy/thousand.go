@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // The size of a large cluster. The pods are few: each answers on many ports, and serves many Services. On which port, and which ten of the pods are
@@ -61,8 +62,8 @@ func podsOfMany(ctx context.Context, net *check.Network) []candidate.Pod {
 // exposeOneOfMany makes the i-th Service.
 func exposeOneOfMany(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *oneOfMany {
 	ginkgo.GinkgoHelper()
-	port := check.Port("tcp", corev1.ProtocolTCP, exposedPort, firstOfPorts+i%portsOfEach)
-	m := &oneOfMany{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), withoutSelector(), check.WithPorts(port)))}
+	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, firstOfPorts+i%portsOfEach)
+	m := &oneOfMany{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port)))}
 	m.slice = net.CreateSlice(ctx, net.Slice(m.svc, m.pods...))
 	return m
 }
@@ -85,7 +86,7 @@ func (m *oneOfMany) answered(want check.Want, clients ...candidate.Client) []che
 func (m *oneOfMany) calls(want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, c := range clients {
-		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(m.svc, exposedPort), Want: want})
+		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(m.svc, kit.ExposedPort), Want: want})
 	}
 	return cases
 }

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -23,28 +24,9 @@ type zones struct {
 	clients  [2]candidate.Client
 }
 
-// inOtherZone returns the index of a node that is in another zone than the first.
-func inOtherZone(net *check.Network) int {
-	ginkgo.GinkgoHelper()
-	all := net.Nodes()
-	other := slices.IndexFunc(all, func(n candidate.Node) bool { return n.Zone != all[0].Zone })
-	if all[0].Zone == "" || other < 0 || all[other].Zone == "" {
-		check.LeaveUnjudged(check.ByZones, "the nodes are not in two zones (label topology.kubernetes.io/zone): %v", all)
-	}
-	return other
-}
-
-// withHintsEnabled replaces trafficDistribution with the annotation, for a release that lacks the field.
-func withHintsEnabled(net *check.Network, svc *corev1.Service) *corev1.Service {
-	if svc.Spec.TrafficDistribution != nil && !net.OfVersion(">=1.31") {
-		svc.Spec.TrafficDistribution, svc.Annotations = nil, map[string]string{corev1.AnnotationTopologyMode: "Auto"}
-	}
-	return svc
-}
-
 func newZones(ctx context.Context, net *check.Network) *zones {
 	ginkgo.GinkgoHelper()
-	z, all := &zones{indices: [2]int{0, inOtherZone(net)}}, net.Nodes()
+	z, all := &zones{indices: [2]int{0, kit.InOtherZone(net)}}, net.Nodes()
 	for k, i := range z.indices {
 		z.names[k], z.nodes[k] = all[i].Zone, all[i].Name
 		z.clients[k] = net.ClientPod(ctx, all[i].Name)
@@ -57,7 +39,7 @@ func newZones(ctx context.Context, net *check.Network) *zones {
 // such a kind, since a proxy may leave hints of a Service alone that asks for none.
 func hinted(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, withHintsEnabled(net, exposed(name, withoutSelector(), onNodePorts(), distributing(distribution))))
+	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), onNodePorts(), distributing(distribution))))
 	slice := net.Slice(svc)
 	slice.Endpoints = endpoints
 	return svc, net.CreateSlice(ctx, slice)
@@ -89,7 +71,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 	}
 	straight, crossed := via(0).Gets(AnyOf(A0)).And(via(1).Gets(AnyOf(A1))), via(0).Gets(AnyOf(A1)).And(via(1).Gets(AnyOf(A0)))
 
-	declare(row{ID: "proxy-topology-hints-used-1", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-used-1", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
 		Title: "sends traffic only to endpoints whose hints name the node's zone", Steps: Steps{
 			When("endpoints have hints for their own zones", Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(1)))).Then(straight),
 			When("endpoints have hints for each other's zone", Service("app", Endpoints(A0.ForZone(1), A1.ForZone(0)))).Then(crossed),
@@ -109,26 +91,26 @@ var _ = ginkgo.Describe("topology hints", func() {
 			for range 2 {
 				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-				net.Expect(ctx, "the proxy has started on a node in zone "+own, clusterIPCalls(svc, onlyBy(2, a), client)...)
+				net.Expect(ctx, "the proxy has started on a node in zone "+own, clusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
 				a, b = b, a
 				slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, own), toZone(net, b, other)}
 				slice = net.UpdateSlice(ctx, slice)
-				net.Expect(ctx, "endpoints have hints for each other's zone", clusterIPCalls(svc, onlyBy(2, a), client)...)
+				net.Expect(ctx, "endpoints have hints for each other's zone", clusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
 			}
 		})
 
-	declare(row{ID: "proxy-topology-hints-used-3", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-used-3", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
 		Title: "applies zone hints when only an unready endpoint has no hint", Steps: Steps{
 			When("the Service is created", Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(1), B0.Unready()))).Then(straight),
 		}})
 
-	declare(row{ID: "proxy-topology-hints-used-4", Requirement: spec.ProxyTopologyHintsUsed, Options: options{check.Versions(">=1.34")}, TwoZones: true,
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-used-4", Requirement: spec.ProxyTopologyHintsUsed, Options: engine.Options{check.Versions(">=1.34")}, TwoZones: true,
 		Title: "sends traffic only to endpoints whose hints name the node", Steps: Steps{
 			When("endpoints have hints for their own nodes", Service("app", byNode, Endpoints(A0.ForNode(0), A1.ForNode(1)))).Then(straight),
 			When("endpoints have hints for each other's node", Service("app", Endpoints(A0.ForNode(1), A1.ForNode(0)))).Then(crossed),
 		}})
 
-	declare(row{ID: "proxy-topology-hints-incomplete-1", Requirement: spec.ProxyTopologyHintsIncomplete, Options: options{check.Also(spec.ProxyTopologyHintsUsed)}, TwoZones: true,
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-1", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Also(spec.ProxyTopologyHintsUsed)}, TwoZones: true,
 		Title: "ignores zone hints while a ready endpoint has no hint", Steps: Steps{
 			When("only the first of two endpoints has a hint", Service("app", byZone, Endpoints(A0.ForZone(0), A1))).Then(
 				via(0, 1).Gets(EachOf(A0, A1))).Deciding(spec.ProxyTopologyHintsIncomplete),
@@ -137,7 +119,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 				via(0, 1).Gets(EachOf(A0, A1))).Deciding(spec.ProxyTopologyHintsIncomplete),
 		}})
 
-	declare(row{ID: "proxy-topology-hints-incomplete-2", Requirement: spec.ProxyTopologyHintsIncomplete, TwoZones: true,
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-2", Requirement: spec.ProxyTopologyHintsIncomplete, TwoZones: true,
 		Title: "ignores zone hints when no endpoint has a hint for the node's zone", Steps: Steps{
 			When("the Services are created",
 				Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(0))), Service("elsewhere", byZone, Endpoints(A0.ForZone(Elsewhere), A1.ForZone(1)))).Then(
@@ -145,7 +127,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 		}})
 
 	// The client's node has no endpoint. A proxy that goes by location would prefer one there, which is another requirement.
-	declare(row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
 		Title: "ignores node hints when none names the node or a ready endpoint has no hint", Steps: Steps{
 			When("the Services are created",
 				Service("app", byNode, Endpoints(A0.ForNode(Elsewhere), A1.ForNode(Elsewhere))), Service("part", byNode, Endpoints(A0.ForNode(2), A1))).Then(

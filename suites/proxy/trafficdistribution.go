@@ -15,12 +15,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // distributed exposes the pods of the app with a trafficDistribution.
 func distributed(ctx context.Context, net *check.Network, app, distribution string) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	return net.Expose(ctx, exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
+	return net.Expose(ctx, kit.Exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
 }
 
 // neighbourhood is three nodes: two of the same zone and one of another.
@@ -50,18 +51,18 @@ func distributesByZone(ctx context.Context, net *check.Network, distribution str
 	svc := distributed(ctx, net, "app", distribution)
 	near, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.far)
 	calls := func(wantNear, wantFar check.Want) []check.Case {
-		at := check.ServiceAddress(svc, exposedPort)
+		at := check.ServiceAddress(svc, kit.ExposedPort)
 		return []check.Case{
 			{From: near, To: at, Want: wantNear}, {From: near, To: at, Protocol: corev1.ProtocolUDP, Want: wantNear},
 			{From: far, To: at, Want: wantFar}, {From: far, To: at, Protocol: corev1.ProtocolUDP, Want: wantFar},
 		}
 	}
-	net.Expect(ctx, "the Service is created", calls(check.AnsweredByEach(pods[:2]...), onlyBy(3, pods[2]))...)
+	net.Expect(ctx, "the Service is created", calls(check.AnsweredByEach(pods[:2]...), kit.OnlyBy(3, pods[2]))...)
 	net.SetReady(ctx, pods[2], false)
 	net.Expect(ctx, "the only endpoint of a zone is no longer ready", calls(check.AnsweredByEach(pods[:2]...), check.AnsweredByEach(pods[:2]...))...)
 	net.SetReady(ctx, pods[2], true)
 	net.SetReady(ctx, pods[0], false)
-	net.Expect(ctx, "one zone has a ready endpoint again, and the other loses one", calls(onlyBy(3, pods[1]), onlyBy(3, pods[2]))...)
+	net.Expect(ctx, "one zone has a ready endpoint again, and the other loses one", calls(kit.OnlyBy(3, pods[1]), kit.OnlyBy(3, pods[2]))...)
 }
 
 var _ = ginkgo.Describe("trafficDistribution", func() {
@@ -82,18 +83,18 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 			svc := distributed(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			near, neighbour, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.neighbour), net.ClientPod(ctx, in.far)
 			calls := func(wantNear check.Want) []check.Case {
-				at := check.ServiceAddress(svc, exposedPort)
+				at := check.ServiceAddress(svc, kit.ExposedPort)
 				return []check.Case{
 					{From: near, To: at, Want: wantNear}, {From: near, To: at, Protocol: corev1.ProtocolUDP, Want: wantNear},
-					{From: neighbour, To: at, Want: onlyBy(3, pods[1])}, {From: far, To: at, Want: onlyBy(3, pods[2])},
+					{From: neighbour, To: at, Want: kit.OnlyBy(3, pods[1])}, {From: far, To: at, Want: kit.OnlyBy(3, pods[2])},
 				}
 			}
-			net.Expect(ctx, "the Service is created", calls(onlyBy(3, pods[0]))...)
+			net.Expect(ctx, "the Service is created", calls(kit.OnlyBy(3, pods[0]))...)
 			net.SetReady(ctx, pods[0], false)
 			// Where it goes instead is not said; kube-proxy keeps it in the zone.
-			net.Expect(ctx, "the only endpoint of a node is no longer ready", calls(onlyBy(3, pods[1], pods[2]))...)
+			net.Expect(ctx, "the only endpoint of a node is no longer ready", calls(kit.OnlyBy(3, pods[1], pods[2]))...)
 			net.SetReady(ctx, pods[0], true)
-			net.Expect(ctx, "the node has a ready endpoint again", calls(onlyBy(3, pods[0]))...)
+			net.Expect(ctx, "the node has a ready endpoint again", calls(kit.OnlyBy(3, pods[0]))...)
 		})
 })
 
@@ -152,8 +153,8 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			names, zones := severalZones(net)
 			podObjects(ctx, net, "many", enoughForZones, names...)
 			podObjects(ctx, net, "few", 1, names...)
-			many := net.Expose(ctx, exposed("many", topologyAuto(), check.Headless()))
-			few := net.Expose(ctx, exposed("few", topologyAuto(), check.Headless()))
+			many := net.Expose(ctx, kit.Exposed("many", topologyAuto(), check.Headless()))
+			few := net.Expose(ctx, kit.Exposed("few", topologyAuto(), check.Headless()))
 			hintedForEach(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			what := fmt.Sprintf("a Service with one endpoint for %d zones is created", len(zones))
 			generated(ctx, net, few, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -165,14 +166,14 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 		func(ctx context.Context, net *check.Network) {
 			names, zones := severalZones(net)
 			podObjects(ctx, net, "many", enoughForZones, names...)
-			many := net.Expose(ctx, exposed("many", topologyAuto(), check.Headless()))
+			many := net.Expose(ctx, kit.Exposed("many", topologyAuto(), check.Headless()))
 			hintedForEach(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			toTheZone(ctx, net, node.Name, "")
 			net.Poll(ctx, 5*time.Second, func() bool { // a controller that keeps the hints has seen the node by then
 				return hintsByZone(slicesNaming(ctx, net, many))["without a hint"] == enoughForZones
 			})
-			later := net.Expose(ctx, exposed("later", selecting("many"), check.Headless()))
+			later := net.Expose(ctx, kit.Exposed("later", selecting("many"), check.Headless()))
 			generated(ctx, net, later, "a node has no zone", func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(addressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(enoughForZones)) // what the controllers had begun is done
 			})

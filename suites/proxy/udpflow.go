@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // flows turns the UDP cases into flows, each sent from one socket for as long as the check lasts. Unless flows are
@@ -71,7 +72,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow to a remaining endpoint when its endpoint is removed, on every Service address", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
+			svc, addresses := exposeOutside(ctx, net, "app", kit.WithoutSelector())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			steady := func(want check.Want) []check.Case {
 				cases := slices.Concat(
@@ -121,12 +122,12 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "forwards an existing UDP flow once a Service without endpoints gets one", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
+			svc, addresses := exposeOutside(ctx, net, "app", kit.WithoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			steady := func(want check.Want) []check.Case {
 				return flows(net, append(toClusterIP(svc, want, callers...), toOutside(addresses, want, outsiders(net)...)...))
 			}
-			net.Expect(ctx, "a Service without endpoints is created", append(once(steady(check.NotBy(pods...))), caughtUp(ctx, net, pods[0], clients...)...)...)
+			net.Expect(ctx, "a Service without endpoints is created", append(once(steady(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			net.Expect(ctx, "its first endpoint is added", steady(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = nil
@@ -180,7 +181,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow of 1,000 datagrams per second as endpoints are added, replaced and removed", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := backendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			svc, addresses := exposeOutside(ctx, net, "app", withoutSelector())
+			svc, addresses := exposeOutside(ctx, net, "app", kit.WithoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			busy := func(want check.Want) []check.Case {
 				return neverPausing(flows(net, append(toClusterIP(svc, want, callers...), toOutside(addresses, want, outsiders(net)[:1]...)...)))
@@ -188,7 +189,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			atNodePort := func(want check.Want) []check.Case { // that it leaves its backend with the last endpoint is a check of its own
 				return append(busy(want), neverPausing(flows(net, []check.Case{{From: arriving(net, 0), To: onNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
-			net.Expect(ctx, "a Service without endpoints is created", append(once(atNodePort(check.NotBy(pods...))), caughtUp(ctx, net, pods[0], clients...)...)...)
+			net.Expect(ctx, "a Service without endpoints is created", append(once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			net.Expect(ctx, "its first endpoint is added", atNodePort(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints

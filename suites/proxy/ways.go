@@ -5,23 +5,13 @@ import (
 	"net/netip"
 
 	"github.com/onsi/ginkgo/v2"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
-
-// hostBackend starts a backend in the host network of a node, on a number that it returns.
-func hostBackend(ctx context.Context, net *check.Network, app, node string) (candidate.Pod, int) {
-	ginkgo.GinkgoHelper()
-	number := net.HostPort()
-	return net.Start(ctx, candidate.Pod{
-		PodName: candidate.PodName{Name: net.Name(app)}, Node: node, Labels: map[string]string{"app": app}, HostNetwork: true,
-		Ports: []candidate.PodPort{{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: number}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: number}},
-	}), number
-}
 
 // hostBackends starts a program in the host network of each node, all on one number that it returns.
 func hostBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
@@ -46,17 +36,17 @@ var _ = ginkgo.Describe("every client", func() {
 		everyone.To(EveryNodePort).About(spec.ProxyNodePortReachable), everyone.To(ExternalIP).About(spec.ProxyExternalIPReachable),
 		inCluster.To(LoadBalancerIP).About(spec.ProxyLoadBalancerFromCluster), Outside().To(LoadBalancerIP).About(spec.ProxyLoadBalancerReachable))
 
-	declare(row{ID: "proxy-every-way-1", Requirement: spec.ProxyEveryWay, Options: options{check.Long()},
+	engine.Declare(engine.Row{ID: "proxy-every-way-1", Requirement: spec.ProxyEveryWay, Options: engine.Options{check.Long()},
 		Title: "routes pods, nodes and external clients to a pod through every Service address", Steps: Steps{
 			When("a Service with one endpoint is created", Service("app", Selects(A0), Exposed)).Then(traffic.Gets(AnyOf(A0))),
 		}})
 
-	declare(row{ID: "proxy-every-way-2", Requirement: spec.ProxyEveryWay, Options: options{check.Long()},
+	engine.Declare(engine.Row{ID: "proxy-every-way-2", Requirement: spec.ProxyEveryWay, Options: engine.Options{check.Long()},
 		Title: "routes pods, nodes and external clients to a hostNetwork pod through every Service address", Steps: Steps{
 			When("a Service with a host-network endpoint is created", Service("program", Selects(H1), Exposed)).Then(traffic.Gets(AnyOf(H1))),
 		}})
 
-	declare(row{ID: "proxy-every-way-local-1", Requirement: spec.ProxyEveryWayLocal, Options: options{check.MayFail(spec.ProxyExternalLocalFromCluster), check.Long()},
+	engine.Declare(engine.Row{ID: "proxy-every-way-local-1", Requirement: spec.ProxyEveryWayLocal, Options: engine.Options{check.MayFail(spec.ProxyExternalLocalFromCluster), check.Long()},
 		Title: "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", Steps: Steps{
 			When("a Service with externalTrafficPolicy Local and one endpoint is created", Service("app", Selects(A0), Exposed, ExternalLocal)).Then(
 				inCluster.To(ClusterIP).And(inCluster.To(ExternalIP, LoadBalancerIP).About(spec.ProxyExternalLocalFromCluster),

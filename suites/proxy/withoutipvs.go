@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
 // startWithoutIPVS starts a proxy in ipvs mode on a node whose kernel has no IPVS. It returns the node, the pods of a Service, and a call to it.
@@ -17,8 +18,8 @@ func startWithoutIPVS(ctx context.Context, net *check.Network) (candidate.Node, 
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true, WithoutIPVS: true})
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-	svc := net.Expose(ctx, exposed("app"))
-	call := check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, exposedPort), Want: check.AnsweredByEach(pods...)}
+	svc := net.Expose(ctx, kit.Exposed("app"))
+	call := check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(pods...)}
 	there := call
 	there.From = check.Host(net.Node(0))
 	net.Expect(ctx, "the Service is created", there)

@@ -15,10 +15,10 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only the ladder of timeouts can fail it, and declares that
-	const suite = "../../../../suites/proxy/"
+	const suite, engine = "../../../../suites/proxy/", "../../../engine/"
 	for _, path := range []string{
 		"handover.go", "judge.go", "narrow.go", "oracle.go", "route.go", suite + "allfeatures.go",
-		suite + "generatedbatch.go", suite + "generatedbystanders.go", suite + "generateddiagnosis.go", suite + "generatedexpiry.go",
+		engine + "batch.go", engine + "bystanders.go", engine + "diagnosis.go", engine + "expiry.go",
 	} {
 		source, err := os.ReadFile(path)
 		if err != nil {

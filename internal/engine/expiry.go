@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"cmp"
@@ -13,34 +13,23 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 	"github.com/service-conformance/conformance/internal/model/sessions"
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-var _ = ginkgo.Describe("generated scenarios", func() {
-	check.It(spec.ProxyAffinityTimeout, "generated: expires session affinity for pairs of field values", check.Long(), diagnosing,
-		func(ctx context.Context, net *check.Network) {
-			settableTimeout(net)
-			st := newStage(net)
-			scenarios, err := st.lifecycle().Expiring(st.supportsAll)
-			check.Must(err)
-			st.runScenarios(ctx, scenarios, len(scenarios), 0, "")
-		})
-})
-
-// newTimingStage returns a stage that watches the timeout of every session.
-func newTimingStage(net *check.Network) *stage {
-	settableTimeout(net)
-	st := newStage(net)
+// NewTimingStage returns a stage that watches the timeout of every session.
+func NewTimingStage(net *check.Network) *Stage {
+	kit.SettableTimeout(net)
+	st := NewStage(net)
 	st.timesSessions = true
 	return st
 }
 
 // awaitAndTime is await that also fails the trials whose session ends too early or does not end.
-func (st *stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
+func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
 		st.sync(ctx) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
@@ -108,7 +97,7 @@ func (st *stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 func hasFailed(o check.Observation) bool { return o.Failure != "" }
 
 // sessionOf returns the session of a probe to a Service, or nil if its timeout is not watched.
-func (st *stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out *oracle.Outcome) *sessions.Session {
+func (st *Stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out *oracle.Outcome) *sessions.Session {
 	if !out.Expires && (!st.timesSessions || out.Choices < 2) {
 		return nil
 	}
@@ -124,7 +113,7 @@ func (st *stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out
 }
 
 // mistimed turns the observation of a trial into the failure of its session.
-func (st *stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
+func (st *Stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 	c, idle := &o.Case, s.Idle.Round(100*time.Millisecond)
 	c.Met, c.Waited, c.Observed.Results = false, 0, nil
 	if s.Stuck {
@@ -145,7 +134,7 @@ func (st *stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 
 // withoutForcedBackends replaces the findings that a session did not expire, if their clients lack a choice of backends even without
 // affinity. It stops at the first Service for which that is not so, because the timeout has then failed anyway.
-func (st *stage) withoutForcedBackends(ctx context.Context, all []finding, deadline time.Time) []finding {
+func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadline time.Time) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
 	for i := slices.IndexFunc(all, kept); i >= 0 && time.Now().Before(deadline); i = slices.IndexFunc(all, kept) {

@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
@@ -117,7 +118,7 @@ func (f *finding) phase() int {
 	return 0
 }
 
-func (st *stage) member(s scenario.Scenario, control bool) *member {
+func (st *Stage) member(s scenario.Scenario, control bool) *member {
 	st.slots++
 	return &member{Scenario: s, placement: st.env.Place(st.slots, s), control: control, previous: map[scenario.Probe]int{}}
 }
@@ -125,7 +126,7 @@ func (st *stage) member(s scenario.Scenario, control bool) *member {
 // test runs scenarios side by side. A probe that expects no answer would pass before the proxies have seen its Service,
 // so a plain Service is created after the others. After a single update there is none, because the sync that it causes
 // could hide that the update was missed.
-func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (findings []finding) {
+func (st *Stage) test(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (findings []finding) {
 	ginkgo.GinkgoHelper()
 	var batch []*member
 	for _, s := range scenarios {
@@ -148,7 +149,7 @@ func (st *stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 }
 
 // await waits until all trials hold. Those that show a known deviation, or repeat a failure, get a quarter of the time.
-func (st *stage) await(ctx context.Context, what string, trials []trial) []check.Observation {
+func (st *Stage) await(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailed()
 	repeats := func(t *trial, id spec.ID) bool { return !t.control && failed.repeatedBy(t.probe, id) != "" }
@@ -164,7 +165,7 @@ func (st *stage) await(ctx context.Context, what string, trials []trial) []check
 }
 
 // play takes a batch through its states, and deletes it. Unless counts is set, the results only serve a diagnosis.
-func (st *stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
+func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
 		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return !m.goesOnTo(index) })
@@ -278,7 +279,7 @@ func casesOf(trials []trial) []check.Case {
 	return cases
 }
 
-func (st *stage) trials(batch, active []*member, index int, flows, counts bool) (trials []trial) {
+func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) (trials []trial) {
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
@@ -329,7 +330,7 @@ func (st *stage) trials(batch, active []*member, index int, flows, counts bool) 
 	return trials
 }
 
-func (st *stage) record(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
+func (st *Stage) record(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case o.Failure != "":
@@ -372,15 +373,15 @@ func (st *stage) record(ctx context.Context, t *trial, o check.Observation, inde
 }
 
 // backendOf returns the number of the backend that answered, or -1.
-func (st *stage) backendOf(o *candidate.Outcome) int {
+func (st *Stage) backendOf(o *candidate.Outcome) int {
 	backend, _ := st.env.Answerer(o)
 	return backend
 }
 
-func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily, previous int) func([]candidate.Outcome, bool) spec.ID {
+func (st *Stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily, previous int) func([]candidate.Outcome, bool) spec.ID {
 	ginkgo.GinkgoHelper()
 	kept := func(o *candidate.Outcome) bool {
-		return !slices.Contains(nodeAddresses(st.net), o.Source.Addr().Unmap())
+		return !slices.Contains(kit.NodeAddresses(st.net), o.Source.Addr().Unmap())
 	}
 	if out.KeepsSource && !probe.From.Balanced { // the address of a load balancer's client cannot be looked up
 		own := st.env.AddressOf(probe.From, family)
@@ -403,7 +404,7 @@ func (st *stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev
 const fromClient = ", seen from the client's address"
 
 // describe returns the text of an outcome, and the number of requests that it takes to test it.
-func (st *stage) describe(out *oracle.Outcome, previous int) (text string, requests int) {
+func (st *Stage) describe(out *oracle.Outcome, previous int) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
 	for b, pod := range st.env.Backends {

@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 type failedMusts []spec.ID
 
 // alreadyFailed is empty for scenarios with a load balancer, whose failures can count against its requirement instead.
-func (st *stage) alreadyFailed() failedMusts {
+func (st *Stage) alreadyFailed() failedMusts {
 	if st.env.AwaitIngress != nil {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 }
 
 // repeated returns the requirement that a finding fails again, or "".
-func (st *stage) repeated(f *finding) spec.ID {
+func (st *Stage) repeated(f *finding) spec.ID {
 	if f.control {
 		return ""
 	}
@@ -49,7 +49,7 @@ func (st *stage) repeated(f *finding) spec.ID {
 }
 
 // shareTrigger lets later findings, also those of other checks, be compared with one that is fully reduced.
-func (st *stage) shareTrigger(f *finding) {
+func (st *Stage) shareTrigger(f *finding) {
 	if traits := scenario.Trigger(f.scenario, f.passing); len(traits) > 0 && st.comparable() {
 		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
 		st.triggers = append(st.triggers, t)
@@ -58,11 +58,11 @@ func (st *stage) shareTrigger(f *finding) {
 }
 
 // comparable reports whether a scenario alone decides what happens, as it does in other checks.
-func (st *stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
+func (st *Stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
 
 // withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure, and
 // gets its requirement. If it still fails, it has another cause, and the result is a finding that lacks the trigger.
-func (st *stage) withoutTriggers(ctx context.Context, f finding) finding {
+func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
 	if !st.comparable() {
 		return f

@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"context"
@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// stage is the pods, nodes and addresses on which a check runs generated scenarios.
-type stage struct {
+// Stage is the pods, nodes and addresses on which a check runs generated scenarios.
+type Stage struct {
 	net     *check.Network
 	env     scenario.Environment
 	cluster oracle.Cluster
@@ -62,8 +62,9 @@ type stage struct {
 	handOvers            int // of cluster IPs
 }
 
-func newStage(net *check.Network) *stage {
-	st := &stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, families: "4", supported: map[spec.ID]bool{}}
+// NewStage returns a stage on the first three nodes. It starts nothing yet.
+func NewStage(net *check.Network) *Stage {
+	st := &Stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, families: "4", supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
@@ -79,7 +80,7 @@ var aboutLocality = []spec.ID{
 }
 
 // supports reports whether scenarios can rely on the requirements.
-func (st *stage) supports(ids ...spec.ID) bool {
+func (st *Stage) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
 		if id == coverage.HostBackends {
 			if !st.net.Has(spec.TwoNodes) {
@@ -108,30 +109,31 @@ func (st *stage) supports(ids ...spec.ID) bool {
 	return true
 }
 
-func (st *stage) supportsAll(ids []spec.ID) bool { return st.supports(ids...) }
+// SupportsAll reports whether scenarios can rely on the requirements.
+func (st *Stage) SupportsAll(ids []spec.ID) bool { return st.supports(ids...) }
 
 // hasClient reports whether the environment has an external client.
-func (st *stage) hasClient(from scenario.From) bool {
+func (st *Stage) hasClient(from scenario.From) bool {
 	return len(st.env.Externals) > 0 && (st.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && st.net.Has(spec.ExternalClient))
 }
 
 // canSend reports whether a probe with an outcome can be tested.
-func (st *stage) canSend(p scenario.Probe, out *oracle.Outcome) bool {
+func (st *Stage) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !st.net.Has(spec.RoutedClient) {
 		return false
 	}
 	return st.supports(out.Requirements()...) && (!p.From.External() || st.hasClient(p.From))
 }
 
-// lifecycle returns what adds an epilogue to a scenario. In a cluster in use, no Service requests a released address.
-func (st *stage) lifecycle() *coverage.Lifecycle {
+// Lifecycle returns what adds an epilogue to a scenario. In a cluster in use, no Service requests a released address.
+func (st *Stage) Lifecycle() *coverage.Lifecycle {
 	st.describeCluster()
 	return &coverage.Lifecycle{Cluster: &st.cluster, Inherit: !st.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {
 		return st.canSend(p, out) && (p.From != scenario.FromHost || st.net.Declared(spec.HostAccess) == "served")
 	}}
 }
 
-func (st *stage) describeCluster() {
+func (st *Stage) describeCluster() {
 	st.cluster = oracle.Cluster{TwoNodes: st.env.Nodes[1].Name == st.env.Nodes[2].Name, NodelessEndpoints: st.net.Declared(spec.NodelessEndpoints), UDPFlows: st.net.Declared(spec.UDPFlows)}
 	for i, node := range st.env.Nodes {
 		st.cluster.Zones[i] = node.Zone
@@ -142,7 +144,7 @@ func (st *stage) describeCluster() {
 const firstGeneratedPort, generatedPorts = 15000, 10000
 
 // sourcePort returns the same port for the same client and destination, and different ports otherwise.
-func (st *stage) sourcePort(p *candidate.Probe) int {
+func (st *Stage) sourcePort(p *candidate.Probe) int {
 	if st.sourcePorts == nil {
 		st.sourcePorts, st.firstSourcePort = map[candidate.Probe]int{}, st.net.Rand().IntN(generatedPorts)
 	}
@@ -154,7 +156,7 @@ func (st *stage) sourcePort(p *candidate.Probe) int {
 }
 
 // width is the number of scenarios that run side by side.
-func (st *stage) width() int {
+func (st *Stage) width() int {
 	if len(st.env.Externals) == 0 {
 		return coverage.GroupSize
 	}
@@ -162,7 +164,7 @@ func (st *stage) width() int {
 }
 
 // batches divides scenarios into those that run side by side.
-func (st *stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
+func (st *Stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
 	if !st.together {
 		return slices.Collect(slices.Chunk(scenarios, st.width()))
 	}
@@ -179,7 +181,7 @@ func (st *stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
 }
 
 // start prepares for scenarios with probes.
-func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
+func (st *Stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	st.describeCluster()
 	st.startBackends(ctx, scenarios)
@@ -220,7 +222,7 @@ func (st *stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 }
 
 // startBackends starts those that the scenarios use. They come from the shared pool unless they need a second port.
-func (st *stage) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
+func (st *Stage) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	wanted, pods := st.env.BackendsOf(scenarios, st.net.HostPort), make([]candidate.Pod, scenario.AllPods)
 	numbers := slices.Sorted(maps.Keys(wanted))
@@ -233,7 +235,7 @@ func (st *stage) startBackends(ctx context.Context, scenarios []scenario.Scenari
 
 // apply reports whether the API server accepted a state. If required is set, a rejection makes the check unknown,
 // unless another Service was allocated a node port between its choice and the request for it.
-func (st *stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) bool {
+func (st *Stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) bool {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
 	check.Must(err)
@@ -244,3 +246,21 @@ func (st *stage) apply(ctx context.Context, p *scenario.Placement, index int, re
 	}
 	return len(rejected) == 0
 }
+
+// WriteWhileStopped makes the stage write each batch while the proxy of a node is stopped, and start the proxy afterward.
+func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
+	st.env.Nodes = [scenario.Nodes]candidate.Node{node, st.net.Nodes()[0], st.net.Nodes()[1]}
+	st.withoutZones = true // kube-proxy can miss its zone at startup, which has a check of its own
+	st.plain = spec.ProxyGapFollowed
+	st.aroundWrites = func(write func()) {
+		check.Must(st.net.OwnNodes().StopProxy(ctx, node.Name))
+		write()
+		check.Must(st.net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+	}
+}
+
+// UseTwoNodes puts the backends of the third node on the second.
+func (st *Stage) UseTwoNodes() { st.env.Nodes[2] = st.env.Nodes[1] }
+
+// WatchAllBystanders adds those that are too costly to watch in every check.
+func (st *Stage) WatchAllBystanders() { st.aboutBystanders = true }

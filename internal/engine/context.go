@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"encoding/json"
@@ -9,7 +9,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/result/recap"
@@ -43,7 +42,7 @@ func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Cas
 
 // contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes. If it was not
 // reduced, it says what all findings of its requirement share.
-func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
+func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
 	context := st.rehearse(f.placement, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
 	if all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement }); f.passing == nil && len(all) > 1 {
@@ -77,7 +76,7 @@ func (st *stage) contextOf(f *finding, all []finding) *verdict.Context {
 }
 
 // servicesOf has a line for each Service of a batch in the state with an index, with the settings that set it apart.
-func (st *stage) servicesOf(batch []*member, index int) (lines []string) {
+func (st *Stage) servicesOf(batch []*member, index int) (lines []string) {
 	var services []verdict.Service
 	for _, m := range batch {
 		if !m.control && index < len(m.States) && len(m.States[index].Probes) > 0 {
@@ -94,7 +93,7 @@ func (st *stage) servicesOf(batch []*member, index int) (lines []string) {
 }
 
 // traits are the kind of traffic of a finding, and the settings of its Service.
-func (st *stage) traits(f *finding) []string {
+func (st *Stage) traits(f *finding) []string {
 	traits := []string{f.seen.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.seen.Client.Kind + " client", f.seen.Destination.Kind}
 	if services := st.rehearse(f.placement, f.scenario).Services; len(services) > 0 {
 		traits = append(traits, services[0].Settings...)
@@ -102,7 +101,7 @@ func (st *stage) traits(f *finding) []string {
 	return traits
 }
 
-func (st *stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
+func (st *Stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
 	log := recap.Log{Nodes: st.env.NodesAfter(s)}
 	for _, pod := range st.env.Backends {
 		log.Started(pod)
@@ -122,14 +121,4 @@ func (st *stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.C
 		}
 	})
 	return log.Context(p.ServiceName(lastProbe(s).Service))
-}
-
-// casesSeen returns the cases that were sent.
-func casesSeen(observations []check.Observation) (cases []verdict.Case) {
-	for _, o := range observations {
-		if o.Outcomes != nil {
-			cases = append(cases, o.Case)
-		}
-	}
-	return cases
 }

@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
@@ -26,7 +27,7 @@ type rowRun struct {
 	pods []int
 }
 
-func (r *row) runExpectations(ctx context.Context, net *check.Network) {
+func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 	r = new(*r)
 	r.Steps = slices.DeleteFunc(slices.Clone(r.Steps), func(s steps.Step) bool { return s.Feature != "" && !net.Claims(s.Feature) })
 	plan := r.build(r.Steps, func(ids ...spec.ID) bool {
@@ -67,7 +68,7 @@ func (r *row) runExpectations(ctx context.Context, net *check.Network) {
 			for _, c := range step.Synced {
 				clients = append(clients, run.env.Client(c.From, c.Node))
 			}
-			cases = append(cases, caughtUp(ctx, net, run.env.Backends[run.pods[0]], clients...)...)
+			cases = append(cases, kit.CaughtUp(ctx, net, run.env.Backends[run.pods[0]], clients...)...)
 		}
 		if step.Decides != "" {
 			check.Deciding(func() { net.Expect(ctx, step.Text, cases...) }, step.Decides)
@@ -96,7 +97,7 @@ func (run *rowRun) reserveAddresses(plan *steps.Plan) {
 }
 
 // start chooses the nodes and starts the pods that the row uses, and no others.
-func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
+func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 	net, env, labels := run.net, &run.env, plan.Pods()
 	for _, b := range r.Decoys {
 		labels[b.Pod] = nil
@@ -124,7 +125,7 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 		}
 	}
 	if r.TwoZones {
-		if other := net.Nodes()[inOtherZone(net)]; other.Name != env.Nodes[1].Name {
+		if other := net.Nodes()[kit.InOtherZone(net)]; other.Name != env.Nodes[1].Name {
 			env.Nodes[1], env.Nodes[2] = other, env.Nodes[1]
 		}
 	}
@@ -138,9 +139,9 @@ func (run *rowRun) start(ctx context.Context, r *row, plan *steps.Plan) {
 		pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name(app)}, Node: env.Nodes[number%scenario.Nodes].Name, Labels: map[string]string{"app": app}, AnyName: true}
 		if pod.HostNetwork = number >= scenario.Backends; pod.HostNetwork {
 			env.HostPort = cmp.Or(env.HostPort, int32(net.HostPort()))
-			pod.Ports = tcpAndUDP(int(env.HostPort))
+			pod.Ports = kit.TCPAndUDP(int(env.HostPort))
 		} else if len(targets) > 1 {
-			pod.Ports = tcpAndUDP(slices.Sorted(maps.Keys(targets))...)
+			pod.Ports = kit.TCPAndUDP(slices.Sorted(maps.Keys(targets))...)
 		}
 		env.Backends[number] = pod
 	}
@@ -209,7 +210,7 @@ func (run *rowRun) write(ctx context.Context, w scenario.Write) (stored *corev1.
 		if slices.Equal(svc.Spec.IPFamilies, []corev1.IPFamily{net.PrimaryFamily()}) {
 			plain.Spec.IPFamilies, plain.Spec.IPFamilyPolicy = nil, nil
 		}
-		stored = net.Expose(ctx, withHintsEnabled(net, plain))
+		stored = net.Expose(ctx, kit.WithHintsEnabled(net, plain))
 	}
 	if stored != nil {
 		stored.Spec.ExternalIPs, stored.Status = svc.Spec.ExternalIPs, svc.Status
@@ -223,15 +224,15 @@ func (run *rowRun) want(p *steps.Probe, from candidate.Client) check.Want {
 		pods = append(pods, run.env.Backends[number])
 	}
 	want := map[steps.Kind]func(...candidate.Pod) check.Want{
-		steps.KindAnyOf: check.AnsweredBy, steps.KindEachOf: check.AnsweredByEach, steps.KindEvenly: check.Evenly, steps.KindPinnedTo: check.AlwaysBySame, steps.KindNoneOf: notBy,
-		steps.KindNoAnswer: func(...candidate.Pod) check.Want { return turnedAway() },
+		steps.KindAnyOf: check.AnsweredBy, steps.KindEachOf: check.AnsweredByEach, steps.KindEvenly: check.Evenly, steps.KindPinnedTo: check.AlwaysBySame, steps.KindNoneOf: kit.NotBy,
+		steps.KindNoAnswer: func(...candidate.Pod) check.Want { return kit.TurnedAway() },
 		steps.KindRefused:  func(...candidate.Pod) check.Want { return check.ConnectionRefused() },
 		steps.KindDropped:  func(...candidate.Pod) check.Want { return check.Dropped() },
 		steps.KindDeclared: func(...candidate.Pod) check.Want { return run.net.NoEndpoints(run.net.Declared(p.Declaration)) },
 		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
 	}[p.Kind](pods...)
 	if !want.Silent && len(pods) > 0 && len(pods) < len(run.pods) { // enough requests to see a wrong backend
-		want.Shots = max(want.Shots, onlyBy(len(run.pods)).Shots)
+		want.Shots = max(want.Shots, kit.OnlyBy(len(run.pods)).Shots)
 	}
 	if p.Unused != (steps.Unused{}) { // each request may have to time out
 		want.Shots = 1

@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"cmp"
@@ -50,7 +50,7 @@ func (c *cause) sameStep(f *finding) bool {
 
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
 // updated is the requirement of the field that the scenarios update, if there is one.
-func (st *stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
+func (st *Stage) diagnose(ctx context.Context, all []finding, updated spec.ID) (diagnosed []check.Finding) {
 	ginkgo.GinkgoHelper()
 	each, deadline := check.Bounded(st.net.Patiently(shrinkEach)), time.Now().Add(shrinkAll)
 	if st.net.Simulated() {
@@ -238,7 +238,7 @@ func lastProbe(s scenario.Scenario) scenario.Probe { return s.States[len(s.State
 
 // shrink observes without controls, so it keeps the level of the requirement. If a smaller scenario breaks one of a
 // higher level, a full test has to confirm that.
-func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
+func (st *Stage) shrink(ctx context.Context, f finding, updated spec.ID, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	if f = st.withoutTriggers(ctx, f); f.repeats {
 		return f
@@ -319,7 +319,7 @@ func (st *stage) shrink(ctx context.Context, f finding, updated spec.ID, deadlin
 
 // attempt runs scenarios side by side, as far as they have the same waits and events of the node. For each, it returns a copy that failed
 // in the last state, or else the first.
-func (st *stage) attempt(ctx context.Context, all []scenario.Scenario, observe func(string, []trial) []check.Observation) (tried []*member) {
+func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, observe func(string, []trial) []check.Observation) (tried []*member) {
 	ginkgo.GinkgoHelper()
 	var members []*member
 	var batches [][]*member
@@ -348,7 +348,7 @@ func (m *member) failedLast() bool {
 
 // blameAddress marks a finding whose scenario passes on its own. An unanswered probe then counts against its kind of
 // address, unless that would change the level or the address was handed over.
-func (st *stage) blameAddress(f finding) finding {
+func (st *Stage) blameAddress(f finding) finding {
 	f.passesAlone, f.passing = true, nil
 	f.note("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 	general := f
@@ -361,7 +361,7 @@ func (st *stage) blameAddress(f finding) finding {
 
 // admit reports whether a smaller scenario is worth trying. Removing a field can itself be a special case, such as an
 // unset condition or a port name that no longer matches, and would find another failure.
-func (st *stage) admit(current, smaller scenario.Scenario) bool {
+func (st *Stage) admit(current, smaller scenario.Scenario) bool {
 	expect := func(s scenario.Scenario) (oracle.Outcome, bool) {
 		last := len(s.States) - 1
 		return st.cluster.Expect(s, last, s.States[last].Probes[0])
@@ -377,7 +377,7 @@ func (st *stage) admit(current, smaller scenario.Scenario) bool {
 	return specified && !special && !st.takesMinutes(smaller) && st.supports(after.Requirements()...)
 }
 
-func (st *stage) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !st.net.Simulated() }
+func (st *Stage) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !st.net.Simulated() }
 
 // hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
 // no simplification.
@@ -393,7 +393,7 @@ func hasUnnumberedPort(s scenario.Scenario) bool {
 }
 
 // sync waits until a new, plain Service works on every node, and reports whether it did.
-func (st *stage) sync(ctx context.Context) bool {
+func (st *Stage) sync(ctx context.Context) bool {
 	ginkgo.GinkgoHelper()
 	control := st.member(coverage.PlainIn(st.families, false), true)
 	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {

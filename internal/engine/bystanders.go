@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -177,7 +178,7 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 }
 
 // watch starts to watch the bystanders that every scenario has, and those of a stage that is about them.
-func (st *stage) watch(ctx context.Context) {
+func (st *Stage) watch(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if st.aroundWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
 		return
@@ -187,7 +188,7 @@ func (st *stage) watch(ctx context.Context) {
 	if !st.aboutBystanders {
 		return
 	}
-	program, port := hostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)
+	program, port := kit.HostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)
 	program.Addresses = st.env.Nodes[0].Addresses
 	clients := []candidate.Client{st.env.ClientPods[0], st.env.ClientPods[1], check.Host(st.env.Nodes[1].Name)}
 	if st.net.Has(spec.RoutedClient) {

@@ -1,30 +1,31 @@
-package proxy
+package engine
 
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// row is a traffic check as data. If its steps state their results, it tests exactly those. Otherwise it runs like a generated scenario:
+// Row is a traffic check as data. If its steps state their results, it tests exactly those. Otherwise it runs like a generated scenario:
 // the oracle computes the results, and a failure is shrunk.
-type row struct {
+type Row struct {
 	// ID is the requirement's ID and the next free number.
 	ID          string
 	Requirement spec.ID
 	Title       string
-	Options     options
+	Options     Options
 	Steps       steps.Steps
 	// Services is the order in which a step writes them. The default is the order of their first mention.
 	Services []string
@@ -39,17 +40,21 @@ type row struct {
 	Ignores scenario.To
 }
 
-type options []any
+// Options are those of check.It.
+type Options []any
 
-func declare(r row) {
+// Declare adds the check of a row. Call it from a package below suites/.
+func Declare(r Row) {
 	ginkgo.GinkgoHelper()
 	_, file, line, _ := runtime.Caller(1)
-	all := append(slices.Clip(r.Options), check.Option(func(d *check.Declaration) { d.Location = fmt.Sprintf("suites/proxy/%s:%d", filepath.Base(file), line) }))
+	all := append(slices.Clip(r.Options), check.Option(func(d *check.Declaration) {
+		d.Location = fmt.Sprintf("%s:%d", file[strings.LastIndex(file, "/suites/")+1:], line)
+	}))
 	run := r.runExpectations
 	if !r.Steps.HasTraffic() {
-		run, all = r.runHistory, append(all, diagnosing, narrowing)
+		run, all = r.runHistory, append(all, Diagnosing, DiagnosingHistories)
 	} else if !r.Steps.HasExpectations() {
-		run, all = r.runSideBySide, append(all, diagnosing)
+		run, all = r.runSideBySide, append(all, Diagnosing)
 	}
 	check.It(r.Requirement, r.Title, append(all, func(ctx context.Context, net *check.Network) {
 		name := spec.CheckName(r.Requirement, r.Title)
@@ -60,7 +65,7 @@ func declare(r row) {
 	})...)
 }
 
-func (r *row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Plan {
+func (r *Row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Plan {
 	plan, err := list.Build(steps.Builder{Supports: supports, Names: r.Services})
 	if err == nil {
 		err = plan.Verify()
@@ -72,8 +77,8 @@ func (r *row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Pla
 }
 
 // runSideBySide makes a scenario of each step, and leaves out those with a setting that is not supported.
-func (r *row) runSideBySide(ctx context.Context, net *check.Network) {
-	st := newStage(net)
+func (r *Row) runSideBySide(ctx context.Context, net *check.Network) {
+	st := NewStage(net)
 	st.subject = r.Requirement
 	var scenarios []scenario.Scenario
 	for _, step := range r.Steps {
@@ -86,39 +91,32 @@ func (r *row) runSideBySide(ctx context.Context, net *check.Network) {
 			scenarios = append(scenarios, plan.Scenario)
 		}
 	}
-	st.runScenarios(ctx, scenarios, len(r.Steps), len(r.Steps)-len(scenarios), "")
+	st.RunScenarios(ctx, scenarios, len(r.Steps), len(r.Steps)-len(scenarios), "")
 }
 
 // runHistory sends traffic to every address of every Service after each step.
-func (r *row) runHistory(ctx context.Context, net *check.Network) {
-	st := newStage(net)
+func (r *Row) runHistory(ctx context.Context, net *check.Network) {
+	st := NewStage(net)
 	draft := r.build(r.Steps, func(...spec.ID) bool { return false }).States
 	if st.subject = r.Requirement; draft[0].Services[0].Provisioned {
-		st.provision(ctx)
+		st.Provision(ctx)
 		st.needRequestsHonored(ctx)
 	}
 	if draft[0].Services[0].SingleAddressPool {
 		st.useSingleAddressPool()
 	}
 	if slices.ContainsFunc(draft, func(s scenario.State) bool { return s.Node.Absent }) {
-		deletesNode(net)
+		kit.DeletesNode(net)
 	}
 	if slices.ContainsFunc(draft, func(s scenario.State) bool { return s.Node != scenario.Node{} }) {
-		st.addNode(ctx)
+		st.AddNode(ctx)
 	}
 	if !st.supports(r.Requirement) {
-		st.runScenarios(ctx, nil, 1, 1, "") // which says why
+		st.RunScenarios(ctx, nil, 1, 1, "") // which says why
 	}
-	st.runHistories(ctx, []scenario.Scenario{st.world().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)})
+	st.RunHistories(ctx, []scenario.Scenario{st.World().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)})
 	check.Shown(r.Requirement)
 }
 
-var narrowing = check.MayFail(histories.Diagnosable...)
-
-// What several rows use.
-var (
-	inCluster = steps.From(steps.Pods(), steps.Hosts())
-	fourPorts = steps.Ports(steps.TCP("p0", 80, 8080), steps.UDP("p1", 81, 9090), steps.TCP("p2", 82, 9091), steps.UDP("p3", 83, 9092))
-	// fromOutside goes through each node to every address of an Exposed Service.
-	fromOutside = steps.Outside().To(steps.EveryNodePort).Alternating().And(steps.Outside().To(steps.ExternalIP, steps.LoadBalancerIP))
-)
+// DiagnosingHistories is what a check of histories needs besides Diagnosing.
+var DiagnosingHistories = check.MayFail(histories.Diagnosable...)

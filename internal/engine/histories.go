@@ -1,0 +1,95 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+)
+
+// missedRace is the probability with which the stated bound on a race may be wrong.
+const missedRace = 0.01
+
+// World returns the generator of histories for this implementation and cluster.
+func (st *Stage) World() *histories.World {
+	return &histories.World{Lifecycle: st.Lifecycle(), Supports: st.supports, Machines: st.net.Has(spec.PodObjects)} // no kubelet minds there
+}
+
+// AddNode makes a node of the check's own the one that scenarios change.
+func (st *Stage) AddNode(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	shared := st.net.Nodes()
+	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
+	st.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], st.net.AddNode(ctx, candidate.ProxyConfiguration{})}
+	st.withoutZones = st.withoutZones || shared[other].Zone == shared[0].Zone
+	check.Must(st.env.ControlNode(ctx, st.net.OwnNodes(), st.net.Has(spec.PodObjects)))
+}
+
+// needRequestsHonored ends the check if the first Service with a loadBalancerIP gets no address. No document promises that it does.
+func (st *Stage) needRequestsHonored(ctx context.Context) {
+	await, honored := st.env.AwaitIngress, false
+	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
+		if svc.Spec.LoadBalancerIP != "" && !honored {
+			honored = st.net.Poll(ctx, st.bound, func() bool {
+				now := st.net.Get(ctx, svc.Name)
+				return now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0
+			})
+			if !honored {
+				check.LeaveUnjudged("a provider that accepts loadBalancerIP", "a Service that requests the address of a deleted one gets no load balancer")
+			}
+		}
+		return await(svc)
+	}
+}
+
+// useSingleAddressPool ends the check if two Services get different addresses from the pool, which is then not exhausted.
+func (st *Stage) useSingleAddressPool() {
+	await, only := st.env.AwaitIngress, netip.Addr{}
+	st.env.SingleAddressPool, st.env.AwaitIngress = st.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
+		svc = await(svc)
+		got := kit.IngressIPs(svc)[0]
+		if only = cmp.Or(only, got); got != only {
+			check.LeaveUnjudged(check.ByImplementation, "loadBalancer.singleAddressPool must select a pool with one address, but Services got %s and %s", only, got)
+		}
+		return svc
+	}
+}
+
+// RunHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
+func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	cidr := st.net.CIDROf(st.net.PrimaryFamily())
+	bands, taken := check.BandsOf(cidr), map[netip.Addr]bool{}
+	st.ofHistories, st.env.FreeClusterIPs = true, func() []netip.Addr {
+		used := st.net.AddressesInUse(ctx, cidr)
+		maps.Copy(used, taken)
+		free := scenario.SimilarAddresses(bands.DynamicFirst, bands.Last, used, st.net.Rand())
+		for _, a := range free {
+			taken[a] = true
+		}
+		return free
+	}
+	st.net.NeedAddresses(ctx, scenario.MaxServices*len(all))
+	st.RunScenarios(ctx, all, len(all), 0, "")
+}
+
+// RunRaces passes cluster IPs from deleted Services to new ones, many times.
+func (st *Stage) RunRaces(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	st.copies = coverage.GroupSize
+	st.RunHistories(ctx, st.World().Races())
+	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
+		st.handOvers, 100*check.ShareMissed(st.handOvers, missedRace), 100*missedRace)
+}

@@ -1,0 +1,29 @@
+package kit
+
+import (
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// AsDeclared ends the check unless the implementation declares the value: what it may decide is judged by what it says of it.
+func AsDeclared(net *check.Network, d spec.Declarable, value string) {
+	ginkgo.GinkgoHelper()
+	switch declared := net.Declared(d); declared {
+	case value:
+	case "":
+		check.LeaveUnjudged(check.ByImplementation, "the check requires %s to be declared as %q, but it is not declared", d, value)
+	default:
+		check.DoesNotBind("it applies only if %s is declared as %q, but the implementation declares %q", d, value, declared)
+	}
+}
+
+// SettableTimeout skips the check if the implementation declares that it ignores timeoutSeconds. Without a
+// declaration, the field works as documented.
+func SettableTimeout(net *check.Network) {
+	ginkgo.GinkgoHelper()
+	if net.Declared(spec.AffinityTimeout) != "" {
+		AsDeclared(net, spec.AffinityTimeout, "settable")
+	}
+}

@@ -1,0 +1,2 @@
+// Package kit has the Services, pods, clients and expected results that the engine and the traffic checks share.
+package kit

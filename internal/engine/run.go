@@ -1,0 +1,156 @@
+package engine
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+// Diagnosing marks a check that works out which requirement a failure breaks. It gets time for several failing batches, and for shrinking them.
+var Diagnosing check.Option = func(d *check.Declaration) {
+	check.Timeout(15 * time.Minute)(d)
+	check.MayFail(WithoutTimeout...)(d)
+}
+
+// WithoutTimeout is what a scenario can fail if it sets no session affinity timeout.
+var WithoutTimeout = slices.DeleteFunc(slices.Clone(oracle.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
+
+// Provision leaves load balancers to the implementation.
+func (st *Stage) Provision(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	kit.NeedBalancers(st.net)
+	st.bound, st.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
+	st.env.LoadBalancerClass, st.env.LoadBalancerAnnotations = st.net.LoadBalancerSettings()
+	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
+		kit.ThroughBalancer(kit.BalancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // it needs an IP address
+		return svc
+	}
+}
+
+// Run tests the rows of a group, as far as the implementation and the environment support their values.
+func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
+	ginkgo.GinkgoHelper()
+	rows, err := group.Rows()
+	check.Must(err)
+	var scenarios []scenario.Scenario
+	reduced, life := 0, st.Lifecycle()
+	for i := range rows {
+		if !st.supports(rows[i].Needs()...) {
+			reduced++
+		}
+		if s, ok := rows[i].Scenario(st.SupportsAll); ok {
+			s = coverage.WithExternalClient(s)
+			if group.Dimension() == nil && st.supports(spec.ProxyAffinityTimeout) {
+				s = coverage.WithTimeout(s, i)
+			}
+			if st.aroundWrites == nil {
+				s = life.Extend(s, i, group.Epilogue(i, &rows[i])...)
+			}
+			scenarios = append(scenarios, s)
+		}
+	}
+	var updated spec.ID
+	if d := group.Dimension(); d != nil {
+		updated = d.Requirement
+	}
+	st.RunScenarios(ctx, scenarios, len(rows), reduced, updated)
+}
+
+// RunClasses tests the classes that are supported. finish completes the scenario of the one with an index.
+func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finish func(s scenario.Scenario, index int) scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	var scenarios []scenario.Scenario
+	for i := range classes {
+		if st.supports(classes[i].Needs...) {
+			scenarios = append(scenarios, finish(classes[i].Scenario(), i))
+		}
+	}
+	st.RunScenarios(ctx, scenarios, len(classes), len(classes)-len(scenarios), "")
+}
+
+// RunScenarios tests those of the planned scenarios that can run, and gives the check its verdict. updated is the
+// requirement of the field that they update, if there is one.
+func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
+	ginkgo.GinkgoHelper()
+	for _, s := range scenarios {
+		for _, feature := range featuresOf(s) {
+			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims records the use
+				st.families = "46"
+			}
+		}
+	}
+	var findings []finding
+	if len(scenarios) > 0 {
+		batches := st.batches(scenarios)
+		st.net.NeedAddresses(ctx, len(batches[0]))
+		st.start(ctx, scenarios)
+		for _, batch := range batches {
+			findings = append(findings, st.test(ctx, batch, updated == "" || st.together)...)
+		}
+	}
+	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
+	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.held, st.later, st.skipped)
+	if len(missing) > 0 {
+		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
+	}
+	disturbed := st.others.findings(ctx)
+	if len(findings) > 0 { // which may also be what disturbed the bystanders
+		held := st.held > 0 && (len(disturbed) == 0 || !st.aboutBystanders) // a diagnosis may send more probes
+		st.others = nil
+		check.FailWith(held, st.diagnose(ctx, findings, updated)...)
+	} else if len(disturbed) > 0 {
+		check.FailWith(st.held > 0, disturbed...)
+	}
+	if st.held > 0 {
+		return
+	}
+	if !st.net.Has(spec.TwoNodes) && slices.Contains(aboutLocality, updated) {
+		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
+	}
+	check.NeedClaimed(missing...)
+	if !st.net.Has(spec.ThreeNodes) && !onlyExternalClients(scenarios) {
+		check.LeaveUnjudged("a cluster with three schedulable nodes", "the scenarios need three nodes")
+	}
+	if len(st.env.Externals) == 0 || !st.net.Has(spec.RoutedClient) {
+		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client with routes through the nodes")
+	}
+	if st.withoutZones {
+		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
+	}
+	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
+}
+
+// onlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.
+func onlyExternalClients(scenarios []scenario.Scenario) bool {
+	for _, s := range scenarios {
+		for _, state := range s.States {
+			if slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return !p.From.External() }) {
+				return false
+			}
+		}
+	}
+	return len(scenarios) > 0
+}
+
+// Planner returns the planner of a rule for this implementation and cluster.
+func (st *Stage) Planner(rule *coverage.Rule) *coverage.Planner {
+	return &coverage.Planner{Lifecycle: st.Lifecycle(), Rule: rule, Supported: st.SupportsAll}
+}
+
+// RunPlan creates the Services of a rule together, so that they share each wait.
+func (st *Stage) RunPlan(ctx context.Context, rule spec.ID, plan []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	st.together = true
+	st.RunScenarios(ctx, plan, len(plan), 0, rule)
+}
