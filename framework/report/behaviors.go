@@ -8,6 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -32,10 +33,56 @@ func (b BehaviorResult) String() string {
 	return item.String()
 }
 
+type serviceSetting struct{ field, value string }
+
+// behaviorSettings are those of a Service that turn a behavior on.
+var behaviorSettings = map[string][]serviceSetting{
+	"affinity-timeouts": {{"sessionAffinity", "ClientIP"}},
+	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
+}
+
+// behaviorGroups returns the verdict on each behavior. A MUST of another subject fails one too, if its failure needs that behavior.
+func (r *Report) behaviorGroups() []verdict.Group {
+	v := r.decide(r.catalogue())
+	failures := map[spec.ID][]check.Outcome{}
+	for i := range r.Checks {
+		for k, o := range r.outcomes(&r.Checks[i]) {
+			if v.Outcomes[i][k].Verdict == verdict.Failed {
+				failures[o.Requirement] = append(failures[o.Requirement], o)
+			}
+		}
+	}
+	for i := range v.Behaviors {
+		g := &v.Behaviors[i]
+		for _, q := range v.Requirements {
+			if q.Level == spec.Must && q.Broken && !slices.Contains(g.Members, q) && needSetting(failures[q.ID], behaviorSettings[g.Name]) {
+				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
+			}
+		}
+	}
+	return v.Behaviors
+}
+
+// needSetting reports whether failures of traffic need one of the settings: a fully shrunk scenario has it, or else every failed case.
+func needSetting(failures []check.Outcome, settings []serviceSetting) bool {
+	lacks := func(f bug.Facts) bool {
+		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })
+	}
+	always := len(failures) > 0
+	for _, o := range failures {
+		facts := o.Facts(false)
+		if o.Context != nil && len(o.Context.Needs) > 0 && !lacks(facts[0]) {
+			return true
+		}
+		always = always && !slices.ContainsFunc(facts, lacks)
+	}
+	return always
+}
+
 // Behaviors returns the result of each behavior. Reports do not store them, so older ones get today's rules too.
 func (r *Report) Behaviors() (all []BehaviorResult) {
 	stored := r.ByID()
-	for i, g := range r.decide(r.catalogue()).Behaviors {
+	for i, g := range r.behaviorGroups() {
 		v := check.Verdict(g.Verdict)
 		b := BehaviorResult{Name: g.Name, Class: classes[v], Result: qualified(v)}
 		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
@@ -81,7 +128,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 func BehaviorSoFar(run Run, results []check.Result, name string) string {
 	run.Planned = len(results)
 	r := Build(run, slices.Clone(results))
-	for _, g := range r.decide(r.catalogue()).Behaviors {
+	for _, g := range r.behaviorGroups() {
 		switch {
 		case g.Name != name, g.Verdict == verdict.NotTested, g.Verdict == verdict.NotApplicable:
 		case g.Verdict == verdict.Passed, g.Verdict == verdict.InPart:

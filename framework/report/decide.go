@@ -66,7 +66,7 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 
 // PassesEveryBehavior reports whether all six behaviors passed in full.
 func (r *Report) PassesEveryBehavior() bool {
-	return !slices.ContainsFunc(r.decide(r.catalogue()).Behaviors, func(g verdict.Group) bool { return g.Verdict != verdict.Passed })
+	return !slices.ContainsFunc(r.behaviorGroups(), func(g verdict.Group) bool { return g.Verdict != verdict.Passed })
 }
 
 // Deviations returns the known deviations that cover failures of the check.

@@ -104,3 +104,19 @@ func TestThePlanOfARuleBlamesOnlyWhatIsBroken(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
+	t.Parallel()
+	for _, c := range effort.Cases([]struct{ fault, focus, want string }{
+		{"deleted-affinity-service-served", "*generated: pairs 1", "affinity-timeouts"},
+		{"internal-local-ignored", "proxy-traffic-distribution-local-first-3", "traffic-policies"},
+		{"external-ips-not-served", "*generated: pairs 1", ""}, // some of its scenarios have affinity or a policy
+	}) {
+		r, _ := verdictsOf(t, "--fault", c.fault, "--focus", c.focus)
+		for _, b := range r.Behaviors() {
+			if r.ExitCode() != report.ExitNonConformant || (len(b.Failed) > 0) != (b.Name == c.want) {
+				t.Errorf("%s: exit code %d, %s: %s", c.fault, r.ExitCode(), b.Name, b)
+			}
+		}
+	}
+}

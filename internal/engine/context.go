@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -69,7 +70,7 @@ func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
 		sets = append(sets, needs)
 	}
 	context.Needs = recap.Needs(sets)
-	if f.unreduced && len(context.Needs) > 0 { // the report would call it the smallest scenario
+	if f.reduction == naming.Partial && len(context.Needs) > 0 { // the report would call it the smallest scenario
 		context.Needs, context.Notes = nil, append(context.Notes, "it passes without "+strings.Join(context.Needs, ", or without "))
 	}
 	return context

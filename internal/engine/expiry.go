@@ -137,12 +137,12 @@ func (st *Stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadline time.Time) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
-	for i := slices.IndexFunc(all, kept); i >= 0 && time.Now().Before(deadline); i = slices.IndexFunc(all, kept) {
+	for i := slices.IndexFunc(all, kept); i >= 0 && st.now().Before(deadline); i = slices.IndexFunc(all, kept) {
 		stuck, plain := all[i], scenario.Clone(all[i].scenario)
 		for _, state := range plain.States {
 			for k := range state.Services {
 				state.Services[k].Affinity, state.Services[k].AffinityTimeout = false, 0
-				state.Services[k].Distribution = "" // which would make any failure one of a SHOULD
+				state.Services[k].Distribution = "" // with hints, an uneven spread breaks only a SHOULD
 			}
 			for k := range state.Probes {
 				state.Probes[k].Brief = false

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
-	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -31,10 +31,10 @@ var unspecific = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spe
 // repeatedBy returns the requirement that a probe fails again by breaking the given one, or "". An unspecific one is left to
 // withoutTriggers. A known deviation repeats nothing.
 func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
-	if len(failed) == 0 || broken == "" || slices.Contains(unspecific, broken) || check.KnownToBreak(oracle.OutsideCore(p, broken)) {
+	if len(failed) == 0 || broken == "" || slices.Contains(unspecific, broken) || check.KnownToBreak(naming.OutsideCore(p, broken)) {
 		return ""
 	}
-	if id := oracle.OutsideCore(p, broken); slices.Contains(failed, id) && slices.Contains(failed, broken) {
+	if id := naming.OutsideCore(p, broken); slices.Contains(failed, id) && slices.Contains(failed, broken) {
 		return id
 	}
 	return ""
@@ -60,8 +60,8 @@ func (st *Stage) shareTrigger(f *finding) {
 // comparable reports whether a scenario alone decides what happens, as it does in other checks.
 func (st *Stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
 
-// withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure, and
-// gets its requirement. If it still fails, it has another cause, and the result is a finding that lacks the trigger.
+// withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure.
+// If it still fails, it has another cause, and the result is a finding that lacks the trigger.
 func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
 	if !st.comparable() {
@@ -82,7 +82,7 @@ func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
 		rest := st.test(ctx, variants, true)
 		if len(rest) == 0 && st.skipped == skipped {
 			check.Record("same cause", "a probe that fails %s passes without the trigger of %s", f.requirement, t.Requirement)
-			f.requirement, f.repeats, f.unreduced = t.Requirement, true, true
+			f.repeats = t.Requirement
 			f.note("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
 			return f
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
@@ -119,4 +119,4 @@ func (r *Row) runHistory(ctx context.Context, net *check.Network) {
 }
 
 // DiagnosingHistories is what a check of histories needs besides Diagnosing.
-var DiagnosingHistories = check.MayFail(histories.Diagnosable...)
+var DiagnosingHistories = check.MayFail(naming.OfHistories...)

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
-	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 )
 
 // Diagnosing marks a check that works out which requirement a failure breaks. It gets time for several failing batches, and for shrinking them.
@@ -24,7 +24,7 @@ var Diagnosing check.Option = func(d *check.Declaration) {
 }
 
 // WithoutTimeout is what a scenario can fail if it sets no session affinity timeout.
-var WithoutTimeout = slices.DeleteFunc(slices.Clone(oracle.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
+var WithoutTimeout = slices.DeleteFunc(slices.Clone(naming.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
 
 // Provision leaves load balancers to the implementation.
 func (st *Stage) Provision(ctx context.Context) {
@@ -90,6 +90,7 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 			}
 		}
 	}
+	st.updated = updated
 	var findings []finding
 	if len(scenarios) > 0 {
 		batches := st.batches(scenarios)
@@ -104,15 +105,19 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 	if len(missing) > 0 {
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
+	complete := st.held > 0 && st.unfinished == 0
 	disturbed := st.others.findings(ctx)
 	if len(findings) > 0 { // which may also be what disturbed the bystanders
-		held := st.held > 0 && (len(disturbed) == 0 || !st.aboutBystanders) // a diagnosis may send more probes
+		held := complete && (len(disturbed) == 0 || !st.aboutBystanders) // a diagnosis may send more probes
 		st.others = nil
-		check.FailWith(held, st.diagnose(ctx, findings, updated)...)
+		check.FailWith(held, st.diagnose(ctx, findings)...)
 	} else if len(disturbed) > 0 {
-		check.FailWith(st.held > 0, disturbed...)
+		check.FailWith(complete, disturbed...)
 	}
-	if st.held > 0 {
+	if st.unfinished > 0 {
+		check.TooSlow("%d of %d scenarios did not finish: in each of %d attempts, another Service took a node port that they were about to request", st.unfinished, len(scenarios), portAttempts)
+	}
+	if complete {
 		return
 	}
 	if !st.net.Has(spec.TwoNodes) && slices.Contains(aboutLocality, updated) {

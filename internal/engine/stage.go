@@ -31,6 +31,11 @@ type Stage struct {
 	plain spec.ID
 	// subject, if set, lets scenarios rely on the core profile although it is not claimed. It then takes the blame for those failures.
 	subject spec.ID
+	// updated is the requirement of the field that the scenarios update, if there is one.
+	updated spec.ID
+	// now is the clock that limits shrinking.
+	now          func() time.Time
+	freeNodePort func(context.Context) int32
 	// withoutZones leaves out topology hints.
 	withoutZones bool
 	// aroundWrites, if set, is called with a function that writes the last state of a batch.
@@ -60,11 +65,13 @@ type Stage struct {
 	// those that could not be sent.
 	held, later, skipped int
 	handOvers            int // of cluster IPs
+	// unfinished counts the planned scenarios that lost a node port in every attempt.
+	unfinished int
 }
 
 // NewStage returns a stage on the first three nodes. It starts nothing yet.
 func NewStage(net *check.Network) *Stage {
-	st := &Stage{net: net, bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, families: "4", supported: map[spec.ID]bool{}}
+	st := &Stage{net: net, now: time.Now, freeNodePort: nodePortPicker(net), bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, families: "4", supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
@@ -204,21 +211,7 @@ func (st *Stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 		}
 		return addresses[source{client, family}]
 	}
-	// Other checks request ports of the static band, and count on them staying free.
-	taken := map[int32]bool{}
-	st.env.FreeNodePort = func() int32 {
-		first, last := st.net.NodePorts()
-		first += check.NodePortBand(first, last)
-		used := st.net.NodePortsInUse(ctx)
-		for _, offset := range st.net.Rand().Perm(last - first + 1) {
-			if port := int32(first + offset); !used[port] && !taken[port] {
-				taken[port] = true
-				return port
-			}
-		}
-		check.Abort("no node port in %d-%d is free", first, last)
-		return 0
-	}
+	st.env.FreeNodePort = func() int32 { return st.freeNodePort(ctx) }
 }
 
 // startBackends starts those that the scenarios use. They come from the shared pool unless they need a second port.
@@ -233,18 +226,20 @@ func (st *Stage) startBackends(ctx context.Context, scenarios []scenario.Scenari
 	st.env.Backends = pods
 }
 
-// apply reports whether the API server accepted a state. If required is set, a rejection makes the check unknown,
-// unless another Service was allocated a node port between its choice and the request for it.
-func (st *Stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) bool {
+// apply reports whether the API server accepted a state, and if not, whether another Service was allocated a node port between its
+// choice and the request for it. If required is set, any other rejection makes the check unknown.
+func (st *Stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) (accepted, lostPort bool) {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
 	check.Must(err)
 	for id, err := range rejected {
-		if required && !p.LostNodePort(id, st.net.NodePortsInUse(ctx)) {
+		if p.LostNodePort(id, st.net.NodePortsInUse(ctx)) {
+			lostPort = true
+		} else if required {
 			check.Abort("a setup request of the check was rejected: %v", err)
 		}
 	}
-	return len(rejected) == 0
+	return len(rejected) == 0, lostPort
 }
 
 // WriteWhileStopped makes the stage write each batch while the proxy of a node is stopped, and start the proxy afterward.
@@ -264,3 +259,22 @@ func (st *Stage) UseTwoNodes() { st.env.Nodes[2] = st.env.Nodes[1] }
 
 // WatchAllBystanders adds those that are too costly to watch in every check.
 func (st *Stage) WatchAllBystanders() { st.aboutBystanders = true }
+
+// nodePortPicker returns a function that picks another free port of the dynamic band each time.
+func nodePortPicker(net *check.Network) func(context.Context) int32 {
+	// Other checks request ports of the static band, and count on them staying free.
+	taken := map[int32]bool{}
+	return func(ctx context.Context) int32 {
+		first, last := net.NodePorts()
+		first += check.NodePortBand(first, last)
+		used := net.NodePortsInUse(ctx)
+		for _, offset := range net.Rand().Perm(last - first + 1) {
+			if port := int32(first + offset); !used[port] && !taken[port] {
+				taken[port] = true
+				return port
+			}
+		}
+		check.Abort("no node port in %d-%d is free", first, last)
+		return 0
+	}
+}

@@ -422,6 +422,7 @@ var InternalLocalIgnored = New("internal-local-ignored", "internalTrafficPolicy 
 var InternalLocalIgnoredOnCrowdedNode = New("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints)
 var InternalLocalIgnoredWithLabels = New("internal-local-ignored-with-labels", "internalTrafficPolicy Local is ignored on a Service with annotations and labels.", spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops)
 var InternalLocalIgnoredWithMinuteTimeout = New("internal-local-ignored-with-minute-timeout", "internalTrafficPolicy Local is ignored on a Service with a timeoutSeconds of 60.", spec.ProxyInternalLocalDrops)
+var InternalLocalWithDistributionUnserved = New("internal-local-with-distribution-unserved", "A Service with internalTrafficPolicy Local and trafficDistribution PreferClose answers nobody on its cluster IP.", spec.ProxyInternalLocalNodeEndpoints, spec.ProxyTrafficDistributionLocalFirst)
 var InternalPolicyClusterOnly = New("internal-policy-cluster-only", "internalTrafficPolicy Local is rejected.", spec.APIInternalTrafficPolicyValues)
 var InternalPolicyDefaultLocal = New("internal-policy-default-local", "internalTrafficPolicy is Local by default.", spec.APIInternalTrafficPolicyDefault)
 var InternalPolicyOfStatusWrites = New("internal-policy-of-status-writes", "The response to a status update of an ExternalName Service includes internalTrafficPolicy.", spec.APIInternalTrafficPolicyExternalName)

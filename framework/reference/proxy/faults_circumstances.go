@@ -56,6 +56,12 @@ var circumstanceFaults = []wrong{
 		config := c.serviceSpec().SessionAffinityConfig
 		return config != nil && config.ClientIP != nil && ptr.Deref(config.ClientIP.TimeoutSeconds, 0) == 60
 	})},
+	{rulebook.Fault("internal-local-with-distribution-unserved", "A Service with internalTrafficPolicy Local and trafficDistribution PreferClose answers nobody on its cluster IP.",
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			return c.dest.kind != ClusterIP || !c.underLocal() || ptr.Deref(c.serviceSpec().TrafficDistribution, "") != "PreferClose"
+		})
+	}},
 	{rulebook.Fault("affinity-not-with-generate-name", "Session affinity does not apply to a Service with a generateName.", spec.ProxyAffinityClientIP),
 		noAffinity(func(d *destination) bool { return d.port.service.GenerateName != "" })},
 	{rulebook.Fault("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints),

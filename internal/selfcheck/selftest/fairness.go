@@ -16,6 +16,7 @@ import (
 // reachesCore explains why a fault in an optional feature still costs core requirements. A key is a fault or a feature.
 var reachesCore = map[string]string{
 	spec.FeatureEndpointControllers:    "checks of core behavior select their pods",
+	"unfitting-hints-used":             "a Service with ready endpoints answers nobody",
 	"affinity-default-client-ip":       plainServices,
 	"distribution-defaulted":           plainServices,
 	"ip-families-default-last":         plainServices,

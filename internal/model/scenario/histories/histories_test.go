@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
@@ -116,7 +117,7 @@ func TestRacesHave96HandOvers(t *testing.T) {
 	}
 }
 
-func TestNarrowNamesWhatTheFailureNeeds(t *testing.T) {
+func TestAFailureIsNamedAfterWhatItNeeds(t *testing.T) {
 	two := AtOnce(put(0, RequestsNodePorts(1), pods(0)), put(1, pods(1)))
 	onNode := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToClusterIP, Family: 4}
 	nodePort := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToNodePort, At: scenario.ChangingNode, Family: 4}
@@ -140,7 +141,12 @@ func TestNarrowNamesWhatTheFailureNeeds(t *testing.T) {
 	} {
 		b := world(true, true).history(c.steps...)
 		b.State().Probes = []scenario.Probe{c.probe}
-		if got := Narrow(b.Scenario, c.broken, "", c.minimal); got != c.want {
+		f := naming.Failure{Scenario: b.Scenario, Broken: c.broken, Reduction: naming.Partial}
+		if c.minimal {
+			f.Reduction = naming.Minimal
+		}
+		check := naming.Check{History: true, CanTest: func(spec.ID) bool { return true }}
+		if got := check.Name(f); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}

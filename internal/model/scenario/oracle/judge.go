@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -20,11 +19,12 @@ type Answer struct {
 	Mishap bool
 }
 
-// Violation returns the requirement that the answers break, or "". previous is the backend for SameBackend.
+// Violation returns the requirement that the answers break, or "". A MUST comes first. previous is the backend for SameBackend.
 // Whether each backend answered is considered only if complete is set, because that takes many requests.
 func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.ID {
 	var seen Set
-	var broken spec.ID
+	var misrouted, broken spec.ID
+	usable := true // every request reached a backend that may answer
 	for _, a := range answers {
 		switch {
 		case o.Health != 0:
@@ -33,27 +33,35 @@ func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.
 			}
 			continue
 		case a.Backend < 0 && o.Backends != 0:
-			broken = cmp.Or(broken, o.served)
+			broken, usable = graver(broken, o.served), false
 		case a.Backend < 0:
 		case !o.Backends.Has(a.Backend):
-			return o.blame(o.excluded[a.Backend])
+			misrouted, usable = graver(misrouted, o.excluded[a.Backend]), false
 		case a.Port != o.Port:
 			broken = spec.ProxyTargetPortNumber
 		case o.KeepsSource && !a.SourceKept:
-			broken = cmp.Or(broken, o.source)
+			broken = graver(broken, o.source)
 		}
 		if a.Backend >= 0 {
 			seen |= 1 << a.Backend
 		}
 	}
 	uneven := o.Each && complete && seen != o.Backends && (o.preferred == 0 || seen != o.preferred)
-	if o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || uneven {
-		broken = cmp.Or(broken, o.spread)
+	if broken = graver(misrouted, broken); usable && (o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || uneven) {
+		broken = graver(broken, o.spread)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
 		return o.wire
 	}
 	return o.blame(broken)
+}
+
+// graver returns the first of two broken requirements, unless only the second is a MUST. Either may be empty.
+func graver(first, second spec.ID) spec.ID {
+	if first == "" || second != "" && isMust(second) && !isMust(first) {
+		return second
+	}
+	return first
 }
 
 // blame returns the premise in place of a broken requirement, unless that would make a MUST out of a SHOULD.

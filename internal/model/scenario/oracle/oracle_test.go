@@ -52,6 +52,9 @@ func TestOutcomes(t *testing.T) {
 		"hairpin does not make hints a MUST": {
 			state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, `,"zones":[2]`), `"from":"backend","to":"clusterIP"`), []int{2}, spec.ProxyTopologyHintsUsed,
 		},
+		"ignored hints do not hide a missing answer": {
+			state(`,"distribution":"PreferClose"`, ready(0, `,"zones":[0]`)+","+ready(2, `,"zones":[2]`), fromPod), []int{2, -1}, spec.ProxyUDPForwarded,
+		},
 		"same node without hints":    {state(`,"distribution":"PreferSameNode"`, two, fromPod), []int{0, 0}, ""},
 		"other node without hints":   {state(`,"distribution":"PreferSameNode"`, two, fromPod), []int{1, 1}, spec.ProxyEveryEndpointSelected},
 		"same zone without hints":    {state(`,"distribution":"PreferClose"`, two+","+ready(2, ""), fromPod), []int{0, 1}, ""},
@@ -90,18 +93,6 @@ func TestOutcomes(t *testing.T) {
 		}
 		if got := out.Violation(answers, 0, true); specified && got != c.breaks {
 			t.Errorf("%s: breaks %q, want %q", name, got, c.breaks)
-		}
-	}
-}
-
-func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
-	for _, r := range spec.Default().Requirements {
-		if got := OutsideCore(scenario.Probe{To: scenario.ToClusterIP}, r.ID); got != r.ID {
-			t.Errorf("%s on a cluster IP becomes %q", r.ID, got)
-		}
-		got := OutsideCore(scenario.Probe{To: scenario.ToExternal}, r.ID)
-		if isMust(r.ID) != (got != "" && isMust(got)) || got != "" && spec.Default().Get(got).Profile == spec.ProfileCore {
-			t.Errorf("%s on an external IP becomes %q", r.ID, got)
 		}
 	}
 }

@@ -21,7 +21,8 @@ type route struct {
 	endpoints [scenario.AllPods]scenario.Endpoint
 }
 
-var reachable = map[scenario.To]spec.ID{
+// Reachable has the requirement that each kind of address is answered.
+var Reachable = map[scenario.To]spec.ID{
 	scenario.ToClusterIP: spec.ProxyClusterIPReachable, scenario.ToNodePort: spec.ProxyNodePortReachable,
 	scenario.ToExternal: spec.ProxyExternalIPReachable, scenario.ToIngress: spec.ProxyLoadBalancerReachable,
 	scenario.ToHealth: spec.ProxyHealthCheckLocalEndpoints,
@@ -30,7 +31,7 @@ var reachable = map[scenario.To]spec.ID{
 // decide returns false if the outcome is unspecified.
 func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 	v, p := r.service, r.probe
-	r.served, r.spread, r.Each = reachable[p.To], spec.ProxyEveryEndpointSelected, true
+	r.served, r.spread, r.Each = Reachable[p.To], spec.ProxyEveryEndpointSelected, true
 	if port.Protocol == corev1.ProtocolUDP && p.To == scenario.ToHealth {
 		r.needs = spec.ProxyUDPForwarded
 	} else if port.Protocol == corev1.ProtocolUDP {

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// WireRequirements are those that a mishap on the wire breaks. They are not Diagnosable, because only their own checks send such probes.
+// WireRequirements are those that a mishap on the wire breaks. They are not in naming.Diagnosable, because only their own checks send such probes.
 var WireRequirements = map[candidate.Wire]spec.ID{
 	candidate.PortReuse: spec.ProxySourcePortReused, candidate.HalfClose: spec.ProxyHalfClose, candidate.EachSize: spec.ProxyPacketSizes,
 	candidate.Fragments: spec.ProxyLargeDatagrams, candidate.ReversedFragments: spec.ProxyLargeDatagrams, candidate.Stream: spec.ProxyLargeStreams,

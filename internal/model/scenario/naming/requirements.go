@@ -1,4 +1,4 @@
-package oracle
+package naming
 
 import "github.com/service-conformance/conformance/framework/spec"
 
@@ -21,4 +21,9 @@ var Diagnosable = []spec.ID{
 	spec.ProxyTerminatingHealthCheckFails, spec.ProxyTerminatingLocalUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTopologyHintsUsed,
 	spec.ProxyTrafficDistributionLocalFirst, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyTrafficDistributionSameNode,
 	spec.ProxyTrafficDistributionSameZone, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPForwarded, spec.ProxyUnreadyEndpointAvoided, spec.ProxyVIPForEveryType,
+}
+
+// OfHistories are those that only the failure of a history can be reported as.
+var OfHistories = []spec.ID{
+	spec.ProxyClusterIPOnEveryNode, spec.ProxyGapFollowed, spec.ProxyNodePortEveryNode, spec.ProxyNodeZoneFollowed, spec.ProxyServicesIndependent,
 }

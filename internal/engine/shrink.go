@@ -1,0 +1,176 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/histories"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// A check starts no further round of shrinking after shrinkEach for one finding, or shrinkAll for all of them.
+const (
+	shrinkEach = 90 * time.Second
+	shrinkAll  = 6 * time.Minute
+)
+
+// triesAlone is how often a reduced scenario must pass on its own before its settings are ruled out as the cause. Some
+// bugs depend on the order of generated names, and show only every other time.
+const triesAlone = 6
+
+// shrink observes without controls, so it keeps the level of the requirement. If a smaller scenario breaks one of a
+// higher level, a full test has to confirm that.
+func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) finding {
+	ginkgo.GinkgoHelper()
+	if f = st.withoutTriggers(ctx, f); f.repeats != "" {
+		return f
+	}
+	minimal, found := true, f
+	var graver *finding
+	var passing []scenario.Scenario // since the scenario last got smaller
+	try := func(candidates []scenario.Scenario) (results []*finding) {
+		if minimal = graver == nil && st.now().Before(deadline) && st.repeated(&found) == ""; !minimal {
+			return nil
+		}
+		batch := st.attempt(ctx, candidates, func(what string, trials []trial) (observations []check.Observation) {
+			for range 2 { // controllers may need the second turn
+				minimal = minimal && st.sync(ctx)
+				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, hasFailed) {
+					break
+				}
+			}
+			return observations
+		})
+		if !minimal {
+			return nil
+		}
+		for _, m := range batch {
+			var result *finding
+			if m.failedLast() {
+				switch g := &m.findings[0]; {
+				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // another failure
+				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
+				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // another failure, or a proxy that is still catching up
+				case g.weight() == f.weight():
+					result = g
+				case g.weight() > f.weight():
+					graver = cmp.Or(graver, g)
+				}
+			}
+			if results = append(results, result); len(m.findings) == 0 && !m.rejected {
+				passing = append(passing, m.Scenario)
+			}
+		}
+		if slices.ContainsFunc(results, func(f *finding) bool { return f != nil }) {
+			passing = nil
+		}
+		return results
+	}
+	_, f = scenario.Shrink(f.scenario, f, max(1, st.width()/st.copies), st.admit, try)
+	f.passing = passing
+	if graver != nil {
+		started := st.now()
+		if confirmed := st.test(ctx, []scenario.Scenario{graver.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == graver.requirement && !confirmed[0].control {
+			return st.shrink(ctx, confirmed[0], deadline.Add(st.now().Sub(started)))
+		}
+	}
+	// Its settings explain the failure only if they suffice for it.
+	deadline, minimal = st.now().Add(shrinkEach), minimal && !st.takesMinutes(f.scenario)
+	for passes := 1; minimal && graver == nil && st.sync(ctx); passes++ { // the sync settles the last deletions
+		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
+			break
+		}
+		if passes == triesAlone {
+			f.reduction, f.passing = naming.PassesAlone, nil
+			f.note("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
+			return f
+		}
+	}
+	if f.reduction = naming.Minimal; !minimal {
+		f.reduction = naming.Partial
+		f.note("the scenario was not fully reduced, so the cause may be another of its settings")
+	}
+	return f
+}
+
+// attempt runs scenarios side by side, as far as they have the same waits and events of the node. For each, it returns a copy that failed
+// in the last state, or else the first.
+func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, observe func(string, []trial) []check.Observation) (tried []*member) {
+	ginkgo.GinkgoHelper()
+	var members []*member
+	var batches [][]*member
+	for i := range len(all) * st.copies {
+		m := st.member(all[i/st.copies], false)
+		k := slices.IndexFunc(batches, func(batch []*member) bool {
+			return batch[0].Idles() == m.Idles() && (st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
+		})
+		if members = append(members, m); k < 0 {
+			k, batches = len(batches), append(batches, nil)
+		}
+		batches[k] = append(batches[k], m)
+	}
+	for _, batch := range batches {
+		st.play(ctx, batch, false, observe)
+	}
+	for copies := range slices.Chunk(members, st.copies) {
+		tried = append(tried, copies[max(0, slices.IndexFunc(copies, (*member).failedLast))])
+	}
+	return tried
+}
+
+func (m *member) failedLast() bool {
+	return len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States)
+}
+
+// admit reports whether a smaller scenario is worth trying. Removing a field can itself be a special case, such as an
+// unset condition or a port name that no longer matches, and would find another failure.
+func (st *Stage) admit(current, smaller scenario.Scenario) bool {
+	expect := func(s scenario.Scenario) (oracle.Outcome, bool) {
+		last := len(s.States) - 1
+		return st.cluster.Expect(s, last, s.States[last].Probes[0])
+	}
+	before, _ := expect(current)
+	after, specified := expect(smaller)
+	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
+		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current) ||
+		slices.Contains(after.Requirements(), spec.ProxyEndpointPortNameMatched) && !slices.Contains(before.Requirements(), spec.ProxyEndpointPortNameMatched)
+	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.copies > 1 && !histories.Shorter(smaller, current) {
+		return false
+	}
+	return specified && !special && !st.takesMinutes(smaller) && st.supports(after.Requirements()...)
+}
+
+func (st *Stage) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !st.net.Simulated() }
+
+// hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
+// no simplification.
+func hasUnnumberedPort(s scenario.Scenario) bool {
+	for _, state := range s.States {
+		for _, l := range state.Slices {
+			if slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sync waits until a new, plain Service works on every node, and reports whether it did.
+func (st *Stage) sync(ctx context.Context) bool {
+	ginkgo.GinkgoHelper()
+	control := st.member(coverage.PlainIn(st.families, false), true)
+	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
+		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
+	})
+	return !control.stopped && !control.rejected
+}

@@ -1,0 +1,132 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+)
+
+// job is a run of one check against the reference.
+type job struct {
+	faults  string
+	body    func(context.Context, *Stage)
+	want    int // the exit code
+	run     report.Run
+	results []check.Result
+}
+
+// withService returns a scenario with two endpoints on the node of its client, and one on another.
+func withService(v scenario.Service) scenario.Scenario {
+	s := coverage.PlainIn("4", false)
+	state := &s.States[0]
+	v.Families, v.Ports = "4", state.Services[0].Ports
+	if v.Type == corev1.ServiceTypeNodePort {
+		v.Ports[0].NodePort = 1
+	}
+	for _, pod := range []int{1, 3} {
+		e := state.Slices[0].Endpoints[0]
+		e.Pod = pod
+		state.Slices[0].Endpoints = append(state.Slices[0].Endpoints, e)
+	}
+	state.Services[0], state.Probes = v, []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP, Family: 4}, {From: scenario.FromHost, To: scenario.ToClusterIP, Family: 4}}
+	return s
+}
+
+// shuffled runs scenarios in a seeded order, with a clock that leaves time for about that many rounds of shrinking.
+func shuffled(rounds int) func(context.Context, *Stage) {
+	return func(ctx context.Context, st *Stage) {
+		all := []scenario.Scenario{
+			withService(scenario.Service{InternalLocal: true, Distribution: "PreferClose", Labeled: true}),
+			withService(scenario.Service{Affinity: true, Distribution: "PreferClose"}), withService(scenario.Service{InternalLocal: true}),
+		}
+		rand.New(rand.NewPCG(uint64(rounds), 0)).Shuffle(len(all), reflect.Swapper(all))
+		var now time.Time
+		st.now = func() time.Time { now = now.Add(shrinkAll / time.Duration(rounds)); return now }
+		st.RunScenarios(ctx, all, len(all), 0, "")
+	}
+}
+
+// losingPorts gives the first node ports that a scenario picks to other Services. Only that scenario has session affinity.
+func losingPorts(count int) func(context.Context, *Stage) {
+	return func(ctx context.Context, st *Stage) {
+		pick, left := st.freeNodePort, count
+		st.freeNodePort = func(ctx context.Context) int32 {
+			port := pick(ctx)
+			if left--; left >= 0 {
+				other := kit.Exposed(st.net.Name("other"), kit.WithoutSelector())
+				other.Spec.Type, other.Spec.Ports[0].NodePort = corev1.ServiceTypeNodePort, port
+				st.net.Expose(ctx, other)
+			}
+			return port
+		}
+		all := []scenario.Scenario{withService(scenario.Service{Type: corev1.ServiceTypeNodePort, Affinity: true}), withService(scenario.Service{})}
+		st.RunScenarios(ctx, all, len(all), 0, "")
+	}
+}
+
+// The checks can run only once in a process, so this test has all jobs.
+func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
+	jobs := map[string]*job{
+		"a lost port":           {body: losingPorts(1), want: report.ExitConformant},
+		"a lost port and a bug": {body: losingPorts(1), faults: "no-affinity", want: report.ExitNonConformant},
+		"only lost ports":       {body: losingPorts(100), want: report.ExitUnknown},
+	}
+	for faults, want := range map[string]int{
+		"internal-local-with-distribution-unserved":             report.ExitNonConformant,
+		"internal-local-with-distribution-unserved no-affinity": report.ExitNonConformant,
+		// This one breaks a SHOULD on every probe of a pod, also those of plain Services.
+		"client-address-always-rewritten":                                           report.ExitConformant,
+		"client-address-always-rewritten no-affinity":                               report.ExitNonConformant,
+		"client-address-always-rewritten internal-local-with-distribution-unserved": report.ExitNonConformant,
+	} {
+		for _, rounds := range []int{1, 5, 8, 1000} {
+			jobs[fmt.Sprintf("%s, %d rounds", faults, rounds)] = &job{faults: faults, body: shuffled(rounds), want: want}
+		}
+	}
+	var turns []runner.Turn
+	for name, j := range jobs {
+		ginkgo.Describe(name, func() {
+			check.It(spec.ProxyEveryWay, name, Diagnosing, func(ctx context.Context, net *check.Network) { j.body(ctx, NewStage(net)) })
+		})
+		faults, err := fault.Parse(strings.Fields(j.faults)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		implementation, err := reference.New(reference.Options{Faults: faults, Apart: true, Seed: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = implementation.Close(context.Background()) })
+		j.run = report.Run{Candidate: implementation.Describe(), Seed: 1, Planned: 1}
+		turns = append(turns, runner.Turn{Only: map[string]bool{spec.CheckName(spec.ProxyEveryWay, name): true}, Options: runner.Options{
+			Candidate: implementation, RunID: "test", Seed: 1, Sink: func(e check.Event) {
+				if e.Result != nil {
+					j.results = append(j.results, *e.Result)
+				}
+			},
+		}})
+	}
+	runner.InTurn(t.Context(), turns)
+	for name, j := range jobs {
+		if got := report.Build(j.run, j.results).ExitCode(); got != j.want || len(j.results) == 0 {
+			t.Errorf("%s: exit code %d, want %d: %+v", name, got, j.want, j.results)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package naming
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+// evidence is a failure with the parts of its scenario that the rules look at.
+type evidence struct {
+	*Check
+	Failure
+	last  *scenario.State
+	probe scenario.Probe
+	// service is nil if the probe's Service is deleted.
+	service              *scenario.Service
+	minimal, toClusterIP bool
+}
+
+func newEvidence(c *Check, f Failure) *evidence {
+	last := &f.Scenario.States[len(f.Scenario.States)-1]
+	p := last.Probes[0]
+	return &evidence{Check: c, Failure: f, last: last, probe: p, service: last.Service(p.Service), minimal: f.Reduction == Minimal, toClusterIP: p.To == scenario.ToClusterIP}
+}
+
+func (e *evidence) breaks(anyOf ...spec.ID) bool { return slices.Contains(anyOf, e.Broken) }
+
+func (e *evidence) port() scenario.Port {
+	return e.service.Ports[min(e.probe.Port, len(e.service.Ports)-1)]
+}
+
+func (e *evidence) hasOtherService() bool {
+	return slices.ContainsFunc(e.Scenario.States, func(state scenario.State) bool {
+		return slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.ID != e.probe.Service })
+	})
+}
+
+// updated returns the requirement of the field that the scenario updates, or "". A plan varies other fields too, so its rule counts
+// only if the scenario still changes it.
+func (e *evidence) updated() spec.ID {
+	setting := func(v *scenario.Service) any {
+		return map[spec.ID]any{
+			spec.ProxyAffinityClientIP: v.Affinity, spec.ProxyAffinityTimeout: v.AffinityTimeout,
+			spec.ProxyInternalLocalNodeEndpoints: v.InternalLocal, spec.ProxyExternalLocalNodeEndpoints: v.ExternalLocal,
+		}[e.Updated]
+	}
+	changesRule := slices.ContainsFunc(e.Scenario.States, func(state scenario.State) bool {
+		was := state.Service(e.service.ID)
+		return was != nil && setting(was) != setting(e.service)
+	})
+	if len(e.Scenario.States) == 1 || e.Plan && !changesRule {
+		return ""
+	}
+	return e.Updated
+}
+
+// gainsEndpoint reports whether the last step keeps the Services as they are, and adds an endpoint to one of them.
+func gainsEndpoint(s scenario.Scenario, id int) bool {
+	if len(s.States) < 2 {
+		return false
+	}
+	was, is := &s.States[len(s.States)-2], &s.States[len(s.States)-1]
+	return reflect.DeepEqual(was.Services, is.Services) && slices.ContainsFunc(is.PodsOf(id), func(pod int) bool { return !slices.Contains(was.PodsOf(id), pod) })
+}
+
+func hasHints(l scenario.Slice) bool {
+	return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return len(e.Zones)+len(e.Nodes) > 0 })
+}
+
+// untouched reports whether the last step left a Service and its endpoints as they were.
+func untouched(s scenario.Scenario, id int) bool {
+	own := func(state scenario.State) *scenario.State {
+		return &scenario.State{
+			Services: slices.DeleteFunc(slices.Clone(state.Services), func(v scenario.Service) bool { return v.ID != id }),
+			Slices:   slices.DeleteFunc(slices.Clone(state.Slices), func(l scenario.Slice) bool { return l.Service != id }),
+		}
+	}
+	return own(s.States[len(s.States)-2]).SameObjects(own(s.States[len(s.States)-1]))
+}
+
+// removesEndpoint reports whether the Service with an ID ever had an endpoint that it lacks in the end.
+func removesEndpoint(s scenario.Scenario, id int) bool {
+	listed := func(state scenario.State) (pods oracle.Set) {
+		for _, l := range state.Slices {
+			for _, e := range l.Endpoints {
+				if l.Service == id {
+					pods |= 1 << e.Pod
+				}
+			}
+		}
+		return pods
+	}
+	kept := listed(s.States[len(s.States)-1])
+	return slices.ContainsFunc(s.States[:len(s.States)-1], func(state scenario.State) bool {
+		v := state.Service(id)
+		return listed(state)&^kept != 0 || v != nil && v.Selector != ""
+	})
+}

@@ -1,0 +1,88 @@
+package naming
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+)
+
+func isMust(id spec.ID) bool { return level(id) == spec.Must }
+
+// The time for shrinking decides the scenario and the Reduction of a failure, and the order of the checks what it Repeats.
+func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
+	random, all := rand.New(rand.NewPCG(1, 0)), slices.Concat(Diagnosable, OfHistories)
+	anyID := func() spec.ID { return all[random.IntN(len(all))] }
+	oneIn := func(n int) bool { return random.IntN(n) == 0 }
+	renamed := map[spec.ID]bool{}
+	for _, group := range coverage.Plan() {
+		rows, err := group.Rows()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, row := range rows {
+			s, _ := row.Scenario(func([]spec.ID) bool { return true })
+			last := len(s.States) - 1
+			s = s.Focus(last, s.States[last].Probes[random.IntN(len(s.States[last].Probes))])
+			for _, broken := range all {
+				unclaimed := spec.Default().Get(anyID()).Feature
+				c := Check{History: oneIn(3), Plan: oneIn(3), Updated: anyID(), Plain: anyID(), CanTest: func(id spec.ID) bool { return spec.Default().Get(id).Feature != unclaimed }}
+				f := Failure{Scenario: s, Broken: broken, Reduction: Reduction(random.IntN(4)), Unanswered: oneIn(2), Control: oneIn(8)}
+				if oneIn(8) {
+					f.Repeats = anyID()
+				}
+				switch got := c.Name(f); {
+				case got == broken, got == "" && !isMust(broken):
+				case got == "" || level(got) != level(broken) || !c.CanTest(got):
+					t.Fatalf("%s becomes %q without %s: %+v", broken, got, unclaimed, f)
+				case !f.Control && f.Repeats == "" && got != c.Updated:
+					renamed[got] = true
+				}
+			}
+		}
+	}
+	if len(renamed) < 20 {
+		t.Errorf("the sample reaches only the rules of %v", renamed)
+	}
+}
+
+func TestName(t *testing.T) {
+	const unreachable, local = spec.ProxyClusterIPReachable, spec.ProxyInternalLocalNodeEndpoints
+	both := scenario.Service{InternalLocal: true, Distribution: "PreferClose"}
+	for name, c := range map[string]struct {
+		service      scenario.Service
+		reduction    Reduction
+		broken, want spec.ID
+	}{
+		"no answer with a policy and a distribution": {both, Minimal, unreachable, local},
+		"the same, partly shrunk":                    {both, Partial, unreachable, spec.ProxyEveryWay},
+		"the same, not shrunk":                       {both, NotShrunk, unreachable, unreachable},
+		"a distribution overrides the policy":        {both, Minimal, local, spec.ProxyTrafficDistributionLocalFirst},
+		"no answer with a distribution":              {scenario.Service{Distribution: "PreferClose"}, Minimal, unreachable, spec.ProxyEveryWay},
+		"no affinity with a timeout":                 {scenario.Service{Affinity: true, AffinityTimeout: 600}, Minimal, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout},
+		"the fallback of the other policy":           {scenario.Service{ExternalLocal: true}, Minimal, spec.ProxyTerminatingAvoided, spec.ProxyExternalPolicyScope},
+		"a pod that never was an endpoint":           {scenario.Service{}, Minimal, spec.ProxyEndpointRemoved, spec.ProxyEqualPortsSeparate},
+	} {
+		c.service.Families, c.service.Ports = "4", []scenario.Port{{}}
+		state := scenario.State{Services: []scenario.Service{c.service}, Probes: []scenario.Probe{{From: scenario.FromPod, To: scenario.ToClusterIP}}}
+		check := Check{Plan: true, Updated: spec.ProxyAffinityClientIP, CanTest: func(spec.ID) bool { return true }}
+		if got := check.Name(Failure{Scenario: scenario.Scenario{States: []scenario.State{state}}, Broken: c.broken, Reduction: c.reduction}); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestExternalIPsCostNoCoreRequirement(t *testing.T) {
+	for _, r := range spec.Default().Requirements {
+		if got := OutsideCore(scenario.Probe{To: scenario.ToClusterIP}, r.ID); got != r.ID {
+			t.Errorf("%s on a cluster IP becomes %q", r.ID, got)
+		}
+		got := OutsideCore(scenario.Probe{To: scenario.ToExternal}, r.ID)
+		if isMust(r.ID) != (got != "" && isMust(got)) || got != "" && spec.Default().Get(got).Profile == spec.ProfileCore {
+			t.Errorf("%s on an external IP becomes %q", r.ID, got)
+		}
+	}
+}
