@@ -96,7 +96,7 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 		{"hints-ignored", policy, "deleted-formerly-local-served", spec.ProxyServiceRemoved},
 		{"hints-ignored", "pairs ?", "deleted-affinity-service-served", spec.ProxyServiceRemoved},
 		{"ready-unset-is-not", expiry, "affinity-never-expires", spec.ProxyAffinityTimeout},
-		{"affinity-lost-with-new-endpoints", "update of endpoints.addresses", "no-affinity", spec.ProxyAffinityClientIP},
+		{"ready-unset-is-not", "pairs ?", "no-affinity", spec.ProxyAffinityClientIP},
 	} {
 		for faults, fails := range map[string]bool{c.should: false, c.should + "," + c.must: true} {
 			dir := t.TempDir()

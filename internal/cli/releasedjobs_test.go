@@ -11,6 +11,14 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
+// foundSince has the stored jobs whose fault also breaks a MUST that their release did not see. They now fail with it.
+var foundSince = map[string]string{
+	// A client also stays pinned to a remote endpoint when the traffic policy becomes Local.
+	"38256140/affinity-to-lost-endpoint": "proxy-internal-local-node-endpoints",
+	"c41e5149/affinity-to-lost-endpoint": "proxy-internal-local-node-endpoints",
+	"c41e5149/another-seed":              "proxy-internal-local-node-endpoints",
+}
+
 // A job that is green with a baseline stays green when its user upgrades, and one with a new bug stays red.
 func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 	effort.Sweep(t)
@@ -25,13 +33,19 @@ func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 		}
 		release := filepath.Dir(path)
 		for _, job := range jobs {
-			t.Run(filepath.Base(release)+"/"+job.Name, func(t *testing.T) {
+			name := filepath.Base(release) + "/" + job.Name
+			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
 				if err := os.CopyFS(dir, os.DirFS(release)); err != nil {
 					t.Fatal(err)
 				}
-				if stdout, stderr, code := conformance(t, dir, strings.Fields(job.Command)...); code != job.ExitCode {
+				stdout, stderr, code := conformance(t, dir, strings.Fields(job.Command)...)
+				if id := foundSince[name]; id != "" {
+					if code != 1 || !strings.Contains(stdout, "FAILED  "+id) {
+						t.Errorf("`conformance %s` exits %d, but should fail %s\n%s%s", job.Command, code, id, stdout, stderr)
+					}
+				} else if code != job.ExitCode {
 					t.Errorf("in %s, `conformance %s` exits %d, but was released with %d\n%s%s", release, job.Command, code, job.ExitCode, stdout, stderr)
 				}
 			})

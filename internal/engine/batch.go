@@ -24,6 +24,8 @@ type member struct {
 	control bool
 	// previous has the backend that last answered each probe.
 	previous map[scenario.Probe]int
+	// pins has the session of each path, if that is known.
+	pins map[scenario.Probe]pin
 	// rejected is set once the API server has rejected a state, and lostPort if that was for a node port that another Service got first.
 	rejected, lostPort bool
 	// stopped is set once a probe has failed, and findings says which.
@@ -94,7 +96,9 @@ type finding struct {
 	notes   []string
 	// unanswered is set if no backend answered.
 	unanswered bool
-	reduction  naming.Reduction
+	// byChance is set if the failure depends on the backend that a session was given.
+	byChance  bool
+	reduction naming.Reduction
 	// repeats is the requirement of another failure, if the scenario passes without its trigger.
 	repeats spec.ID
 }
@@ -113,7 +117,7 @@ func (f *finding) phase() int {
 
 func (st *Stage) member(s scenario.Scenario, control bool) *member {
 	st.slots++
-	return &member{Scenario: s, placement: st.env.Place(st.slots, s), control: control, previous: map[scenario.Probe]int{}}
+	return &member{Scenario: s, placement: st.env.Place(st.slots, s), control: control, previous: map[scenario.Probe]int{}, pins: map[scenario.Probe]pin{}}
 }
 
 // portAttempts is how often a scenario runs if other Services keep taking the node ports that it is about to request.
@@ -215,7 +219,9 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 		for _, flows := range []bool{false, true} {
 			trials := st.trials(batch, active, index, flows, counts)
 			if len(trials) > 0 || !flows { // an observer may have to wait for a state that has no probes
-				for i, o := range observe(what, trials) {
+				seen := observe(what, trials)
+				st.followSessions(trials, seen, func(again []trial) []check.Observation { return observe(what, again) })
+				for i, o := range seen {
 					st.record(ctx, &trials[i], o, index, counts)
 				}
 			}
@@ -226,7 +232,7 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 			}
 			st.others.look(ctx, what, func() []string { return st.servicesOf(active, index) })
 		}
-		if counts && st.copies > 1 && slices.ContainsFunc(active, (*member).lostRace) { // each further loss would cost another full wait
+		if counts && st.races && slices.ContainsFunc(active, (*member).lostRace) { // each further loss would cost another full wait
 			break
 		}
 		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.

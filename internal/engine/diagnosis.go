@@ -35,6 +35,11 @@ func (c *cause) sameStep(f *finding) bool {
 	return o != nil && o.placement == f.placement && len(o.scenario.States) == len(f.scenario.States)
 }
 
+// losesSessionsAnyway reports whether f is a client that moved when endpoints changed, and c one that moved without such a change.
+func (c *cause) losesSessionsAnyway(f *finding) bool {
+	return c.byChance && c.symptom == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
+}
+
 // diagnose shrinks one finding for each requirement, MUSTs first. The smaller scenario often names another one.
 func (st *Stage) diagnose(ctx context.Context, all []finding) (diagnosed []check.Finding) {
 	ginkgo.GinkgoHelper()
@@ -108,7 +113,9 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (diagnosed []check
 		known := f.known()
 		symptom, phase := f.requirement, f.phase()
 		alike := func(c cause) bool { return c.symptom == symptom }
-		if explained(&f, func(c cause) bool { return alike(c) && !known || c.foundIn < phase || c.sameStep(&f) }) {
+		if explained(&f, func(c cause) bool {
+			return (alike(c) || c.losesSessionsAnyway(&f)) && !known || c.foundIn < phase || c.sameStep(&f)
+		}) {
 			continue
 		}
 		found := f
@@ -208,10 +215,11 @@ func (f *finding) weight() int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(f.requirement).Level)
 }
 
-// detour is above 0 for a failure on an optional kind of address. Another failure of the same requirement says more
-// about the cause.
+// detour is above 0 if another failure may say more about the cause, as for one on an optional kind of address.
 func (f *finding) detour() int {
 	switch to := lastProbe(f.scenario).To; {
+	case f.requirement == spec.ProxyAffinityBackendAdded: // see losesSessionsAnyway
+		return 3
 	case to == scenario.ToExternal:
 		return 2
 	case to != scenario.ToClusterIP && naming.AboutLifecycle(f.requirement):

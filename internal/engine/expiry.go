@@ -33,8 +33,11 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 	ginkgo.GinkgoHelper()
 	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
 		st.sync(ctx) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
-		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil }) {
+		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
 			st.sync(ctx) // the first shows only that the proxy has begun to apply the change, and no probe tells a recreated Service from the old one
+		}
+		if !st.timesSessions {
+			st.connectFirst(ctx, trials)
 		}
 	}
 	start := st.net.Now()

@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
-	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 )
 
@@ -88,7 +87,7 @@ func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 // RunRaces passes cluster IPs from deleted Services to new ones, many times.
 func (st *Stage) RunRaces(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	st.copies = coverage.GroupSize
+	st.races = true
 	st.RunHistories(ctx, st.World().Races())
 	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
 		st.handOvers, 100*check.ShareMissed(st.handOvers, missedRace), 100*missedRace)

@@ -64,7 +64,7 @@ func (st *Stage) comparable() bool { return !st.ofHistories && st.aroundWrites =
 // If it still fails, it has another cause, and the result is a finding that lacks the trigger.
 func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
-	if !st.comparable() {
+	if !st.comparable() || f.byChance { // a single pass would say nothing
 		return f
 	}
 	failed := st.alreadyFailed()

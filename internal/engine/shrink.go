@@ -36,15 +36,23 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 		return f
 	}
 	minimal, found := true, f
+	copies := 1 // how often each scenario runs side by side
+	if st.races {
+		copies = coverage.GroupSize
+	} else if f.byChance {
+		copies = st.width()
+	}
 	var graver *finding
 	var passing []scenario.Scenario // since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
 		if minimal = graver == nil && st.now().Before(deadline) && st.repeated(&found) == ""; !minimal {
 			return nil
 		}
-		batch := st.attempt(ctx, candidates, func(what string, trials []trial) (observations []check.Observation) {
+		batch := st.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need the second turn
-				minimal = minimal && st.sync(ctx)
+				if minimal = minimal && st.sync(ctx); found.byChance {
+					st.connectFirst(ctx, trials)
+				}
 				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, hasFailed) {
 					break
 				}
@@ -76,7 +84,10 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 		}
 		return results
 	}
-	_, f = scenario.Shrink(f.scenario, f, max(1, st.width()/st.copies), st.admit, try)
+	admit := func(current, smaller scenario.Scenario) bool { // a session depends on the endpoints of every state
+		return st.admit(current, smaller) && (!found.byChance || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
+	}
+	_, f = scenario.Shrink(f.scenario, f, max(1, st.width()/copies), admit, try)
 	f.passing = passing
 	if graver != nil {
 		started := st.now()
@@ -105,12 +116,12 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 
 // attempt runs scenarios side by side, as far as they have the same waits and events of the node. For each, it returns a copy that failed
 // in the last state, or else the first.
-func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, observe func(string, []trial) []check.Observation) (tried []*member) {
+func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
 	ginkgo.GinkgoHelper()
 	var members []*member
 	var batches [][]*member
-	for i := range len(all) * st.copies {
-		m := st.member(all[i/st.copies], false)
+	for i := range len(all) * copies {
+		m := st.member(all[i/copies], false)
 		k := slices.IndexFunc(batches, func(batch []*member) bool {
 			return batch[0].Idles() == m.Idles() && (st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
 		})
@@ -122,8 +133,8 @@ func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, observe f
 	for _, batch := range batches {
 		st.play(ctx, batch, false, observe)
 	}
-	for copies := range slices.Chunk(members, st.copies) {
-		tried = append(tried, copies[max(0, slices.IndexFunc(copies, (*member).failedLast))])
+	for same := range slices.Chunk(members, copies) {
+		tried = append(tried, same[max(0, slices.IndexFunc(same, (*member).failedLast))])
 	}
 	return tried
 }
@@ -144,7 +155,7 @@ func (st *Stage) admit(current, smaller scenario.Scenario) bool {
 	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
 		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current) ||
 		slices.Contains(after.Requirements(), spec.ProxyEndpointPortNameMatched) && !slices.Contains(before.Requirements(), spec.ProxyEndpointPortNameMatched)
-	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.copies > 1 && !histories.Shorter(smaller, current) {
+	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.races && !histories.Shorter(smaller, current) {
 		return false
 	}
 	return specified && !special && !st.takesMinutes(smaller) && st.supports(after.Requirements()...)
@@ -155,14 +166,19 @@ func (st *Stage) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !s
 // hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
 // no simplification.
 func hasUnnumberedPort(s scenario.Scenario) bool {
-	for _, state := range s.States {
-		for _, l := range state.Slices {
-			if slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 }) {
-				return true
-			}
-		}
-	}
-	return false
+	return anySlice(s, func(l scenario.Slice) bool {
+		return slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 })
+	})
+}
+
+func hasUnsetCondition(s scenario.Scenario) bool {
+	return anySlice(s, func(l scenario.Slice) bool {
+		return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return e.Ready == nil || e.Serving == nil || e.Terminating == nil })
+	})
+}
+
+func anySlice(s scenario.Scenario, is func(scenario.Slice) bool) bool {
+	return slices.ContainsFunc(s.States, func(state scenario.State) bool { return slices.ContainsFunc(state.Slices, is) })
 }
 
 // sync waits until a new, plain Service works on every node, and reports whether it did.

@@ -50,8 +50,8 @@ type Stage struct {
 	derived bool
 	// families are those of the plain Services that show that the proxies have caught up. A proxy may sync each on its own.
 	families string
-	// copies is how often shrinking runs each scenario side by side. A race needs several.
-	copies int
+	// races says that the scenarios try to provoke a race.
+	races bool
 
 	others *bystanders
 	// triggers are those of the failures that this check has shrunk.
@@ -71,7 +71,7 @@ type Stage struct {
 
 // NewStage returns a stage on the first three nodes. It starts nothing yet.
 func NewStage(net *check.Network) *Stage {
-	st := &Stage{net: net, now: time.Now, freeNodePort: nodePortPicker(net), bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, copies: 1, families: "4", supported: map[spec.ID]bool{}}
+	st := &Stage{net: net, now: time.Now, freeNodePort: nodePortPicker(net), bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, families: "4", supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),

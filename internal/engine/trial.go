@@ -28,6 +28,11 @@ const briefRequests = 2
 type trial struct {
 	*member
 	probe scenario.Probe
+	// index is that of its state.
+	index    int
+	expected *oracle.Outcome
+	// moved is the requirement that its client broke by leaving its backend, if it did.
+	moved spec.ID
 	// violation returns the requirement that outcomes break, or "".
 	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
 	// requirements are those that violation can return.
@@ -39,7 +44,7 @@ type trial struct {
 
 // broken returns the requirement that the outcomes of a failed trial break.
 func (t *trial) broken(outcomes []candidate.Outcome) spec.ID {
-	if id := cmp.Or(t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || t.session == nil {
+	if id := cmp.Or(t.moved, t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || t.session == nil {
 		return id
 	}
 	if t.session.Timeout == time.Duration(corev1.DefaultClientIPServiceAffinitySeconds)*time.Second {
@@ -79,18 +84,17 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 			if !specified || !exists || p.Former && slices.ContainsFunc(batch, func(other *member) bool { return other.placement.Claims(probe) }) {
 				continue
 			}
-			previous, answered := m.previous[p]
-			if !st.canSend(p, &out) || out.SameBackend && !answered {
+			if !st.canSend(p, &out) {
 				if counts {
 					st.skipped++
 				}
 				continue
 			}
-			t := trial{member: m, probe: p, violation: st.judge(&out, &probe, st.env.Family(p.Family), previous), requirements: out.Requirements()}
+			t := trial{member: m, probe: p, index: index, expected: &out, violation: st.judge(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
-			want.Text, want.Shots = st.describe(&out, previous)
+			want.Text, want.Shots = st.describe(&out)
 			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
 			if p.Brief {
 				want.Shots = min(want.Shots, briefRequests)
@@ -130,6 +134,7 @@ func (st *Stage) record(ctx context.Context, t *trial, o check.Observation, inde
 		requirement := st.namer().Observe(observed)
 		f := finding{
 			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control, seen: t.described(o.Case, index, requirement), placement: t.placement,
+			byChance:   st.dependsOnSession(t, &o),
 			unanswered: !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
 		if observed.StatusOverwritten {
@@ -161,7 +166,7 @@ func (st *Stage) backendOf(o *candidate.Outcome) int {
 	return backend
 }
 
-func (st *Stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily, previous int) func([]candidate.Outcome, bool) spec.ID {
+func (st *Stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
 	ginkgo.GinkgoHelper()
 	kept := func(o *candidate.Outcome) bool {
 		return !slices.Contains(kit.NodeAddresses(st.net), o.Source.Addr().Unmap())
@@ -180,18 +185,18 @@ func (st *Stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev
 				answers[i].Status = o.HTTP.Code
 			}
 		}
-		return out.Violation(answers, previous, complete)
+		return out.Violation(answers, complete)
 	}
 }
 
 const fromClient = ", seen from the client's address"
 
 // describe returns the text of an outcome, and the number of requests that it takes to test it.
-func (st *Stage) describe(out *oracle.Outcome, previous int) (text string, requests int) {
+func (st *Stage) describe(out *oracle.Outcome) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
 	for b, pod := range st.env.Backends {
-		if out.Backends.Has(b) && (!out.SameBackend || b == previous) {
+		if out.Backends.Has(b) {
 			pods, names = append(pods, pod), append(names, pod.Name)
 		}
 	}
@@ -202,8 +207,6 @@ func (st *Stage) describe(out *oracle.Outcome, previous int) (text string, reque
 		return fmt.Sprintf("HTTP %d", out.Health), 1
 	case out.Backends == 0:
 		return "not answered by any backend", 1
-	case out.SameBackend:
-		text = "still answered by "
 	case out.Affinity:
 		text = "always answered by the same pod among "
 	case out.Each:

@@ -1,7 +1,10 @@
 package proxy
 
 import (
+	"cmp"
 	"net/netip"
+	"slices"
+	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -60,7 +63,33 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityBackendAdded),
 		affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
 
+	// Sessions through changes.
+	{rulebook.Fault("affinity-not-with-one-endpoint", "No session begins while a Service has one endpoint, so clients move when it gets a second.",
+		spec.ProxyAffinityBackendAdded), noAffinity(func(d *destination) bool { return len(d.port.v4) == 1 })},
+	{rulebook.Fault("affinity-lost-with-terminating-endpoint", "All clients lose their session when any endpoint starts or finishes terminating.",
+		spec.ProxyAffinityBackendAdded), affinityKeyWith(func(sp *servicePort, k *affinityKey) {
+		k.port += strconv.FormatBool(slices.ContainsFunc(sp.v4, func(e *Endpoint) bool { return e.Terminating }))
+	})},
+	{rulebook.Fault("affinity-overrides-local-policy", "A client stays pinned to a remote endpoint after a traffic policy becomes Local.",
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), affinityKeptIf(func(s *corev1.ServiceSpec, e *Endpoint) bool {
+		return e.Ready && (local(s, ClusterIP) || local(s, NodePort))
+	})},
+	{rulebook.Fault("affinity-to-terminating-endpoint", "A client stays pinned to a terminating endpoint that still serves, although another is ready.",
+		spec.ProxyAffinityBackendLost), affinityKeptIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
+	{rulebook.Fault("affinity-from-second-connection", "A session begins only with the second connection of a client.", spec.ProxyAffinityClientIP), func(b *book) {
+		admits.Append(b, func(c *connection) bool {
+			k := affinityKeyed.In(b).Do(c.dest.port, c.Source.Addr())
+			if first := (affinityKey{k.service, k.port + "/first", k.client}); c.affinity[k] != nil && c.affinity[first] == nil {
+				c.affinity[first] = c.affinity[k]
+				delete(c.affinity, k)
+			}
+			return true
+		})
+	}},
+
 	// How long it lasts.
+	{rulebook.Fault("affinity-timeout-of-16-bits", "timeoutSeconds is stored in 16 bits, so 65536 turns session affinity off.",
+		spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return cmp.Or(right%(1<<16*time.Second), -1) })},
 	{rulebook.Fault("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost), func(b *book) {
 		affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
 			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
@@ -99,6 +128,18 @@ func noAffinity(some func(*destination) bool) func(*book) {
 	return func(b *book) {
 		affinityAsked.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
 			return func(d *destination) bool { return right(d) && !some(d) }
+		})
+	}
+}
+
+// affinityKeptIf is a fault: clients stay with some endpoints that they may no longer be given.
+func affinityKeptIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
+	return func(b *book) {
+		affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
+			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
+				others := filter(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
+				return right(sp, slices.Concat(among, others), was)
+			}
 		})
 	}
 }

@@ -38,6 +38,15 @@ type Probe struct {
 	Wire candidate.Wire `json:"wire,omitempty"`
 }
 
+// Path returns the probe without the number of its requests.
+func (p Probe) Path() Probe {
+	p.Brief = false
+	return p
+}
+
+// SamePath reports whether two probes differ at most in the number of their requests.
+func (p Probe) SamePath(other Probe) bool { return p.Path() == other.Path() }
+
 // From is a kind of client.
 type From string
 

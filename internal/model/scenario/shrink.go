@@ -345,14 +345,16 @@ func tree(s Scenario) (root map[string]any) {
 
 // Focus returns the states up to the one with an index, without any test but one Probe or Question.
 // Earlier states keep it too, because the outcome can depend on earlier traffic. For the same reason they keep
-// the probes that may have used its source port.
+// the probes that may have used its source port, or begun its session.
 func (s Scenario) Focus(index int, test any) Scenario {
 	s = Clone(Scenario{States: s.States[:index+1]})
 	focused, _ := test.(Probe)
 	for i := range s.States {
 		state := &s.States[i]
 		state.Probes = slices.Compact(slices.DeleteFunc(state.Probes, func(p Probe) bool {
-			return p != test && !(i < index && p.SamePort && focused.SamePort && p.From == focused.From && p.Node == focused.Node)
+			v := state.Service(p.Service)
+			session := i < index && p.SamePath(focused) && v != nil && v.Affinity
+			return p != test && !session && !(i < index && p.SamePort && focused.SamePort && p.From == focused.From && p.Node == focused.Node)
 		}))
 		state.Questions = slices.Compact(slices.DeleteFunc(state.Questions, func(q Question) bool { return q != test }))
 	}

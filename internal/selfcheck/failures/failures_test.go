@@ -53,6 +53,12 @@ var onlyCaughtBy = map[string]string{
 	"type-change-resets-policy":       "allocations of a LoadBalancer Service with a health check",
 	"upgrade-from-lower-band":         "generated: follows the bands of the secondary",
 
+	"affinity-from-second-connection":            "sessionAffinity ClientIP, whatever",
+	"affinity-lost-with-terminating-endpoint":    "sessionAffinity ClientIP, whatever",
+	"affinity-not-with-one-endpoint":             "sessionAffinity ClientIP, whatever",
+	"affinity-overrides-local-policy":            "sessionAffinity ClientIP, whatever",
+	"affinity-timeout-of-16-bits":                "sessionAffinity ClientIP, whatever",
+	"affinity-to-terminating-endpoint":           "sessionAffinity ClientIP, whatever",
 	"affinity-not-for-unconnected-udp":           "sessionAffinity ClientIP, whatever",
 	"affinity-not-with-generate-name":            "sessionAffinity ClientIP, whatever",
 	"affinity-not-with-named-target":             "sessionAffinity ClientIP, whatever",

@@ -203,8 +203,9 @@ func (s *session) tries(x *fault.Fault) (all [][]string) {
 	in := func(ids []spec.ID) func(spec.ID) bool {
 		return func(id spec.ID) bool { return slices.Contains(ids, id) }
 	}
-	// The generated checks name the requirement that a failure breaks without declaring it, and only they catch a fault that takes two ingredients.
-	for _, requirements := range [][]spec.ID{x.Breaks, append([]spec.ID{spec.ProxyEveryWay, spec.AllocUnique, spec.APIPatchValidation}, x.Breaks...)} {
+	// Generated checks name the requirement that a failure breaks without declaring it. Only they catch a fault that takes two ingredients.
+	generated := []spec.ID{spec.ProxyEveryWay, spec.ProxyAffinityClientIP, spec.AllocUnique, spec.APIPatchValidation}
+	for _, requirements := range [][]spec.ID{x.Breaks, slices.Concat(generated, x.Breaks)} {
 		of := s.runsOf(func(d *check.Declaration) bool {
 			return slices.ContainsFunc(d.Requirements, in(requirements)) && slices.ContainsFunc(d.CanFail(), in(x.Breaks)) // as --focus selects
 		})

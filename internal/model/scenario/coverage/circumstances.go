@@ -35,6 +35,7 @@ const (
 	clientIP       = "spec.sessionAffinity=ClientIP"
 	internalLocal  = "spec.internalTrafficPolicy=Local"
 	externalLocal  = "spec.externalTrafficPolicy=Local"
+	everyBackend   = "endpoints.addresses=2+2+2"
 	watchedTimeout = "timeoutSeconds=6"
 
 	primaryFamily = "spec.ipFamilies=primary"

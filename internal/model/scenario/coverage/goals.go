@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -208,7 +209,7 @@ func updates(r *Row, dimension int) (options []option) {
 		o, kind := option{probe: p}, uint8(changes)
 		effects := effects(stale.Behavior, out.Behavior)
 		switch {
-		case out.SameBackend && out.Backends != stale.Backends:
+		case stale.Affinity && out.Session.Kept == stale.Backends && out.Backends != stale.Backends && reflect.DeepEqual(old.Services, next.Services):
 			kind = backendKept
 		case len(effects) == 0, p.Flow && old.Probes == nil:
 			continue

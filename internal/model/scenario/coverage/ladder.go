@@ -8,8 +8,11 @@ import (
 // The timeouts of the ladder, in seconds. A run sees the short ones expire, and sees that the long ones do not. 0 is the default.
 var (
 	shortTimeouts = []int32{10, 20, 30, 60, 90, 120, 180}
-	longTimeouts  = []int32{0, 300, 600, 900, 1800, 3600, 7200, 86400}
+	longTimeouts  = []int32{0, 300, 600, 900, 1800, 3600, 7200, 86400, wrappingTimeout}
 )
+
+// wrappingTimeout is the shortest that does not fit in 16 bits.
+const wrappingTimeout = 1 << 16
 
 // ladderSessions is the number of sessions for each timeout and kind of path. The longest timeouts pass only once, and three
 // quarters of the sessions then choose among six backends. That all keep their backend has a probability of 1e-14.
@@ -19,14 +22,8 @@ const ladderSessions = 24
 func (l *Lifecycle) Ladder(supported func(needs []spec.ID) bool) (all []scenario.Scenario) {
 	// add creates a Service with as many of the circumstances as are supported, and returns its number of sessions.
 	add := func(timeout int32, external int, optional ...string) int {
-		s, _ := setting{}.add(clientIP, "endpoints.addresses=2+2+2")
-		for _, name := range append(optional, bothFamilies) {
-			next, fits := s.add(name)
-			if _, ok := next.state(supported); ok && fits {
-				s = next
-			}
-		}
-		state, ok := s.state(supported)
+		s, _ := setting{}.add(clientIP, everyBackend)
+		state, ok := s.withAny(supported, append(optional, bothFamilies)...).state(supported)
 		if !ok {
 			return 0
 		}

@@ -307,7 +307,7 @@ func WithTimeout(s scenario.Scenario, variant int) scenario.Scenario {
 	for _, state := range s.States {
 		for i := range state.Services {
 			if state.Services[i].Affinity {
-				state.Services[i].AffinityTimeout = []int32{0, 86400, 1 << 16}[variant%3]
+				state.Services[i].AffinityTimeout = []int32{0, 86400, wrappingTimeout}[variant%3]
 			}
 		}
 	}

@@ -27,7 +27,7 @@ func blamed(t *testing.T, s scenario.Scenario) (ids []spec.ID) {
 	for i, state := range s.States {
 		for _, p := range state.Probes {
 			if out, ok := planned.Expect(s, i, p); ok && state.Epilogue {
-				ids = append(ids, out.Violation([]oracle.Answer{{Backend: scenario.Backends - 1}}, 0, false))
+				ids = append(ids, out.Violation([]oracle.Answer{{Backend: scenario.Backends - 1}}, false))
 			}
 			if state.Service(p.Service) == nil {
 				if p.Former = false; !slices.Contains(s.States[i-1].Probes, p) {

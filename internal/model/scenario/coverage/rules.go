@@ -72,6 +72,9 @@ func (p *Planner) Scenarios() (all []scenario.Scenario) {
 	for i, s := range p.settings() {
 		all = append(all, p.scenario(s, i))
 	}
+	if p.Rule == AffinityRule {
+		all = slices.Concat(all, p.rolloutsOfEachSize(), p.singleUpdates())
+	}
 	return append(all, p.besideTimeouts()...)
 }
 
@@ -239,7 +242,8 @@ func (l *Lifecycle) promised(state *scenario.State, probe scenario.Probe) (oracl
 	return out, ok && (out.Premise == "" || spec.Default().Get(out.Premise).Level == spec.Must) && l.CanSend(probe, &out)
 }
 
-// scenario takes a Service through its history. It then creates another Service, or turns the rule off by an update or a recreation.
+// scenario takes a Service through its history. With affinity, it then creates another Service and goes through a rollout.
+// It ends by turning the rule off, by an update or a recreation.
 func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	before, on, off, _ := p.stages(s)
 	v := on.Service(0)
@@ -277,6 +281,7 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 		} else {
 			states = append(states, scenario.State{Services: on.Services, Slices: on.Slices, Probes: few})
 		}
+		states = append(states, p.rollout(s, states[len(states)-1], few)...)
 	}
 	if off.Probes, off.Epilogue = few, true; serial%2 == 1 && !v.Mirrored {
 		off.Services[0].Incarnation = 2
@@ -287,7 +292,7 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 // Crowded returns scenarios with three and four endpoints on a node, for a cluster with TwoNodes.
 func (p *Planner) Crowded() (all []scenario.Scenario) {
 	on, _ := setting{}.add(p.Rule.setting)
-	candidates := p.simplest(on, choiceNamed["endpoints.addresses=2+2+2"])
+	candidates := p.simplest(on, choiceNamed[everyBackend])
 	i := slices.IndexFunc(candidates, func(s setting) bool { return p.effects(s) != 0 })
 	for listed := scenario.Backends - 1; listed <= scenario.Backends && i >= 0; listed++ {
 		_, state, off, _ := p.stages(candidates[i])

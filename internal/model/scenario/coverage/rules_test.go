@@ -182,3 +182,26 @@ func BenchmarkRulePlans(b *testing.B) {
 		}
 	}
 }
+
+func TestSessionsAreFollowedFromEveryNumberOfEndpoints(t *testing.T) {
+	p, staying := plannerOf(AffinityRule, false), map[[2]int]int{} // by the number of backends before and after
+	for _, s := range p.rolloutsOfEachSize() {
+		for i := 1; i < len(s.States); i++ {
+			for _, probe := range s.States[i].Probes {
+				before, _ := p.Cluster.Expect(s, i-1, probe)
+				if out, _ := p.Cluster.Expect(s, i, probe); out.Session.Kept != 0 && out.Session.Returning == 0 {
+					staying[[2]int{before.Backends.Len(), out.Backends.Len()}]++
+				}
+			}
+		}
+	}
+	for n := 1; n < scenario.Backends; n++ {
+		if up, down := staying[[2]int{n, n + 1}], staying[[2]int{n + 1, n}]; min(up, down) < ladderSessions {
+			t.Errorf("%d sessions go from %d endpoints to one more, and %d back", up, n, down)
+		}
+	}
+	// The exceptions are sessionAffinity, its timeout, the selector and the replacement of all endpoints.
+	if n := len(p.singleUpdates()); n != 12 {
+		t.Errorf("sessions go through the updates of %d fields", n)
+	}
+}

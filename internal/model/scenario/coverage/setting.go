@@ -94,3 +94,14 @@ func (s setting) state(supported func([]spec.ID) bool) (scenario.State, bool) {
 	}
 	return d.state(d.IPFamilies()), !d.ExternalLocal || d.Type != "" || supported(needs(spec.ProxyExternalLocalClusterIPType))
 }
+
+// withAny adds as many of the circumstances as fit and are supported.
+func (s setting) withAny(supported func([]spec.ID) bool, names ...string) setting {
+	for _, name := range names {
+		next, fits := s.add(name)
+		if _, ok := next.state(supported); ok && fits {
+			s = next
+		}
+	}
+	return s
+}

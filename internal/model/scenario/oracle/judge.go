@@ -19,9 +19,9 @@ type Answer struct {
 	Mishap bool
 }
 
-// Violation returns the requirement that the answers break, or "". A MUST comes first. previous is the backend for SameBackend.
+// Violation returns the requirement that the answers break, or "". A MUST comes first.
 // Whether each backend answered is considered only if complete is set, because that takes many requests.
-func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.ID {
+func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 	var seen Set
 	var misrouted, broken spec.ID
 	usable := true // every request reached a backend that may answer
@@ -47,7 +47,7 @@ func (o *Outcome) Violation(answers []Answer, previous int, complete bool) spec.
 		}
 	}
 	uneven := o.Each && complete && seen != o.Backends && (o.preferred == 0 || seen != o.preferred)
-	if broken = graver(misrouted, broken); usable && (o.Affinity && seen.Len() > 1 || o.SameBackend && seen != 1<<previous || uneven) {
+	if broken = graver(misrouted, broken); usable && (o.Affinity && seen.Len() > 1 || uneven) {
 		broken = graver(broken, o.spread)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
@@ -74,9 +74,9 @@ func (o *Outcome) blame(broken spec.ID) spec.ID {
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
 
-// Requirements lists all that Violation can return, and all that the outcome rests on.
+// Requirements lists all that Violation and Moved can return, and all that the outcome rests on.
 func (o *Outcome) Requirements() []spec.ID {
-	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source, o.wire}, o.excluded[:]...)
+	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source, o.wire, o.Session.broken}, o.excluded[:]...)
 	if o.Port != 0 {
 		ids = append(ids, spec.ProxyTargetPortNumber)
 	}

@@ -53,8 +53,8 @@ type Behavior struct {
 // Outcome is a Behavior with the requirements that call for it.
 type Outcome struct {
 	Behavior
-	// SameBackend means that the backend must be the one that answered this probe in the previous state.
-	SameBackend bool
+	// Session says whether a client with session affinity must stay with its backend.
+	Session Session
 	// Expires means that a client who is idle for longer than scenario.ShortTimeout gets a backend at random again.
 	Expires bool
 	// Choices is the least number of backends among which a client with session affinity is assigned one, or 0 if that is open.
@@ -104,20 +104,16 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	if why := HandOver(previous, state, p); why != "" {
 		out.takeOver(why, p)
 	}
-	if !ok || !slices.Contains(previous.Probes, p) {
+	if ok && out.Session.Lasts && slices.ContainsFunc(previous.Probes, p.SamePath) {
+		c.continueSession(&out, s.States[:index+1], p)
+	}
+	if !ok || !p.Flow || !slices.Contains(previous.Probes, p) {
 		return out, ok
 	}
 	before, known := c.Against(previous, previous, p)
-	v := state.Service(p.Service)
-	unchanged := known && before.Backends != 0 && reflect.DeepEqual(v, previous.Service(p.Service))
-	returning := index > 1 && out.Backends != before.Backends // the client may have been pinned to a backend that comes back
+	unchanged := known && before.Backends != 0 && reflect.DeepEqual(state.Service(p.Service), previous.Service(p.Service))
 	switch {
-	case unchanged && before.Affinity && !returning && before.Backends&^out.Backends == 0 && before.Port == out.Port && !v.InternalLocal && !v.ExternalLocal && v.Distribution == "":
-		out.SameBackend = true
-		if out.Backends != before.Backends || countEndpoints(state, p.Service) > countEndpoints(previous, p.Service) {
-			out.spread = spec.ProxyAffinityBackendAdded
-		}
-	case !p.Flow:
+	case unchanged && before.Affinity && out.Session.Kept == before.Backends:
 	case unchanged && c.UDPFlows == "follow" && out.removedAll(before.Backends):
 		out.restOn(spec.ProxyUDPFlowFollowsEndpoints)
 	default:
@@ -340,14 +336,4 @@ func (a *address) filtered(v *scenario.Service, p scenario.Probe) spec.ID {
 		return spec.ProxyLoadBalancerSourceRangesInCluster
 	}
 	return spec.ProxyLoadBalancerSourceRanges
-}
-
-// countEndpoints counts those of a Service in all IP families.
-func countEndpoints(state *scenario.State, service int) (n int) {
-	for _, l := range state.Slices {
-		if l.Service == service {
-			n += len(l.Endpoints)
-		}
-	}
-	return n
 }

@@ -1,7 +1,10 @@
 package oracle
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -73,9 +76,6 @@ func TestOutcomes(t *testing.T) {
 		"created late":               {"{}," + state("", two, fromPod), []int{-1}, spec.ProxyUDPForwarded},
 		"inherited address":          {`{"services":[{"id":1,"families":"46"}]},` + state(`,"inherits":1`, two, fromPod), []int{2}, spec.ProxyServiceRemoved},
 		"brief":                      {state("", two, fromPod+`,"brief":true`), []int{0, 0}, ""},
-		"affinity with a new pod": {
-			state(`,"affinity":true`, two, fromPod) + "," + state(`,"affinity":true`, two+","+ready(2, ""), fromPod), []int{1, 1}, spec.ProxyAffinityBackendAdded,
-		},
 	} {
 		s, err := scenario.Parse([]byte(`{"states":[` + c.states + `]}`))
 		if err != nil {
@@ -91,8 +91,50 @@ func TestOutcomes(t *testing.T) {
 		for _, b := range c.backends {
 			answers = append(answers, Answer{Backend: b, Port: scenario.BackendPort, SourceKept: true})
 		}
-		if got := out.Violation(answers, 0, true); specified && got != c.breaks {
+		if got := out.Violation(answers, true); specified && got != c.breaks {
 			t.Errorf("%s: breaks %q, want %q", name, got, c.breaks)
+		}
+	}
+}
+
+func TestSessions(t *testing.T) {
+	const local, draining = `,"internalLocal":true`, `{"pod":1,"ready":false,"serving":true,"terminating":true}`
+	with := func(fields string, endpoints ...string) string {
+		return state(`,"affinity":true`+fields, strings.Join(endpoints, ","), `"from":"pod","to":"clusterIP"`)
+	}
+	near, far, alsoNear := ready(0, ""), ready(1, ""), ready(3, "")
+	all, allLocal := with("", near, far, alsoNear), with(local, near, far, alsoNear)
+	for name, c := range map[string]struct {
+		states []string
+		// The client had the backend from before the last change, and has the backend to after it.
+		from, to int
+		breaks   spec.ID
+	}{
+		"moves to a second endpoint":    {[]string{with("", near), with("", near, far)}, 0, 1, spec.ProxyAffinityBackendAdded},
+		"moves when another is removed": {[]string{all, with("", near, far)}, 0, 1, spec.ProxyAffinityBackendAdded},
+		"moves when its own is removed": {[]string{all, with("", near, far)}, 3, 1, ""},
+		"stays remote under Local":      {[]string{all, allLocal}, 1, 1, spec.ProxyInternalLocalNodeEndpoints},
+		"moves to a local pod":          {[]string{all, allLocal}, 1, 3, ""},
+		"leaves a local pod":            {[]string{all, allLocal}, 0, 3, spec.ProxyAffinityClientIP},
+		"moves when Local ends":         {[]string{allLocal, all}, 0, 1, spec.ProxyAffinityClientIP},
+		"goes back to an earlier pod":   {[]string{all, allLocal, all}, 0, 1, ""},
+		"moves while another returns":   {[]string{all, allLocal, all}, 0, 3, spec.ProxyAffinityClientIP},
+		"stays with a terminating pod":  {[]string{all, with("", near, draining)}, 1, 1, spec.ProxyTerminatingAvoided},
+		"moves with a label":            {[]string{all, with(`,"labeled":true`, near, far, alsoNear)}, 0, 1, spec.ProxyAffinityClientIP},
+		"moves to a recreated Service":  {[]string{all, with(`,"incarnation":1`, near, far)}, 0, 1, ""},
+		"moves with a new timeout":      {[]string{all, with(`,"affinityTimeout":3600`, near, far)}, 0, 1, ""},
+		"moves after a short timeout":   {slices.Repeat([]string{with(`,"affinityTimeout":10`, near, far)}, 2), 0, 1, ""},
+		"moves within a long timeout":   {slices.Repeat([]string{with(`,"affinityTimeout":65536`, near, far)}, 2), 0, 1, spec.ProxyAffinityClientIP},
+		"moves to a preferred pod":      {[]string{all, with(`,"distribution":"PreferSameNode"`, near, far)}, 1, 0, ""},
+	} {
+		s, err := scenario.Parse([]byte(`{"states":[` + strings.Join(c.states, ",") + `]}`))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		out, specified := cluster.Expect(s, len(s.States)-1, s.States[0].Probes[0])
+		got := cmp.Or(out.Violation([]Answer{{Backend: c.to, Port: scenario.BackendPort, SourceKept: true}}, true), out.Moved(c.from, c.to))
+		if !specified || got != c.breaks {
+			t.Errorf("%s: breaks %q, want %q; specified: %t", name, got, c.breaks, specified)
 		}
 	}
 }

@@ -295,14 +295,16 @@ func (r *route) finish(local bool) {
 	if p.To == scenario.ToExternal && len(r.service.Sources) > 0 {
 		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyLoadBalancerSourceRangesExternalIPs
 	}
+	timeout := r.service.AffinityTimeout
+	r.Session.Lasts = r.service.Affinity && p.From != scenario.FromBalancer && (timeout == 0 || timeout >= lastingTimeout)
 	several := r.Backends.Len() > 1
 	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP
 	}
 	if r.Affinity && r.Each {
-		r.Choices = cmp.Or(r.preferred, r.Backends).Len()
+		r.Choices = r.certain().Len()
 	}
-	if r.Affinity && r.service.AffinityTimeout == scenario.ShortTimeout {
+	if r.Affinity && timeout == scenario.ShortTimeout {
 		r.Affinity, r.Expires = false, r.Choices > 1
 	}
 	r.Each = r.Each && several && !r.service.Affinity && !p.Flow && !p.Brief && !p.SamePort

@@ -1,0 +1,133 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// rollout returns states that follow one with session affinity, in which the same clients keep connecting. An endpoint is added, the
+// traffic policies become Local and change back, an endpoint terminates, it and another are removed, and the first endpoints return.
+func (p *Planner) rollout(s setting, start scenario.State, clients []scenario.Probe) (states []scenario.State) {
+	start = scenario.Clone(start)
+	now, v := start, start.Service(0)
+	step := func(change func(*scenario.State)) {
+		next := scenario.Clone(now)
+		change(&next)
+		if next.Probes = p.answered(&next, clients); len(next.Probes) > 0 && !next.SameObjects(&now) {
+			now, states = next, append(states, next)
+		}
+	}
+	var pods []int // whose endpoints the scenario writes
+	if !v.Mirrored {
+		pods = slices.Compact(slices.Sorted(slices.Values(start.PodsOf(0))))
+	}
+	if len(pods) > 0 && !start.InHostNetwork(v) {
+		step(addEndpoint)
+	}
+	step(func(state *scenario.State) {
+		_, state.Service(0).InternalLocal = s.replace(choiceNamed[internalLocal]).state(p.Supported)
+		_, state.Service(0).ExternalLocal = s.replace(choiceNamed[externalLocal]).state(p.Supported)
+	})
+	step(func(state *scenario.State) { *state.Service(0) = *v })
+	if len(pods) == 0 {
+		return states
+	}
+	if p.Supported(needs(spec.ProxyTerminatingAvoided)) {
+		step(editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint {
+			if i := slices.IndexFunc(all, func(e scenario.Endpoint) bool { return e.Pod == pods[0] }); i >= 0 {
+				all[i].Ready, all[i].Serving, all[i].Terminating = draining.Ready, draining.Serving, draining.Terminating
+			}
+			return all
+		}))
+	}
+	step(editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint {
+		return slices.DeleteFunc(all, func(e scenario.Endpoint) bool { return e.Pod == pods[0] || len(pods) > 2 && e.Pod == pods[1] })
+	}))
+	step(func(state *scenario.State) { state.Slices = start.Slices })
+	return states
+}
+
+// answered returns the probes that some backend must answer in a state.
+func (p *Planner) answered(state *scenario.State, probes []scenario.Probe) []scenario.Probe {
+	return slices.DeleteFunc(slices.Clone(probes), func(probe scenario.Probe) bool {
+		out, ok := p.promised(state, probe)
+		return !ok || drops(&out)
+	})
+}
+
+// editEndpoints returns a change of each EndpointSlice of Service 0.
+func editEndpoints(edit func([]scenario.Endpoint) []scenario.Endpoint) func(*scenario.State) {
+	return func(state *scenario.State) {
+		for i := range state.Slices {
+			if l := &state.Slices[i]; l.Service == 0 {
+				l.Endpoints = edit(l.Endpoints)
+			}
+		}
+	}
+}
+
+// addEndpoint adds a ready one to Service 0, if a backend is left. It has the kinds of hint that the others have.
+func addEndpoint(state *scenario.State) {
+	listed, e := state.PodsOf(0), readyEndpoint()
+	for slices.Contains(listed, e.Pod) {
+		e.Pod++
+	}
+	editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint {
+		if e.Pod == scenario.Backends || len(all) == 0 || all[0].Pod != listed[0] { // only the first slice of each IP family gets it
+			return all
+		}
+		if len(all[0].Zones) > 0 {
+			e.Zones = []int{e.Pod % scenario.Nodes}
+		}
+		if len(all[0].Nodes) > 0 {
+			e.Nodes = []int{e.Pod % scenario.Nodes}
+		}
+		return append(all, e)
+	})(state)
+}
+
+// rolloutsOfEachSize start from each number of endpoints. They have many clients, because a few could all get their pod again.
+func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
+	s, _ := setting{}.add(clientIP, everyBackend)
+	s = s.withAny(p.Supported, asNodePort, bothFamilies, "spec.ports=same-number")
+	for count := 1; count <= scenario.Backends; count++ {
+		state, ok := s.state(p.Supported)
+		if !ok {
+			return nil
+		}
+		if count == 2 && p.Supported(needs(spec.ProxyAffinityTimeout)) {
+			state.Service(0).AffinityTimeout = wrappingTimeout
+		}
+		state.Probes = p.sessions(&state, ladderSessions)
+		editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint { return all[:count] })(&state)
+		all = append(all, scenario.Scenario{States: append([]scenario.State{state}, p.rollout(s, state, state.Probes)...)})
+	}
+	return all
+}
+
+// singleUpdates keep sessions through the update of each other field. The rest of the plan updates many at once, and one of
+// those may allow a client to move.
+func (p *Planner) singleUpdates() (all []scenario.Scenario) {
+	for _, c := range choices {
+		s, fits := setting{}.add(clientIP, c.String())
+		if !fits || c.circumstance().was == "" {
+			continue
+		}
+		before, on, _, ok := p.stages(s.withAny(p.Supported, everyBackend, asNodePort))
+		if !ok {
+			continue
+		}
+		before.Probes = p.sessions(&before, ladderSessions/4)
+		on.Probes = p.answered(&on, before.Probes)
+		update := scenario.Scenario{States: []scenario.State{before, on}}
+		if slices.ContainsFunc(on.Probes, func(probe scenario.Probe) bool {
+			out, _ := p.Cluster.Expect(update, 1, probe)
+			return out.Session.Kept != 0
+		}) {
+			all = append(all, update)
+		}
+	}
+	return all
+}
