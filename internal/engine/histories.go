@@ -66,8 +66,15 @@ func (st *Stage) useSingleAddressPool() {
 	}
 }
 
-// RunHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
+// RunHistories is RunScenarios for scenarios whose Services are all under test.
 func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	st.prepareHistories(ctx, len(all))
+	st.RunScenarios(ctx, all, len(all), 0, "")
+}
+
+// prepareHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
+func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	ginkgo.GinkgoHelper()
 	cidr := st.net.CIDROf(st.net.PrimaryFamily())
 	bands, taken := check.BandsOf(cidr), map[netip.Addr]bool{}
@@ -80,8 +87,7 @@ func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 		}
 		return free
 	}
-	st.net.NeedAddresses(ctx, scenario.MaxServices*len(all))
-	st.RunScenarios(ctx, all, len(all), 0, "")
+	st.net.NeedAddresses(ctx, scenario.MaxServices*count)
 }
 
 // RunRaces passes cluster IPs from deleted Services to new ones, many times.

@@ -50,18 +50,18 @@ func Declare(r Row) {
 	all := append(slices.Clip(r.Options), check.Option(func(d *check.Declaration) {
 		d.Location = fmt.Sprintf("%s:%d", file[strings.LastIndex(file, "/suites/")+1:], line)
 	}))
-	run := r.runExpectations
+	if !r.Steps.HasExpectations() {
+		all = append(all, Diagnosing)
+	}
 	if !r.Steps.HasTraffic() {
-		run, all = r.runHistory, append(all, Diagnosing, DiagnosingHistories)
-	} else if !r.Steps.HasExpectations() {
-		run, all = r.runSideBySide, append(all, Diagnosing)
+		all = append(all, DiagnosingHistories)
 	}
 	check.It(r.Requirement, r.Title, append(all, func(ctx context.Context, net *check.Network) {
 		name := spec.CheckName(r.Requirement, r.Title)
 		if id := spec.DefaultCheckNames().ID(name); id != name && id != r.ID {
 			check.Abort("the row has the ID %s, but fixtures/checknames.yaml makes it %s", r.ID, id)
 		}
-		run(ctx, net)
+		r.run(ctx, net)
 	})...)
 }
 
@@ -76,11 +76,27 @@ func (r *Row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Pla
 	return plan
 }
 
-// runSideBySide makes a scenario of each step, and leaves out those with a setting that is not supported.
-func (r *Row) runSideBySide(ctx context.Context, net *check.Network) {
+// run tests a row. One that states its results asserts them like any other check, and so always fails the same requirements.
+func (r *Row) run(ctx context.Context, net *check.Network) {
+	if r.Steps.HasExpectations() {
+		r.runExpectations(ctx, net)
+		return
+	}
 	st := NewStage(net)
 	st.subject = r.Requirement
 	var scenarios []scenario.Scenario
+	planned := len(r.Steps)
+	if r.Steps.HasTraffic() {
+		scenarios = r.sideBySide(st)
+	} else {
+		scenarios, planned = r.history(ctx, st), 1
+	}
+	st.RunScenarios(ctx, scenarios, planned, planned-len(scenarios), "")
+	check.Shown(r.Requirement)
+}
+
+// sideBySide makes a scenario of each step, and leaves out those with a setting that is not supported.
+func (r *Row) sideBySide(st *Stage) (scenarios []scenario.Scenario) {
 	for _, step := range r.Steps {
 		whole := true
 		plan := r.build(steps.Steps{step}, func(ids ...spec.ID) bool {
@@ -91,14 +107,14 @@ func (r *Row) runSideBySide(ctx context.Context, net *check.Network) {
 			scenarios = append(scenarios, plan.Scenario)
 		}
 	}
-	st.RunScenarios(ctx, scenarios, len(r.Steps), len(r.Steps)-len(scenarios), "")
+	return scenarios
 }
 
-// runHistory sends traffic to every address of every Service after each step.
-func (r *Row) runHistory(ctx context.Context, net *check.Network) {
-	st := NewStage(net)
+// history prepares the stage for one scenario, with traffic to every address of every Service after each step. It returns none
+// if the requirement is not supported.
+func (r *Row) history(ctx context.Context, st *Stage) []scenario.Scenario {
 	draft := r.build(r.Steps, func(...spec.ID) bool { return false }).States
-	if st.subject = r.Requirement; draft[0].Services[0].Provisioned {
+	if draft[0].Services[0].Provisioned {
 		st.Provision(ctx)
 		st.needRequestsHonored(ctx)
 	}
@@ -106,16 +122,16 @@ func (r *Row) runHistory(ctx context.Context, net *check.Network) {
 		st.useSingleAddressPool()
 	}
 	if slices.ContainsFunc(draft, func(s scenario.State) bool { return s.Node.Absent }) {
-		kit.DeletesNode(net)
+		kit.DeletesNode(st.net)
 	}
 	if slices.ContainsFunc(draft, func(s scenario.State) bool { return s.Node != scenario.Node{} }) {
 		st.AddNode(ctx)
 	}
 	if !st.supports(r.Requirement) {
-		st.RunScenarios(ctx, nil, 1, 1, "") // which says why
+		return nil
 	}
-	st.RunHistories(ctx, []scenario.Scenario{st.World().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)})
-	check.Shown(r.Requirement)
+	st.prepareHistories(ctx, 1)
+	return []scenario.Scenario{st.World().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)}
 }
 
 // DiagnosingHistories is what a check of histories needs besides Diagnosing.
