@@ -366,7 +366,7 @@ func (d *Declaration) aloneHere() bool {
 var module = strings.TrimSuffix(reflect.TypeFor[Declaration]().PkgPath(), "framework/check")
 
 // placed returns the suite of a check that stands in a function, and its file:line. The file is told by its package, without
-// the module of this program: "suites/proxy/affinity.go:141".
+// the module of this program: "suites/proxy/dns/dns.go:141".
 func placed(in *runtime.Frame) (suite, location string) {
 	// A function's name is that of its package, a dot and the rest, which has no slash.
 	slash := strings.LastIndex(in.Function, "/") + 1

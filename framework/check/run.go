@@ -392,6 +392,9 @@ func interrupted(state types.SpecState) bool {
 
 // location shortens a code location to the path inside the project.
 func location(l types.CodeLocation) string {
+	if i := strings.LastIndex(l.FileName, "/suites/proxy/"); i >= 0 { // which has a package for each subject
+		return fmt.Sprintf("%s:%d", l.FileName[i+len("/suites/"):], l.LineNumber)
+	}
 	dir, file := filepath.Split(l.FileName)
 	return fmt.Sprintf("%s/%s:%d", filepath.Base(dir), file, l.LineNumber)
 }

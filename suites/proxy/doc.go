@@ -13,3 +13,15 @@
 //
 // Requirements that only kube-proxy has ask for the capability kube-proxy, or for the mode that they are about.
 package proxy
+
+import (
+	// Each package declares its checks.
+	_ "github.com/service-conformance/conformance/suites/proxy/affinity"
+	_ "github.com/service-conformance/conformance/suites/proxy/dns"
+	_ "github.com/service-conformance/conformance/suites/proxy/endpoints"
+	_ "github.com/service-conformance/conformance/suites/proxy/generated"
+	_ "github.com/service-conformance/conformance/suites/proxy/loadbalancers"
+	_ "github.com/service-conformance/conformance/suites/proxy/modes"
+	_ "github.com/service-conformance/conformance/suites/proxy/policies"
+	_ "github.com/service-conformance/conformance/suites/proxy/routing"
+)

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 
@@ -37,3 +38,23 @@ func InOtherZone(net *check.Network) int {
 	}
 	return other
 }
+
+// DrainTaint marks a node that the cluster autoscaler is about to delete (KEP-3836).
+const DrainTaint = `{"spec":{"taints":[{"key":"ToBeDeletedByClusterAutoscaler","value":"1","effect":"NoSchedule"}]}}`
+
+// OnLoopback is what the proxy of a node itself serves to its own node.
+func OnLoopback(port uint16) netip.AddrPort {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
+}
+
+// Stoppable is a node whose proxy the check may stop and start: one of its own, or a shared one where the check runs alone (check.AloneUnless).
+func Stoppable(ctx context.Context, net *check.Network) candidate.Node {
+	ginkgo.GinkgoHelper()
+	if net.Has(spec.ProxyStops) && !net.Has(spec.OwnNodes) {
+		return net.Nodes()[2]
+	}
+	return net.AddNode(ctx, candidate.ProxyConfiguration{})
+}
+
+// Everywhere are the ranges that hold all addresses.
+var Everywhere = []string{"0.0.0.0/0", "::/0"}

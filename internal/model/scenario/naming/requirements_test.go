@@ -17,7 +17,7 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only the ladder of timeouts can fail it, and declares that
 	const suite, engine = "../../../../suites/proxy/", "../../../engine/"
 	for _, path := range []string{
-		"naming.go", "rules.go", "../oracle/handover.go", "../oracle/judge.go", "../oracle/oracle.go", "../oracle/route.go", "../oracle/session.go", suite + "allfeatures.go",
+		"naming.go", "rules.go", "../oracle/handover.go", "../oracle/judge.go", "../oracle/oracle.go", "../oracle/route.go", "../oracle/session.go", suite + "generated/allfeatures.go",
 		engine + "batch.go", engine + "bystanders.go", engine + "diagnosis.go", engine + "expiry.go", engine + "shrink.go", engine + "trial.go",
 	} {
 		source, err := os.ReadFile(path)

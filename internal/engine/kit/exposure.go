@@ -1,0 +1,169 @@
+package kit
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Selecting sets the selector to app=<app>.
+func Selecting(app string) check.ServiceOption {
+	return check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": app} })
+}
+
+// OnNodePorts makes the type NodePort.
+func OnNodePorts() check.ServiceOption { return check.OfType(corev1.ServiceTypeNodePort) }
+
+// Balanced makes the type LoadBalancer, of a class that nobody implements: the status is the check's, and no load balancer is made.
+func Balanced() check.ServiceOption {
+	return check.With(func(s *corev1.Service) {
+		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(check.NoLoadBalancerClass)
+	})
+}
+
+// internally sets internalTrafficPolicy.
+func internally(policy corev1.ServiceInternalTrafficPolicy) check.ServiceOption {
+	return check.With(func(s *corev1.Service) { s.Spec.InternalTrafficPolicy = new(policy) })
+}
+
+// externally sets externalTrafficPolicy.
+func externally(policy corev1.ServiceExternalTrafficPolicy) check.ServiceOption {
+	return check.With(func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = policy })
+}
+
+// OnExternalIPs sets externalIPs.
+func OnExternalIPs(addresses ...netip.Addr) check.ServiceOption {
+	return check.With(func(s *corev1.Service) {
+		for _, a := range addresses {
+			s.Spec.ExternalIPs = append(s.Spec.ExternalIPs, a.String())
+		}
+	})
+}
+
+// The traffic policies.
+var (
+	InternalLocal   = internally(corev1.ServiceInternalTrafficPolicyLocal)
+	ExternalCluster = externally(corev1.ServiceExternalTrafficPolicyCluster)
+	ExternalLocal   = externally(corev1.ServiceExternalTrafficPolicyLocal)
+)
+
+// OnNode is the first node port of the Service at the i-th node.
+func OnNode(net *check.Network, i int, svc *corev1.Service) netip.AddrPort {
+	return OnNodePort(net, i, svc, 0)
+}
+
+// OnNodePort is the k-th node port of the Service at the i-th node.
+func OnNodePort(net *check.Network, i int, svc *corev1.Service, k int) netip.AddrPort {
+	return netip.AddrPortFrom(NodeAddress(net, i), uint16(svc.Spec.Ports[k].NodePort))
+}
+
+// NodeAddress is the address of the i-th node in the primary family.
+func NodeAddress(net *check.Network, i int) netip.Addr {
+	return check.AddressOf(net.Nodes()[i].Addresses, net.PrimaryFamily())
+}
+
+// Announce makes the addresses ingress points of the Service, as a load balancer does that has them delivered to the nodes.
+func Announce(ctx context.Context, net *check.Network, svc *corev1.Service, addresses ...netip.Addr) {
+	ginkgo.GinkgoHelper()
+	AnnounceAs(ctx, net, svc, "", addresses...)
+}
+
+// AnnounceAs is announce with an ipMode; an empty one is left to the server.
+func AnnounceAs(ctx context.Context, net *check.Network, svc *corev1.Service, mode corev1.LoadBalancerIPMode, addresses ...netip.Addr) {
+	ginkgo.GinkgoHelper()
+	var points []string
+	for _, a := range addresses {
+		point := fmt.Sprintf(`{"ip":%q}`, a)
+		if mode != "" {
+			point = fmt.Sprintf(`{"ip":%q,"ipMode":%q}`, a, mode)
+		}
+		points = append(points, point)
+	}
+	net.ChangeStatus(ctx, svc.Name, `{"status":{"loadBalancer":{"ingress":[`+strings.Join(points, ",")+`]}}}`)
+}
+
+// ExposeOutside exposes the Service on node ports, on an external IP and, where the candidate has them, on a
+// load-balancer address. It returns the Service with the addresses at which clients outside of the cluster reach it by
+// their gateway.
+func ExposeOutside(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) (*corev1.Service, []netip.Addr) {
+	ginkgo.GinkgoHelper()
+	addresses := []netip.Addr{net.ExternalAddress()}
+	kind := OnNodePorts()
+	if net.Has(spec.LoadBalancer) {
+		kind = Balanced()
+	}
+	svc := net.Expose(ctx, Exposed(name, append(options, kind, OnExternalIPs(addresses...))...))
+	if net.Has(spec.LoadBalancer) {
+		addresses = append(addresses, net.ExternalAddress())
+		Announce(ctx, net, svc, addresses[1])
+	}
+	return svc, addresses
+}
+
+// Arrivals are calls of a client outside of the cluster that arrive at the i-th node. They go to its node ports, and to
+// the addresses of ExposeOutside, by TCP and by UDP.
+func Arrivals(net *check.Network, i int, svc *corev1.Service, addresses []netip.Addr, want check.Want) []check.Case {
+	from := check.Outside(net.Node(i))
+	var cases []check.Case
+	for k := range 2 {
+		cases = append(cases, check.Case{From: from, To: OnNodePort(net, i, svc, k), Protocol: InTurn(k), Want: want})
+	}
+	return append(cases, Calls(from, addresses, want)...)
+}
+
+// Calls are from a client to each of the addresses, by TCP and by UDP.
+func Calls(from candidate.Client, addresses []netip.Addr, want check.Want) []check.Case {
+	return ToOutside(addresses, want, from)
+}
+
+// ToOutside are calls from each of the clients to the addresses of ExposeOutside, by TCP and by UDP.
+func ToOutside(addresses []netip.Addr, want check.Want, clients ...candidate.Client) []check.Case {
+	var cases []check.Case
+	for _, a := range addresses {
+		cases = append(cases, EachWay(ExposedAt(a), want, clients...)...)
+	}
+	return cases
+}
+
+// EveryAddress are calls to all addresses of a Service of ExposeOutside: from inside to its cluster IP, and from the
+// others to its node ports, external IP and load-balancer address.
+func EveryAddress(net *check.Network, svc *corev1.Service, addresses []netip.Addr, want check.Want, inside, others []candidate.Client) []check.Case {
+	return slices.Concat(ToClusterIP(svc, want, inside...), ToNodePorts(net, svc, want, others...), ToOutside(addresses, want, others...))
+}
+
+// Connections are those of the cases that are by TCP: where every shot counts, a datagram may be lost by the network.
+func Connections(cases []check.Case) []check.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c check.Case) bool { return c.Protocol == corev1.ProtocolUDP })
+}
+
+// ClusterIPCalls are from each of the clients to the cluster IP: TCP and UDP in turn.
+func ClusterIPCalls(svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
+	var cases []check.Case
+	for i, c := range clients {
+		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(svc, ExposedPort), Protocol: InTurn(i), Want: want})
+	}
+	return cases
+}
+
+// InTurn returns TCP for an even number, and UDP for an odd one.
+func InTurn(i int) corev1.Protocol {
+	if i%2 == 0 {
+		return corev1.ProtocolTCP
+	}
+	return corev1.ProtocolUDP
+}
+
+// OwnAddress is the address that a client is seen from when nobody changes it.
+func OwnAddress(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod) netip.Addr {
+	ginkgo.GinkgoHelper()
+	return net.SourceIP(ctx, client, pod, net.PrimaryFamily())
+}

@@ -1,0 +1,85 @@
+package kit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Unbroken demands that the demand holds for every single connection that the clients make to the address while something changes. What is new
+// there must be settled before.
+func Unbroken(ctx context.Context, net *check.Network, to netip.AddrPort, want check.Want, change func(), clients ...candidate.Client) {
+	ginkgo.GinkgoHelper()
+	EveryRequest(ctx, net, change, Connections(EachWay(to, want, clients...))...)
+}
+
+// EveryRequest demands that every single shot of the cases is as they want while something changes: each client sends one after the other. Of a case with a
+// connection each shot is a request on it.
+func EveryRequest(ctx context.Context, net *check.Network, change func(), cases ...check.Case) {
+	ginkgo.GinkgoHelper()
+	if cases = net.WithinClaims(cases...); len(cases) == 0 {
+		change()
+		return
+	}
+	lost := losses(ctx, net, change, cases...)
+	Expect(lost, lostTraffic(lost)).To(BeEmpty(), "traffic during the change")
+}
+
+// Lossless is EveryRequest for a check in which a loss counts against another requirement than the change itself.
+func Lossless(ctx context.Context, net *check.Network, id spec.ID, change func(), cases ...check.Case) {
+	ginkgo.GinkgoHelper()
+	cases = net.WithinClaims(check.About(id, cases...)...)
+	if lost := losses(ctx, net, change, cases...); len(cases) > 0 {
+		lostTraffic(lost).AssertAbout(id, strings.Join(lost, "\n"))
+	}
+}
+
+func lostTraffic(lost []string) *check.Subject {
+	return check.As("traffic that failed during the change").Expected("none").Observed("%s", strings.Join(lost, "\n"))
+}
+
+// losses sends the cases throughout a change, and describes each one that had an unexpected outcome.
+func losses(ctx context.Context, net *check.Network, change func(), cases ...check.Case) (lost []string) {
+	ginkgo.GinkgoHelper()
+	if len(cases) == 0 {
+		change()
+		return nil
+	}
+	c, what := cases[0], "connections"
+	if c.Connection != "" {
+		what = "requests on one connection"
+	}
+	outcomes := net.During(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: c.Protocol, Path: c.Path, SourcePort: c.SourcePort, Connection: c.Connection}, func() {
+		ginkgo.GinkgoHelper()
+		lost = losses(ctx, net, change, cases[1:]...)
+	})
+	failed := map[string]int{}
+	for _, o := range outcomes {
+		if !c.Want.Met([]candidate.Outcome{o}) {
+			failed[cmp.Or(o.Pod.Name, string(o.Result))]++
+		}
+	}
+	var counts []string
+	for _, outcome := range slices.Sorted(maps.Keys(failed)) {
+		counts = append(counts, fmt.Sprintf("%s (%d)", outcome, failed[outcome]))
+	}
+	unexpected := cmp.Or(strings.Join(counts, ", "), "none")
+	check.Record(fmt.Sprintf("%s from the %s to %s", what, c.From, c.To), "%d in total; unexpected outcomes: %s", len(outcomes), unexpected)
+	if len(failed) > 0 {
+		net.PodsLive(ctx)
+		net.Diagnose(ctx, c.To)
+		lost = append(lost, fmt.Sprintf("%s from the %s to %s, out of %d, that were not %s: %s", what, c.From, c.To, len(outcomes), c.Want.Text, unexpected))
+	}
+	return lost
+}

@@ -1,0 +1,2 @@
+// Package affinity checks session affinity and its timeout.
+package affinity

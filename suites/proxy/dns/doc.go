@@ -1,0 +1,2 @@
+// Package dns checks service discovery, by DNS and by environment variables.
+package dns

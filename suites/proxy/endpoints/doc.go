@@ -1,0 +1,2 @@
+// Package endpoints checks the endpoint controllers, and how a proxy follows EndpointSlices.
+package endpoints

@@ -1,0 +1,53 @@
+package endpoints
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// hasNoEndpointsObject demands that no Endpoints object has the name of the Service.
+func hasNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) {
+	ginkgo.GinkgoHelper()
+	if kit.EndpointsObject(ctx, net, svc) != nil {
+		check.As("the Endpoints object of Service %s", svc.Name).Expected("none").Observed("it exists").
+			Fail(fmt.Sprintf("an Endpoints object exists for Service %s", svc.Name))
+	}
+}
+
+// createEndpoints makes an Endpoints object by hand, with the name of a Service.
+func createEndpoints(ctx context.Context, net *check.Network, svc *corev1.Service, labels map[string]string, subsets ...corev1.EndpointSubset) *corev1.Endpoints {
+	ginkgo.GinkgoHelper()
+	object, err := candidate.Create(ctx, net.Client().CoreV1().Endpoints(svc.Namespace),
+		&corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Labels: labels}, Subsets: subsets})
+	check.Must(err)
+	return object
+}
+
+// endpointsOf makes an Endpoints object by hand that lists the pods for the ports of the Service.
+func endpointsOf(ctx context.Context, net *check.Network, svc *corev1.Service, pods ...candidate.Pod) *corev1.Endpoints {
+	ginkgo.GinkgoHelper()
+	subset := corev1.EndpointSubset{}
+	for _, a := range kit.AddressesOf(net.PrimaryFamily(), pods...) {
+		subset.Addresses = append(subset.Addresses, corev1.EndpointAddress{IP: a})
+	}
+	for _, p := range svc.Spec.Ports {
+		subset.Ports = append(subset.Ports, corev1.EndpointPort{Name: p.Name, Port: p.TargetPort.IntVal, Protocol: p.Protocol})
+	}
+	return createEndpoints(ctx, net, svc, nil, subset)
+}
+
+// replaceEndpoints writes an Endpoints object.
+func replaceEndpoints(ctx context.Context, net *check.Network, object *corev1.Endpoints) *corev1.Endpoints {
+	ginkgo.GinkgoHelper()
+	object, err := candidate.Update(ctx, net.Client().CoreV1().Endpoints(object.Namespace), object)
+	check.Must(err)
+	return object
+}

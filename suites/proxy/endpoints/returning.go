@@ -1,0 +1,41 @@
+package endpoints
+
+import (
+	"fmt"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	. "github.com/service-conformance/conformance/internal/model/steps"
+)
+
+var _ = ginkgo.Describe("an endpoint that was terminating", func() {
+	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(kit.FromOutside)
+	leaves := When("one of two endpoints starts terminating", Service("app", Endpoints(A0.Draining(), A1))).Then(traffic.Gets(AnyOf(A1)))
+	returns := When("the endpoint is ready again at the same address", Service("app", Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1)))
+	engine.Declare(engine.Row{ID: "proxy-endpoint-comes-back-1", Requirement: spec.ProxyEndpointComesBack, Options: engine.Options{check.Long()},
+		Title: "resumes sending traffic to a terminating endpoint that becomes ready again", Steps: Steps{
+			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))),
+			leaves, returns, leaves, returns, // the second time, the proxy has seen it before
+		}})
+})
+
+// twins is how many Services list an endpoint twice. A proxy that takes one of the two by chance is wrong on one of three nodes with a probability of
+// error below check.FalseAlarm.
+const twins = 10
+
+var _ = ginkgo.Describe("an endpoint in two slices", func() {
+	names, changes, lists := make([]string, twins), make([]Change, twins), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
+	for i := range twins { // in either order, by name and by time
+		names[i] = fmt.Sprint("twins-", i)
+		changes[i] = AtOnce(Service(names[i], lists[i%2]), Slice(names[i], 1, lists[1-i%2]))
+	}
+	engine.Declare(engine.Row{ID: "proxy-endpoint-ready-in-one-slice-1", Requirement: spec.ProxyEndpointReadyInOneSlice, Options: engine.Options{check.Disruptive("it publishes contradictory endpoints")},
+		Title: "sends traffic to an endpoint that is ready in one EndpointSlice and not ready in another", Steps: Steps{
+			When("EndpointSlices list the same address as both ready and not ready", changes...).Then(
+				Pods().To(ClusterIP).Alternating().Of(names...).Gets(EachOf(A0, A1))).SeenBy(Pods()),
+		}})
+})

@@ -1,0 +1,219 @@
+package endpoints
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// flows turns the UDP cases into flows, each sent from one socket for as long as the check lasts. Unless flows are
+// declared to follow, the sockets are unconnected: a proxy that works at sockets fixes the endpoint of a
+// connected socket, but chooses one for each datagram of an unconnected one.
+func flows(net *check.Network, cases []check.Case) []check.Case {
+	follow := net.Declared(spec.UDPFlows) == "follow"
+	var steady []check.Case
+	for _, c := range cases {
+		if c.Protocol == corev1.ProtocolUDP {
+			c.Connection, c.Unconnected = "to "+c.To.String(), !follow
+			steady = append(steady, c)
+		}
+	}
+	return steady
+}
+
+// movedOrAborted expects that a connected socket reaches the pod, or gets an error that makes its owner open another.
+// Other ICMP errors than a refusal do not count, because an ordinary socket never sees them.
+func movedOrAborted(pod candidate.Pod) check.Want {
+	moved := check.AnsweredBy(pod)
+	return check.Want{Text: moved.Text + ", or the socket is aborted", Shots: 1, Met: func(os []candidate.Outcome) bool {
+		return moved.Met(os) || slices.ContainsFunc(os, func(o candidate.Outcome) bool { return o.Result == candidate.Refused })
+	}}
+}
+
+// neverPausing are flows that go on between the shots too, so fast that a proxy which forgets a flow before it has changed its rules meets it again at once.
+func neverPausing(flows []check.Case) []check.Case {
+	busy := slices.Clone(flows)
+	for i := range busy {
+		busy[i].Rate = 1000
+	}
+	return busy
+}
+
+// beginFlows waits until fresh sockets are served, and then begins the flows: a proxy that works at sockets decides once where a socket sends to.
+func beginFlows(ctx context.Context, net *check.Network, what string, steady []check.Case) {
+	ginkgo.GinkgoHelper()
+	fresh := slices.Clone(steady)
+	for i := range fresh {
+		fresh[i].Connection, fresh[i].Rate = "", 0
+	}
+	net.Expect(ctx, what, fresh...)
+	net.Expect(ctx, "UDP flows start", steady...)
+}
+
+// settledBeside waits until the nodes of the clients have followed a change, and keeps the flows going meanwhile: a flow without datagrams ends by itself.
+func settledBeside(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
+	ginkgo.GinkgoHelper()
+	anything := check.Want{Text: "anything", Shots: 1, Met: func([]candidate.Outcome) bool { return true }}
+	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, pod, clients...) }, flows(anything)...)
+}
+
+// flowBound is how long a flow may go on once the nodes have followed a change.
+const flowBound = 10 * time.Second
+
+var _ = ginkgo.Describe("a steady flow of UDP", func() {
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow to a remaining endpoint when its endpoint is removed, on every Service address", check.KeepsTimeline(),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			steady := func(want check.Want) []check.Case {
+				cases := slices.Concat(
+					kit.ToClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(0)), check.Host(net.Node(2)))...),
+					kit.ToOutside(addresses, want, kit.Outsiders(net)...))
+				for i, c := range kit.Outsiders(net) {
+					cases = append(cases, check.Case{From: c, To: kit.OnNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
+				}
+				return flows(net, cases)
+			}
+			list := func(listed ...candidate.Pod) {
+				slice.Endpoints = net.Slice(svc, listed...).Endpoints
+				slice = net.UpdateSlice(ctx, slice)
+			}
+			beginFlows(ctx, net, "the Service is created with one endpoint", steady(check.AnsweredBy(pods[0])))
+			list(pods...)
+			net.Expect(ctx, "another endpoint is added", append(steady(check.AnsweredBy(pods...)),
+				kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)...)
+			list(pods[1]) // the other goes on answering
+			net.Expect(ctx, "the endpoint that served the flows is removed", steady(check.AnsweredBy(pods[1]))...)
+		})
+
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "does not leave a connected UDP socket sending to a deleted pod without an error", check.KeepsTimeline(),
+		func(ctx context.Context, net *check.Network) {
+			old := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("old")}, Node: net.Node(1)})
+			next, client := net.Backends(ctx, "app", net.Node(1))[0], net.ClientPod(ctx, net.Node(0))
+			svc := kit.ExposeSelectorless(ctx, net, "app")
+			slice := net.CreateSlice(ctx, net.Slice(svc, old))
+			connected := func(want check.Want) []check.Case {
+				cases := flows(net, kit.ToClusterIP(svc, want, client, check.Host(net.Node(0))))
+				for i := range cases {
+					cases[i].Unconnected = false
+				}
+				return cases
+			}
+			beginFlows(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
+			slice.Endpoints = net.Slice(svc, next).Endpoints
+			net.UpdateSlice(ctx, slice)
+			net.Remove(ctx, old)
+			want := movedOrAborted(next)
+			if net.Declared(spec.UDPFlows) == "follow" {
+				want = check.AnsweredBy(next)
+			}
+			net.Expect(ctx, "the pod that served the sockets is replaced and deleted", connected(want)...)
+		})
+
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "forwards an existing UDP flow once a Service without endpoints gets one", check.KeepsTimeline(),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
+			callers := append(clients, check.Host(net.Node(0)))
+			steady := func(want check.Want) []check.Case {
+				return flows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)...)...))
+			}
+			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(steady(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			net.Expect(ctx, "its first endpoint is added", steady(check.AnsweredBy(pods[0]))...)
+			slice.Endpoints = nil
+			slice = net.UpdateSlice(ctx, slice)
+			net.Expect(ctx, "its only endpoint is removed", kit.Once(steady(check.NotBy(pods...)))...)
+			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
+			net.UpdateSlice(ctx, slice)
+			net.Expect(ctx, "another endpoint is added", steady(check.AnsweredBy(pods[1]))...)
+		})
+
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "stops forwarding an existing UDP flow on a node port when the last endpoint is removed", check.KeepsTimeline(), check.Long(),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnNodePorts())
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			steady := func(want check.Want) []check.Case {
+				var cases []check.Case
+				for i := range 2 {
+					cases = append(cases, check.Case{From: kit.Arriving(net, i), To: kit.OnNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
+				}
+				return flows(net, cases)
+			}
+			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
+			slice.Endpoints = nil
+			net.UpdateSlice(ctx, slice) // the pod goes on answering
+			settledBeside(ctx, net, pods[1], clients, steady)
+			net.ExpectWithin(ctx, "its only endpoint is removed", flowBound, kit.Once(steady(check.NotBy(pods...)))...)
+		})
+
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "applies Service and endpoint changes made while the proxy was stopped to existing UDP flows", check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
+		check.KeepsTimeline(), check.Long(),
+		func(ctx context.Context, net *check.Network) {
+			node := kit.Stoppable(ctx, net)
+			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
+			callers := []candidate.Client{client, check.Host(node.Name)}
+			svc := kit.ExposeSelectorless(ctx, net, "app")
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			beginFlows(ctx, net, "a Service is created", flows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
+
+			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
+			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
+			net.UpdateSlice(ctx, slice) // the other goes on answering
+			late := kit.ExposeSelectorless(ctx, net, "late")
+			net.CreateSlice(ctx, net.Slice(late, pods[0]))
+			net.ExpectNow(ctx, "the proxy is stopped", kit.Once(flows(net, kit.ToClusterIP(late, check.NotBy(pods...), callers...)))...)
+			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+			net.Expect(ctx, "the proxy is started", append(
+				flows(net, kit.ToClusterIP(late, check.AnsweredBy(pods[0]), callers...)), flows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
+		})
+
+	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow of 1,000 datagrams per second as endpoints are added, replaced and removed", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
+			callers := append(clients, check.Host(net.Node(0)))
+			busy := func(want check.Want) []check.Case {
+				return neverPausing(flows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
+			}
+			atNodePort := func(want check.Want) []check.Case { // that it leaves its backend with the last endpoint is a check of its own
+				return append(busy(want), neverPausing(flows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
+			}
+			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
+			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
+			net.Expect(ctx, "its first endpoint is added", atNodePort(check.AnsweredBy(pods[0]))...)
+			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
+			slice = net.UpdateSlice(ctx, slice) // the other goes on answering
+			net.Expect(ctx, "another endpoint replaces it", atNodePort(check.AnsweredBy(pods[1]))...)
+			slice.Endpoints = nil
+			slice = net.UpdateSlice(ctx, slice)
+			net.Expect(ctx, "its only endpoint is removed", kit.Once(busy(check.NotBy(pods...)))...)
+			slice.Endpoints = net.Slice(svc, pods[0]).Endpoints
+			net.UpdateSlice(ctx, slice)
+			net.Expect(ctx, "an endpoint is added again", atNodePort(check.AnsweredBy(pods[0]))...)
+		})
+
+	check.It(spec.ProxyUDPFlowEndsWithService, "stops forwarding an existing UDP flow when its Service is deleted", check.KeepsTimeline(), check.Long(),
+		func(ctx context.Context, net *check.Network) {
+			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
+			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnStaticAddress(ctx, net))
+			net.CreateSlice(ctx, net.Slice(svc, pods[0])) // it stays when the Service goes
+			steady := func(want check.Want) []check.Case {
+				return flows(net, kit.ToClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
+			}
+			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
+			net.Unexpose(ctx, svc.Name)
+			settledBeside(ctx, net, pods[1], clients, steady)
+			net.ExpectWithin(ctx, "the Service is deleted", flowBound, kit.Once(steady(check.NotBy(pods...)))...)
+		})
+})

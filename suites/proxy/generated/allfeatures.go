@@ -1,0 +1,143 @@
+package generated
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// The generated pairs cover two values only where one probe depends on both. A proxy can also lose a field because an
+// unrelated one is set, so these checks set them all at once.
+
+// fullService is a Service with every feature that the implementation claims and the environment can test.
+type fullService struct {
+	*corev1.Service
+	// addresses are those of ExposeOutside, and proxied is an ingress IP with ipMode Proxy.
+	addresses []netip.Addr
+	proxied   netip.Addr
+}
+
+// exposeFull creates a fullService whose loadBalancerSourceRanges admit one address, or every address if that is invalid.
+func exposeFull(ctx context.Context, net *check.Network, name string, admitted netip.Addr, options ...check.ServiceOption) (s fullService) {
+	ginkgo.GinkgoHelper()
+	sources := kit.SourceRanges(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("128.0.0.0/1"))
+	if admitted.IsValid() {
+		sources = kit.SourceRanges(kit.SingleAddress(admitted))
+	} else if net.PrimaryFamily() == corev1.IPv6Protocol {
+		sources = kit.SourceRanges(netip.MustParsePrefix("::/1"), netip.MustParsePrefix("8000::/1"))
+	}
+	var features []check.ServiceOption
+	add := func(option check.ServiceOption, needs ...spec.ID) {
+		if net.CanTest(needs...) {
+			features = append(features, option)
+		}
+	}
+	add(kit.InternalLocal, spec.ProxyInternalLocalNodeEndpoints)
+	add(kit.ExternalLocal, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyNodePortReachable)
+	add(kit.Sticky(), spec.ProxyAffinityClientIP)
+	add(kit.StickyTime(3600), spec.ProxyAffinityClientIP)
+	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) { // which records its use
+		features = append(features, check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
+	}
+	s.Service, s.addresses = kit.ExposeOutside(ctx, net, name, append(features, options...)...)
+	if net.CanTest(spec.ProxyLoadBalancerIPModeProxy) {
+		s.proxied = net.ExternalAddress()
+		net.ChangeStatus(ctx, name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q},{"ip":%q,"ipMode":"Proxy"}]}}}`, s.addresses[1], s.proxied))
+	}
+	return s
+}
+
+// expectEach waits for the cases of several requirements together, and fails those that have a case that does not hold.
+func expectEach(ctx context.Context, net *check.Network, what string, demands map[spec.ID][]check.Case) {
+	ginkgo.GinkgoHelper()
+	var cases []check.Case
+	var ids []spec.ID
+	for _, id := range slices.Sorted(maps.Keys(demands)) {
+		if net.CanTest(id) {
+			cases, ids = append(cases, demands[id]...), append(ids, slices.Repeat([]spec.ID{id}, len(demands[id]))...)
+		}
+	}
+	var findings []check.Finding
+	seen := net.Await(ctx, what, check.ConvergenceBound, cases...)
+	for i, o := range seen {
+		if o.Failure != "" && (len(findings) == 0 || findings[len(findings)-1].Requirement != ids[i]) {
+			first := slices.Index(ids, ids[i])
+			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure, Observations: casesSeen(seen[first : first+len(demands[ids[i]])])})
+		}
+	}
+	if len(findings) > 0 {
+		check.FailWith(true, findings...)
+	}
+}
+
+var _ = ginkgo.Describe("a Service that uses all features", func() {
+	check.It(spec.ProxyEveryWay, "honors each field of a Service that uses all features at once", check.MayFail(engine.WithoutTimeout...), check.Needs(spec.ThreeNodes, spec.RoutedClient),
+		func(ctx context.Context, net *check.Network) {
+			local, _, all := kit.Lopsided(ctx, net, "app")
+			pods := kit.ClientPods(ctx, net)
+			outside, own := kit.Neighbors(ctx, net, net.Node(0), all[0])
+			s := exposeFull(ctx, net, "app", own[0], kit.WithoutSelector())
+			net.CreateSlice(ctx, net.Slice(s.Service, all...))
+			net.Expect(ctx, "the Service is created", append(
+				kit.ToClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), kit.Arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
+
+			demands := map[spec.ID][]check.Case{
+				spec.ProxyInternalLocalDrops: kit.Once(kit.ToClusterIP(s.Service, check.NotBy(all...), pods[2])),
+				spec.ProxyAffinityClientIP:   kit.Arrivals(net, 0, s.Service, s.addresses, check.AlwaysBySame(all...)),
+			}
+			if s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal {
+				demands[spec.ProxyExternalLocalDrops] = kit.Arrivals(net, 2, s.Service, s.addresses[:1], kit.NotBy(all...))
+			}
+			if s.Spec.HealthCheckNodePort != 0 {
+				demands[spec.ProxyHealthCheckLocalEndpoints] = []check.Case{kit.HealthAt(net, 0, s.Service, kit.Health(len(local))), kit.HealthAt(net, 2, s.Service, kit.Health(0))}
+			}
+			if len(s.Spec.LoadBalancerSourceRanges) > 0 {
+				demands[spec.ProxyLoadBalancerSourceRanges] = kit.Calls(outside[1], s.addresses[1:], kit.TurnedAway())
+			}
+			if s.proxied.IsValid() {
+				demands[spec.ProxyLoadBalancerIPModeProxy] = kit.Calls(outside[0], []netip.Addr{s.proxied}, kit.NotBy(all...))
+			}
+			if len(s.Spec.ClusterIPs) > 1 {
+				net.CreateSlice(ctx, kit.SliceOf(net, s.Service, net.OtherFamily(), all...))
+				demands[spec.ProxyDualStackAddresses] = kit.EachWay(kit.AtFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
+			}
+			kit.Settled(ctx, net, all[0], pods[2]) // the cases that expect no answer use this node
+			expectEach(ctx, net, "the Service is created", demands)
+		})
+
+	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
+		func(ctx context.Context, net *check.Network) {
+			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
+			s := exposeFull(ctx, net, "app", netip.Addr{}, kit.WithoutSelector(), kit.WithLabel(check.LabelProxyName, "another-proxy"))
+			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
+			everywhere := func(want check.Want) []check.Case {
+				return append(kit.ToClusterIP(s.Service, want, client), kit.Arrivals(net, 0, s.Service, s.addresses, want)...)
+			}
+			kit.Settled(ctx, net, pods[0], client)
+			net.ExpectNow(ctx, "a Service with the label is created, and then another", everywhere(kit.NotBy(pods...))...)
+			net.Change(ctx, s.Name, `{"metadata":{"labels":{"`+check.LabelProxyName+`":null}}}`)
+			net.Expect(ctx, "the label is removed", everywhere(check.AnsweredBy(pods...))...)
+		})
+})
+
+// casesSeen returns the cases that were sent.
+func casesSeen(observations []check.Observation) (cases []verdict.Case) {
+	for _, o := range observations {
+		if o.Outcomes != nil {
+			cases = append(cases, o.Case)
+		}
+	}
+	return cases
+}

@@ -1,0 +1,60 @@
+package loadbalancers
+
+import (
+	"context"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func() {
+	check.It(spec.ProxyLoadBalancerCreated, "publishes only working load balancer IPs while a Service loses and regains its secondary IP family",
+		check.DualStack(), check.Aside(spec.ProxyDualStackTransition), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			pod := net.Backends(ctx, "app", net.Node(0))[0]
+			client := net.ClientPod(ctx, net.Node(0))
+			svc := net.Expose(ctx, ofBalancers("app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
+			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // it needs an IP address
+			for _, step := range []struct {
+				what, patch string
+				secondary   check.Want
+			}{
+				{"its load balancer is provisioned", "", check.AnsweredBy(pod)},
+				{"the secondary family is removed", `{"spec":{"ipFamilyPolicy":"SingleStack"}}`, kit.NotBy(pod)},
+				{"the secondary family is added again", `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`, check.AnsweredBy(pod)},
+			} {
+				if step.patch != "" {
+					if now := net.Change(ctx, svc.Name, step.patch); len(now.Spec.ClusterIPs) == 2 {
+						svc = now
+					}
+				}
+				// Until the proxies follow the change, a stale address would still work.
+				secondary := check.Case{From: client, To: kit.AtFamily(svc, net.OtherFamily()), Want: step.secondary}
+				check.Deciding(func() { net.Expect(ctx, step.what, secondary) }, spec.ProxyDualStackTransition)
+				check.Deciding(func() { publishedAddressesReach(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
+			}
+		})
+})
+
+// publishedAddressesReach waits until a Service has load balancer IPs, and each of them reaches a pod. The implementation
+// chooses their families and may replace them, so each attempt reads the status again.
+func publishedAddressesReach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
+	ginkgo.GinkgoHelper()
+	kit.EventuallyService(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
+		var probes []candidate.Probe
+		for _, address := range kit.IngressIPs(now) {
+			probes = append(probes, candidate.Probe{From: check.Balanced(), To: kit.ExposedAt(address), Protocol: corev1.ProtocolTCP})
+		}
+		g.Expect(probes).NotTo(BeEmpty(), "the IP addresses in status.loadBalancer.ingress")
+		for i, outcomes := range net.Send(ctx, probes...) {
+			g.Expect(outcomes[0].Pod.Name).To(Equal(pod.Name), "the pod that answers an external client at %s, which is in status.loadBalancer.ingress (%s)", probes[i].To, outcomes[0].Result)
+		}
+	})
+}

@@ -1,0 +1,416 @@
+package loadbalancers
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// ofBalancers makes the type LoadBalancer, and leaves the Service to the implementation under test. It has one port: not all of them serve several protocols.
+func ofBalancers(name string, options ...check.ServiceOption) *corev1.Service {
+	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))
+	return check.Service(name, append([]check.ServiceOption{port, check.OfType(corev1.ServiceTypeLoadBalancer)}, options...)...)
+}
+
+// needDefaultBalancers skips the check unless the implementation under test handles Services without a class.
+func needDefaultBalancers(net *check.Network) {
+	ginkgo.GinkgoHelper()
+	kit.NeedBalancers(net)
+	if class, _ := net.LoadBalancerSettings(); class != nil {
+		check.DoesNotBind("applies to the default load balancer implementation, not to that of class %s", *class)
+	}
+}
+
+// expectThroughBalancer waits until each address in the status meets want. With externalTrafficPolicy Local, an implementation
+// such as k3s' ServiceLB publishes the nodes that have endpoints, so the addresses are updated while it waits.
+func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.Addr, what string, want func() check.Want) {
+	ginkgo.GinkgoHelper()
+	published := func() []netip.Addr {
+		now := net.Get(ctx, svc.Name)
+		Expect(now).To(check.BeAccepted())
+		return kit.IngressIPs(now.Service)
+	}
+	net.ExpectAtPublished(ctx, what, kit.BalancersBound, addresses, published, func(all []netip.Addr) []check.Case { return kit.ThroughBalancer(all, want()) })
+}
+
+// withoutBalancer demands that no shot is answered by one of the pods. That the client is answered at all is shown by another case.
+func withoutBalancer(pods ...candidate.Pod) check.Want {
+	want := kit.NotBy(pods...)
+	want.Silent = false
+	return want
+}
+
+// byUsed demands that pods answer by a load balancer, and only they: each of them where it is one of the service controller, which uses every node with an
+// endpoint. One that works in another way may use one of these nodes alone, as one does that answers for the address on the link of the nodes.
+func byUsed(net *check.Network, shots int, pods ...candidate.Pod) check.Want {
+	want := kit.AnsweredOften(shots, pods...)
+	if net.Declared(spec.LoadBalancers) == kit.ServiceController {
+		want = check.AnsweredByEach(pods...)
+		want.Shots = max(want.Shots, shots)
+	}
+	return want
+}
+
+// byNode demands that some of the connections came by the node: their endpoint sees its address.
+func byNode(node candidate.Node, shots int) check.Want {
+	return check.Want{Text: "some connections via " + node.Name, Shots: shots, Met: func(os []candidate.Outcome) bool {
+		return slices.ContainsFunc(os, func(o candidate.Outcome) bool { return slices.Contains(node.Addresses, o.Source.Addr()) })
+	}}
+}
+
+// nodesOfBalancers returns a node that can be excluded from load balancers, and others that they use. The former is one of the check's own where there can be one. A
+// cluster has none: there it is a shared one, for as long as the check takes.
+func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, others []string) {
+	ginkgo.GinkgoHelper()
+	if net.Has(spec.OwnNodes) {
+		return net.AddNode(ctx, candidate.ProxyConfiguration{}).Name, []string{net.Node(0), net.Node(1), net.Node(2)}
+	}
+	for _, node := range net.Nodes() {
+		object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
+		check.Must(err)
+		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded { // as control planes are
+			others = append(others, node.Name)
+		}
+	}
+	if len(others) < 2 {
+		check.LeaveUnjudged("a cluster with more nodes", "fewer than two nodes are eligible as load balancer backends")
+	}
+	return others[0], others[1:]
+}
+
+// excludeForAWhile excludes a node, which others may use, until the check ends at most. The check is not judged where the user of the run may not do so.
+func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
+	ginkgo.GinkgoHelper()
+	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
+		if err := net.ExcludeNode(context.WithoutCancel(ctx), node, false); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
+			check.Must(err)
+		}
+	})
+	err := net.ExcludeNode(ctx, node, true)
+	if apierrors.IsForbidden(err) {
+		check.LeaveUnjudged("RBAC permission to patch nodes", "the check labels a node, which the current user is not permitted to do")
+	}
+	check.Must(err)
+}
+
+var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
+	check.It(spec.ProxyLoadBalancerCreated, "provisions a load balancer that reaches every endpoint of a LoadBalancer Service", check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
+			svc := net.Expose(ctx, ofBalancers("app"))
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
+			check.Deciding(func() {
+				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, check.AnsweredByEach(pods...))...)
+			}, spec.ProxyLoadBalancerCreated)
+		})
+
+	check.It(spec.ProxyLoadBalancerLocal, "load-balances to nodes with ready endpoints, without masquerading, with externalTrafficPolicy Local",
+		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			named := func(node int) candidate.Pod { // it moves, so that it is of this check alone
+				return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(node), Labels: map[string]string{"app": "app"}})
+			}
+			leaves := named(0)
+			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalLocal))
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
+			perNode, requests := len(addresses), kit.ShotsForEachNode*len(net.Nodes())
+			expect := func(what string, pods ...candidate.Pod) {
+				ginkgo.GinkgoHelper()
+				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want {
+					want := byUsed(net, requests, pods...)
+					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has addresses of its own
+						want = kit.AnsweredOften(requests, pods...)
+					}
+					return check.AllOf(want, check.NotSeenFrom(kit.NodeAddresses(net)...))
+				})
+			}
+			check.Deciding(func() {
+				expect("its load balancer is provisioned", leaves)
+				for _, node := range []int{1, 0} { // there and back: a load balancer that uses one node prefers one of them
+					stays := named(node)
+					expect("an endpoint is added on a second node", leaves, stays)
+					net.Terminate(ctx, leaves)
+					expect("the endpoint on the first node starts terminating", stays)
+					net.Remove(ctx, leaves)
+					expect("that endpoint is removed", stays)
+					leaves = stays
+				}
+			}, spec.ProxyLoadBalancerLocal)
+		})
+
+	check.It(spec.ProxyLoadBalancerLocal, "stops masquerading load balancer traffic to a node IP when externalTrafficPolicy becomes Local",
+		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			pod := net.Backends(ctx, "app", net.Node(1))[0]
+			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalCluster))
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
+			served := func(what string, wants ...check.Want) {
+				ginkgo.GinkgoHelper()
+				want := check.AllOf(append(wants, check.AnsweredBy(pod))...)
+				want.Shots = kit.ShotsForEachNode * len(net.Nodes())
+				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want { return want })
+			}
+			check.Deciding(func() { served("its load balancer is provisioned") }, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() {
+				net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
+				served("externalTrafficPolicy becomes Local", check.NotSeenFrom(kit.NodeAddresses(net)...))
+			}, spec.ProxyLoadBalancerLocal)
+		})
+
+	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			needDefaultBalancers(net)
+			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
+			kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
+		})
+
+	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			provisioner := net.Declared(spec.LoadBalancers)
+			provisions := provisioner != "" && provisioner != "none"
+			if provisions {
+				needDefaultBalancers(net)
+			}
+			classed := net.Expose(ctx, ofBalancers("classed", kit.Balanced()))
+			if provisions { // a later Service shows that the implementation has seen this one
+				kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("plain")), nil)
+			} else {
+				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
+			}
+			check.Deciding(func() {
+				now := net.Get(ctx, classed.Name)
+				Expect(now).To(check.BeAccepted())
+				Expect(check.Field(now.Service, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+			}, spec.ProxyLoadBalancerClassIgnored)
+			kit.NeedBalancers(net) // without a default implementation, the check can fail but not pass
+		})
+
+	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
+			svc := net.Expose(ctx, ofBalancers("app"))
+			var seen *corev1.Service
+			kit.BalancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
+			check.Deciding(func() {
+				Expect(check.Field(seen, "metadata.finalizers")).To(ContainElement(candidate.BalancerCleanup), "finalizers of the Service when status.loadBalancer.ingress was first set")
+			}, spec.ProxyLoadBalancerCleanupFinalizer)
+		})
+
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "deletes the load balancer of a deleted Service before it removes the cleanup finalizer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
+			held := net.Expose(ctx, ofBalancers("held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, ofBalancers("stays", kit.Selecting("app")))
+			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
+			served := kit.ThroughBalancer(left, check.AnsweredBy(pods...))
+			check.Deciding(func() {
+				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
+			}, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() {
+				net.Unexpose(ctx, held.Name)
+				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
+					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
+				})
+				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, withoutBalancer(pods...)), served...)...)
+				net.LetGo(ctx, held.Name)
+				net.Unexpose(ctx, stays.Name)
+				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
+					g.Expect(check.StatusCode(net.Get(ctx, stays.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
+				})
+			}, spec.ProxyLoadBalancerCleanupDeletion)
+		})
+
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "removes a deleted Service and stops forwarding its load balancer IP, whatever provisions load balancers",
+		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
+			// With different ports, an implementation that shares addresses can give both Services the same one.
+			otherPort := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort+1, check.BackendPort))
+			deleted, stays := net.Expose(ctx, ofBalancers("deleted", kit.Selecting("app"))), net.Expose(ctx, ofBalancers("stays", kit.Selecting("app"), otherPort))
+			gone, kept := kit.BalancerOf(ctx, net, deleted, nil), kit.BalancerOf(ctx, net, stays, nil)
+			check.Record("addresses", "%v of the deleted Service, %v of the one that stays", gone, kept)
+			served := kit.ThroughBalancer(kept, check.AnsweredBy(pods...))
+			for i := range served {
+				served[i].To = netip.AddrPortFrom(served[i].To.Addr(), kit.ExposedPort+1)
+			}
+			check.Deciding(func() {
+				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
+			}, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() {
+				net.Unexpose(ctx, deleted.Name)
+				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
+					g.Expect(check.StatusCode(net.Get(ctx, deleted.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
+				})
+				net.ExpectWithin(ctx, "the Service is gone", kit.BalancersBound, append(kit.ThroughBalancer(gone, withoutBalancer(pods...)), served...)...)
+			}, spec.ProxyLoadBalancerCleanupDeletion)
+		})
+
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "does not recreate the load balancer of a Service that is being deleted when nodes change", check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Claiming(spec.FeatureHealthCheckNodePort), check.Long(),
+		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
+			own, nodes := nodesOfBalancers(ctx, net)
+			pods := net.Backends(ctx, "app", append(nodes, own)...)
+			held := net.Expose(ctx, ofBalancers("held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, ofBalancers("stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
+			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
+			check.Deciding(func() {
+				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
+			}, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() {
+				net.Unexpose(ctx, held.Name)
+				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
+					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
+				})
+				still := func(what string, by check.Want) {
+					ginkgo.GinkgoHelper()
+					net.ExpectWithin(ctx, what, kit.BalancersBound, append(kit.ThroughBalancer(left, by), kit.ThroughBalancer(gone, withoutBalancer(pods...))...)...)
+					now := net.Get(ctx, held.Name)
+					Expect(now).To(check.BeAccepted())
+					Expect(check.Field(now.Service, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
+				}
+				excludeForAWhile(ctx, net, own)
+				still("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
+				check.Must(net.ExcludeNode(ctx, own, false))
+				still("the node is no longer excluded", check.AnsweredByEach(pods...)) // who came to the other Service first has come to this one, too
+				net.LetGo(ctx, held.Name)
+			}, spec.ProxyLoadBalancerCleanupDeletion)
+		})
+
+	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
+			if !strings.HasPrefix(own.Name, net.Namespace()) {
+				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
+			}
+			pods := net.Backends(ctx, "app", net.Node(0))
+			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalCluster)) // endpoints see the node that a connection came by
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
+			// A pod network with tunnels shows the node under another address.
+			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
+			if o := net.Send(ctx, candidate.Probe{From: check.Host(own.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]; o.Source.IsValid() && !slices.Contains(own.Addresses, o.Source.Addr()) {
+				own.Addresses = append(slices.Clip(own.Addresses), o.Source.Addr())
+			}
+			shots := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
+			check.Deciding(func() {
+				made := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, kit.AnsweredOften(shots, pods...))...)
+				if seen := slices.Concat(made...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
+					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
+				}
+				if !byNode(own, shots).Met(slices.Concat(made...)) { // only the service controller must use every node
+					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
+				}
+				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, byNode(own, shots))...)
+			}, spec.ProxyLoadBalancerCreated)
+			check.Deciding(func() {
+				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, own.Name, metav1.DeleteOptions{})) // its machine goes on, and forwards what comes
+				without := check.AllOf(kit.AnsweredOften(shots, pods...), check.NotSeenFrom(own.Addresses...))
+				net.ExpectWithin(ctx, "a Node is deleted", kit.BalancersBound, kit.ThroughBalancer(addresses, without)...)
+			}, spec.ProxyLoadBalancerNodeDeleted)
+		})
+
+	check.It(spec.ProxyLoadBalancerCleanupType, "deletes the load balancer when a Service's type changes from LoadBalancer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
+			become := map[corev1.ServiceType]string{
+				corev1.ServiceTypeClusterIP: `{"spec":{"type":"ClusterIP"}}`, corev1.ServiceTypeNodePort: `{"spec":{"type":"NodePort"}}`,
+				corev1.ServiceTypeExternalName: `{"spec":{"type":"ExternalName","externalName":"` + kit.ExternalHost + `","clusterIP":null,"clusterIPs":null}}`,
+			}
+			stays := net.Expose(ctx, ofBalancers("stays", kit.Selecting("app")))
+			types := slices.Sorted(maps.Keys(become))
+			services, addresses := make([]*corev1.Service, len(types)), make([][]netip.Addr, len(types))
+			for i, t := range types {
+				services[i] = net.Expose(ctx, ofBalancers(strings.ToLower(string(t)), kit.Selecting("app")))
+			}
+			served := kit.ThroughBalancer(kit.BalancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
+			all := slices.Clone(served)
+			for i, svc := range services {
+				addresses[i] = kit.BalancerOf(ctx, net, svc, nil)
+				all = append(all, kit.ThroughBalancer(addresses[i], check.AnsweredBy(pods...))...)
+			}
+			check.Deciding(func() { net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, all...) }, spec.ProxyLoadBalancerCreated)
+			for i, svc := range services {
+				net.Change(ctx, svc.Name, become[types[i]])
+			}
+			check.Deciding(func() {
+				gone := slices.Clone(served)
+				for i, svc := range services {
+					kit.EventuallyService(ctx, net, svc, "its type becomes "+string(types[i]), func(g Gomega, now *corev1.Service) {
+						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
+						g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
+					})
+					gone = append(gone, kit.ThroughBalancer(addresses[i], withoutBalancer(pods...))...)
+				}
+				net.ExpectWithin(ctx, "the Services are no longer of type LoadBalancer", kit.BalancersBound, gone...)
+			}, spec.ProxyLoadBalancerCleanupType)
+		})
+
+	check.It(spec.ProxyLoadBalancerCleanupType, "provisions a load balancer again when a Service's type changes back to LoadBalancer", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
+			svc := net.Expose(ctx, ofBalancers("app"))
+			check.Deciding(func() {
+				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
+			}, spec.ProxyLoadBalancerCreated)
+			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP"}}`)
+			check.Deciding(func() {
+				kit.EventuallyService(ctx, net, svc, "its type becomes ClusterIP", func(g Gomega, now *corev1.Service) {
+					g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
+				})
+			}, spec.ProxyLoadBalancerCleanupType)
+			net.Change(ctx, svc.Name, `{"spec":{"type":"LoadBalancer"}}`)
+			net.ExpectWithin(ctx, "its type becomes LoadBalancer again", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
+		})
+
+	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		func(ctx context.Context, net *check.Network) {
+			kit.NeedBalancers(net)
+			own, nodes := nodesOfBalancers(ctx, net)
+			pods := net.Backends(ctx, "app", append(nodes, own)...)
+			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalLocal)) // each node serves its own pod
+			addresses := kit.BalancerOf(ctx, net, svc, nil)
+			shots := check.TrialsUntil(1 / float64(len(pods)))
+			all := kit.ThroughBalancer(addresses, byUsed(net, shots, pods...))
+			check.Deciding(func() {
+				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, all...)
+				if net.Declared(spec.LoadBalancers) != kit.ServiceController { // that may use one node, so that one is excluded which it uses
+					own = nodeOf(seen[0][0].Pod, pods)
+				}
+			}, spec.ProxyLoadBalancerCreated)
+			others := slices.DeleteFunc(slices.Clone(pods), func(p candidate.Pod) bool { return p.Node == own })
+			check.Deciding(func() {
+				excludeForAWhile(ctx, net, own)
+				expectThroughBalancer(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return byUsed(net, shots, others...) })
+				check.Must(net.ExcludeNode(ctx, own, false))
+				expectThroughBalancer(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return byUsed(net, shots, pods...) })
+			}, spec.ProxyLoadBalancerNodeExclusion)
+		})
+})
+
+// nodeOf is the node of the pod of that name.
+func nodeOf(name candidate.PodName, pods []candidate.Pod) string {
+	return pods[slices.IndexFunc(pods, func(p candidate.Pod) bool { return p.PodName == name })].Node
+}

@@ -1,0 +1,2 @@
+// Package loadbalancers checks LoadBalancer Services.
+package loadbalancers

@@ -1,0 +1,69 @@
+package loadbalancers
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// everybody is the range of length zero of the family of an address.
+func everybody(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, 0).Masked() }
+
+var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
+	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
+		check.Aside(spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs),
+		func(ctx context.Context, net *check.Network) {
+			_, _, all := kit.Lopsided(ctx, net, "app")
+			inside := net.ClientPod(ctx, net.Node(2))
+			clients, own := kit.Neighbors(ctx, net, net.Node(0), all[0])
+			pod := kit.SingleAddress(kit.OwnAddress(ctx, net, inside, all[0]))
+			external := []netip.Addr{net.ExternalAddress()}
+			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.OnExternalIPs(external...), kit.SourceRanges(kit.SingleAddress(own[0]), pod)))
+			a := []netip.Addr{net.ExternalAddress()}
+			kit.Announce(ctx, net, svc, a...)
+			each := check.AnsweredByEach(all...)
+			untouched := slices.Concat(
+				kit.ClusterIPCalls(svc, each, inside, check.Host(net.Node(1))),
+				[]check.Case{{From: clients[0], To: kit.OnNode(net, 0, svc), Want: each}, {From: clients[1], To: kit.OnNode(net, 0, svc), Want: each}})
+			net.Expect(ctx, "a load balancer IP is set on a Service with loadBalancerSourceRanges", slices.Concat(
+				kit.Calls(clients[0], a, each), kit.Calls(inside, a, each), kit.Calls(clients[1], a, kit.TurnedAway()), untouched)...)
+			net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"loadBalancerSourceRanges":[%q]}}`, kit.SingleAddress(own[1])))
+			net.Expect(ctx, "loadBalancerSourceRanges changes", slices.Concat(
+				kit.Calls(clients[0], a, kit.TurnedAway()), kit.Calls(clients[1], a, each), untouched,
+				check.About(spec.ProxyLoadBalancerSourceRangesInCluster, kit.Calls(inside, a, kit.TurnedAway())...),
+				check.About(spec.ProxyLoadBalancerSourceRangesExternalIPs, kit.Calls(clients[0], external, each)...))...)
+			net.Change(ctx, svc.Name, `{"spec":{"loadBalancerSourceRanges":null}}`)
+			net.Expect(ctx, "loadBalancerSourceRanges is removed", slices.Concat(
+				kit.Calls(clients[0], a, each), kit.Calls(inside, a, each), kit.Calls(clients[1], a, each), untouched)...)
+		})
+
+	check.It(spec.ProxyLoadBalancerSourceRangesZero, "admits every client when loadBalancerSourceRanges contains a /0 CIDR",
+		func(ctx context.Context, net *check.Network) {
+			_, _, all := kit.Lopsided(ctx, net, "app")
+			var clients [2]candidate.Client
+			var own [2]netip.Addr
+			if net.Has(spec.RoutedClient) {
+				clients, own = kit.Neighbors(ctx, net, net.Node(0), all[0])
+			} else {
+				clients = [2]candidate.Client(kit.ClientPods(ctx, net))
+				own[0] = kit.OwnAddress(ctx, net, clients[0], all[0])
+			}
+			only := net.Expose(ctx, kit.Exposed("only", kit.Selecting("app"), kit.Balanced(), kit.SourceRanges(everybody(own[0]))))
+			among := net.Expose(ctx, kit.Exposed("among", kit.Selecting("app"), kit.Balanced(), kit.SourceRanges(kit.SingleAddress(own[0]), everybody(own[0]))))
+			a, b := []netip.Addr{net.ExternalAddress()}, []netip.Addr{net.ExternalAddress()}
+			kit.Announce(ctx, net, only, a...)
+			kit.Announce(ctx, net, among, b...)
+			each := check.AnsweredByEach(all...)
+			net.Expect(ctx, "load balancer IPs are set on Services with loadBalancerSourceRanges", slices.Concat(
+				kit.Calls(clients[0], a, each), kit.Calls(clients[1], a, each), kit.Calls(clients[0], b, each), kit.Calls(clients[1], b, each),
+				kit.ToOutside(slices.Concat(a, b), each, net.ClientPod(ctx, net.Node(2)), check.Host(net.Node(1)), check.Outside(net.Node(2))))...)
+		})
+})

@@ -1,0 +1,77 @@
+package modes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+var _ = ginkgo.Describe("a restart of the proxy", func() {
+	check.It(spec.ProxyRestartKeepsTraffic, "keeps serving new and established cluster IP connections while the proxy stops and restarts", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
+		func(ctx context.Context, net *check.Network) {
+			node := kit.Stoppable(ctx, net)
+			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
+			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
+			for i := range 20 { // a proxy that writes before it has seen everything has something to see
+				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), kit.Selecting("app")))
+			}
+			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
+			paths := func(want check.Want) []check.Case {
+				return slices.Concat(
+					kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), want, client, check.Host(node.Name)), kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, want))
+			}
+			held := check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "held", Want: by}
+			net.Expect(ctx, "the Service is created", paths(each)...)
+			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+			net.ExpectNow(ctx, "a connection is opened", held)
+
+			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
+			// A proxy that deals in turn may deal one pod to each of two clients, once. Only what is looked at again
+			// can demand each.
+			net.ExpectNow(ctx, "the proxy is stopped", append(paths(by), held)...)
+			late := net.Expose(ctx, kit.Exposed("late", kit.Selecting("app")))
+			kit.EveryRequest(ctx, net, func() {
+				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+				net.Expect(ctx, "the proxy is started", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(late, kit.ExposedPort), Want: each})
+			}, kit.Connections(paths(by))...)
+			kit.EveryRequest(ctx, net, func() {
+				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+				later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
+				net.Expect(ctx, "the proxy is restarted", check.Case{From: check.Host(node.Name), To: check.ServiceAddress(later, kit.ExposedPort), Want: each})
+			}, kit.Connections(paths(by))...)
+			net.ExpectNow(ctx, "the proxy has been restarted", append(paths(by), held)...)
+			net.Expect(ctx, "the proxy has been restarted", paths(each)...)
+		})
+
+	check.It(spec.ProxyRestartKeepsTraffic, "keeps established connections to endpoints in several EndpointSlices across a proxy restart", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
+		func(ctx context.Context, net *check.Network) {
+			node := kit.Stoppable(ctx, net)
+			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2), node.Name, node.Name), net.ClientPod(ctx, node.Name)
+			svc := kit.ExposeSelectorless(ctx, net, "app")
+			listedApart(ctx, net, svc, pods)
+			callers := []candidate.Client{client, check.Host(node.Name)}
+			var held []check.Case
+			for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some lead to each endpoint
+				held = append(held, check.Case{From: callers[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), Connection: fmt.Sprintf("held-%d", i), Want: check.AnsweredBy(pods...)})
+			}
+			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)
+			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+			net.ExpectNow(ctx, "connections are opened", held...)
+			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
+			net.ExpectNow(ctx, "the proxy is stopped", held...)
+			for _, what := range []string{"started", "restarted"} {
+				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+				marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.Selecting("app")))
+				net.Expect(ctx, "the proxy is "+what, check.Case{From: check.Host(node.Name), To: check.ServiceAddress(marker, kit.ExposedPort), Want: check.AnsweredByEach(pods...)})
+				net.ExpectNow(ctx, "the proxy has been "+what, held...)
+			}
+			net.Expect(ctx, "the proxy has been restarted", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)
+		})
+})

@@ -1,0 +1,82 @@
+package policies
+
+import (
+	"context"
+	"slices"
+
+	"github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// distributing sets trafficDistribution.
+func distributing(distribution string) check.ServiceOption {
+	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })
+}
+
+// place is the index of a node among those that are shared.
+func place(net *check.Network, name string) int {
+	return slices.IndexFunc(net.Nodes(), func(n candidate.Node) bool { return n.Name == name })
+}
+
+var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
+	check.It(spec.ProxyTrafficDistributionNodeFallsBack, "falls back to the zone, then to all endpoints, with trafficDistribution PreferSameNode",
+		func(ctx context.Context, net *check.Network) {
+			in := newNeighbourhood(net)
+			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far, in.far)
+			svc := distributed(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
+			client := net.ClientPod(ctx, in.near)
+			net.SetReady(ctx, pods[0], false)
+			net.Expect(ctx, "the client's node has no ready endpoint", kit.ClusterIPCalls(svc, kit.OnlyBy(4, pods[1]), client, client)...)
+			net.SetReady(ctx, pods[1], false)
+			net.Expect(ctx, "the client's zone has no ready endpoint either", kit.ClusterIPCalls(svc, kit.ExactlyBy(4, pods[2:]...), client, client)...)
+		})
+
+	check.It(spec.ProxyTrafficDistributionExternal, "keeps external traffic in the receiving node's zone with trafficDistribution PreferClose",
+		func(ctx context.Context, net *check.Network) {
+			in := newNeighbourhood(net)
+			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
+			svc, addresses := kit.ExposeOutside(ctx, net, "app", distributing(corev1.ServiceTrafficDistributionPreferClose))
+			net.Expect(ctx, "the Service is created", slices.Concat(
+				kit.Arrivals(net, place(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, place(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)
+		})
+
+	check.It(spec.ProxyTopologyModeFirst, "gives the topology-mode annotation precedence over trafficDistribution when it sets hints",
+		func(ctx context.Context, net *check.Network) {
+			kit.PodObjects(ctx, net, "app", 1, newNeighbourhood(net).near)
+			zoned := distributing(corev1.ServiceTrafficDistributionPreferClose)
+			auto := check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
+			by := net.Expose(ctx, check.Service("field", kit.Selecting("app"), zoned, check.Headless()))
+			both := net.Expose(ctx, check.Service("both", kit.Selecting("app"), zoned, auto, check.Headless()))
+			alone := net.Expose(ctx, check.Service("annotation", kit.Selecting("app"), auto, check.Headless()))
+			hints := func(found []discoveryv1.EndpointSlice) (zones int) {
+				for _, s := range found {
+					for _, e := range s.Endpoints {
+						if e.Hints != nil {
+							zones += len(e.Hints.ForZones)
+						}
+					}
+				}
+				return zones
+			}
+			kit.ExpectSlices(ctx, net, by, "a Service with only trafficDistribution is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
+				g.Expect(hints(found)).To(Equal(1), "zone hints")
+			})
+			kit.ExpectSlices(ctx, net, alone, "a Service with only the topology annotation is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
+				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
+				if hints(found) > 0 {
+					check.Abort("the annotation alone adds a hint to a single endpoint, so its hints cannot be distinguished from those of trafficDistribution")
+				}
+			})
+			kit.ExpectSlices(ctx, net, both, "a Service with both trafficDistribution and the annotation is created, with too few endpoints for CPU-proportional hints", func(g Gomega, found []discoveryv1.EndpointSlice) {
+				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(1))
+				g.Expect(hints(found)).To(BeZero(), "zone hints")
+			})
+		})
+})

@@ -1,0 +1,2 @@
+// Package policies checks traffic policies, traffic distribution and terminating endpoints.
+package policies

@@ -1,0 +1,77 @@
+package policies
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+
+	"github.com/onsi/ginkgo/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// healthPort returns the case that /healthz of a node answers with a code, or none unless that port is declared.
+func healthPort(net *check.Network, node candidate.Node, code int) []check.Case {
+	if net.Declared(spec.ProxyHealth) != "port-10256" {
+		return nil
+	}
+	return kit.HealthOf(net, node, code, code)[:1]
+}
+
+var _ = ginkgo.Describe("a node that is drained", func() {
+	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node tainted ToBeDeletedByClusterAutoscaler", check.OwnNodes(1),
+		func(ctx context.Context, net *check.Network) {
+			if !net.Has(spec.OwnNodes) {
+				kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
+			}
+			pods := net.Backends(ctx, "app", net.Node(0))
+			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
+			from, by := check.Outside(net.Node(0)), check.AnsweredBy(pods...)
+			to := netip.AddrPortFrom(kit.PrimaryOf(net, node), uint16(svc.Spec.Ports[0].NodePort))
+			fresh, held := check.Case{From: from, To: to, Want: by}, check.Case{From: from, To: to, Connection: "held", Want: by}
+			net.Expect(ctx, "a node is added", append(healthPort(net, node, http.StatusOK), fresh)...)
+			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
+			net.ExpectNow(ctx, "a connection is opened", held)
+			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
+			draining := healthPort(net, node, http.StatusServiceUnavailable)
+			if draining == nil { // then only a later change shows that the proxy has had time to see the taint
+				draining = kit.CaughtUp(ctx, net, pods[0], check.Host(node.Name))
+			}
+			net.Expect(ctx, "the node is about to be deleted", append(draining, fresh)...)
+			net.ExpectNow(ctx, "the node is being drained", held)
+			// Every proxy must keep serving, but only one with a health port can pass this requirement.
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
+		})
+
+	check.It(spec.ProxyNodeDrainHealth, "returns 503 from /healthz but keeps serving on a node that is being deleted", check.OwnNodes(1),
+		func(ctx context.Context, net *check.Network) {
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
+			kit.DeletesNode(net)
+			pods := net.Backends(ctx, "app", net.Node(0))
+			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
+			address, from := kit.PrimaryOf(net, node), check.Outside(net.Node(0))
+			cases := func(code int) []check.Case {
+				return []check.Case{
+					{From: from, To: netip.AddrPortFrom(address, candidate.ProxyHealthPort), Path: "/healthz", Want: check.HTTPStatus(code)},
+					{From: from, To: netip.AddrPortFrom(address, uint16(svc.Spec.Ports[0].NodePort)), Want: check.AnsweredBy(pods...)},
+				}
+			}
+			net.Expect(ctx, "a node is added", cases(http.StatusOK)...)
+			nodes := net.Client().CoreV1().Nodes()
+			patch := func(content string) error {
+				return candidate.Patch(ctx, nodes, node.Name, types.MergePatchType, content)
+			}
+			check.Must(patch(`{"metadata":{"finalizers":["conformance.example.org/hold"]}}`))
+			check.Must(candidate.Delete(ctx, nodes, node.Name, metav1.DeleteOptions{}))
+			net.Expect(ctx, "the node is being deleted", cases(http.StatusServiceUnavailable)...)
+			check.Must(net.OwnNodes().StopProxy(ctx, node.Name)) // a proxy may end by itself when its node is gone
+			check.Must(patch(`{"metadata":{"finalizers":null}}`))
+		})
+})

@@ -1,0 +1,136 @@
+package policies
+
+import (
+	"context"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	. "github.com/service-conformance/conformance/internal/model/steps"
+)
+
+// zones are two nodes in different zones, a pod of one Service on each, and a pod on each to send from.
+type zones struct {
+	names    [2]string // of the zones
+	nodes    [2]string // of the nodes
+	indices  [2]int    // of the nodes among those that are shared
+	backends []candidate.Pod
+	clients  [2]candidate.Client
+}
+
+func newZones(ctx context.Context, net *check.Network) *zones {
+	ginkgo.GinkgoHelper()
+	z, all := &zones{indices: [2]int{0, kit.InOtherZone(net)}}, net.Nodes()
+	for k, i := range z.indices {
+		z.names[k], z.nodes[k] = all[i].Zone, all[i].Name
+		z.clients[k] = net.ClientPod(ctx, all[i].Name)
+	}
+	z.backends = net.Backends(ctx, "app", z.nodes[0], z.nodes[1])
+	return z
+}
+
+// hinted exposes a Service on node ports whose endpoints are given. It asks for the distribution that makes hints of
+// such a kind, since a proxy may leave hints of a Service alone that asks for none.
+func hinted(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
+	ginkgo.GinkgoHelper()
+	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), distributing(distribution))))
+	slice := net.Slice(svc)
+	slice.Endpoints = endpoints
+	return svc, net.CreateSlice(ctx, slice)
+}
+
+// at is an endpoint as the controller would describe it to a proxy that may heed zones: with the zone of its node.
+func at(net *check.Network, pod candidate.Pod) discoveryv1.Endpoint {
+	e := check.Endpoint(pod, net.PrimaryFamily())
+	for _, n := range net.Nodes() {
+		if n.Name == pod.Node && n.Zone != "" {
+			e.Zone = &n.Zone
+		}
+	}
+	return e
+}
+
+// toZone is an endpoint with a hint for a zone.
+func toZone(net *check.Network, pod candidate.Pod, zone string) discoveryv1.Endpoint {
+	e := at(net, pod)
+	e.Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: zone}}}
+	return e
+}
+
+var _ = ginkgo.Describe("topology hints", func() {
+	// A proxy may ignore the hints of a Service that did not ask for that kind.
+	byZone, byNode := All(TypeNodePort, PreferClose), All(TypeNodePort, PreferSameNode)
+	via := func(nodes ...int) Traffic {
+		return Pods(nodes...).To(ClusterIP).Port(0).And(Outside(nodes...).To(NodePort))
+	}
+	straight, crossed := via(0).Gets(AnyOf(A0)).And(via(1).Gets(AnyOf(A1))), via(0).Gets(AnyOf(A1)).And(via(1).Gets(AnyOf(A0)))
+
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-used-1", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
+		Title: "sends traffic only to endpoints whose hints name the node's zone", Steps: Steps{
+			When("endpoints have hints for their own zones", Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(1)))).Then(straight),
+			When("endpoints have hints for each other's zone", Service("app", Endpoints(A0.ForZone(1), A1.ForZone(0)))).Then(crossed),
+		}})
+
+	check.It(spec.ProxyTopologyHintsUsed, "applies zone hints when the node's zone label was set before the proxy started", check.OwnNodes(1),
+		func(ctx context.Context, net *check.Network) {
+			z := newZones(ctx, net)
+			a, b := z.backends[0], z.backends[1]
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
+			client := net.ClientPod(ctx, node.Name)
+			own, other := z.names[0], z.names[1]
+			if node.Zone != own {
+				check.Abort("node %s is in zone %q, not in %s", node.Name, node.Zone, own)
+			}
+			svc, slice := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, own), toZone(net, b, other))
+			for range 2 {
+				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
+				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
+				net.Expect(ctx, "the proxy has started on a node in zone "+own, kit.ClusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
+				a, b = b, a
+				slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, own), toZone(net, b, other)}
+				slice = net.UpdateSlice(ctx, slice)
+				net.Expect(ctx, "endpoints have hints for each other's zone", kit.ClusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
+			}
+		})
+
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-used-3", Requirement: spec.ProxyTopologyHintsUsed, TwoZones: true,
+		Title: "applies zone hints when only an unready endpoint has no hint", Steps: Steps{
+			When("the Service is created", Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(1), B0.Unready()))).Then(straight),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-used-4", Requirement: spec.ProxyTopologyHintsUsed, Options: engine.Options{check.Versions(">=1.34")}, TwoZones: true,
+		Title: "sends traffic only to endpoints whose hints name the node", Steps: Steps{
+			When("endpoints have hints for their own nodes", Service("app", byNode, Endpoints(A0.ForNode(0), A1.ForNode(1)))).Then(straight),
+			When("endpoints have hints for each other's node", Service("app", Endpoints(A0.ForNode(1), A1.ForNode(0)))).Then(crossed),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-1", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Also(spec.ProxyTopologyHintsUsed)}, TwoZones: true,
+		Title: "ignores zone hints while a ready endpoint has no hint", Steps: Steps{
+			When("only the first of two endpoints has a hint", Service("app", byZone, Endpoints(A0.ForZone(0), A1))).Then(
+				via(0, 1).Gets(EachOf(A0, A1))).Deciding(spec.ProxyTopologyHintsIncomplete),
+			When("the second endpoint gets a hint too", Service("app", Endpoints(A0.ForZone(0), A1.ForZone(1)))).Then(straight).Deciding(spec.ProxyTopologyHintsUsed),
+			When("the first endpoint loses its hint", Service("app", Endpoints(A0, A1.ForZone(1)))).Then(
+				via(0, 1).Gets(EachOf(A0, A1))).Deciding(spec.ProxyTopologyHintsIncomplete),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-2", Requirement: spec.ProxyTopologyHintsIncomplete, TwoZones: true,
+		Title: "ignores zone hints when no endpoint has a hint for the node's zone", Steps: Steps{
+			When("the Services are created",
+				Service("app", byZone, Endpoints(A0.ForZone(0), A1.ForZone(0))), Service("elsewhere", byZone, Endpoints(A0.ForZone(Elsewhere), A1.ForZone(1)))).Then(
+				via(1).Of("app").And(via(0).Of("elsewhere")).Gets(EachOf(A0, A1))),
+		}})
+
+	// The client's node has no endpoint. A proxy that goes by location would prefer one there, which is another requirement.
+	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
+		Title: "ignores node hints when none names the node or a ready endpoint has no hint", Steps: Steps{
+			When("the Services are created",
+				Service("app", byNode, Endpoints(A0.ForNode(Elsewhere), A1.ForNode(Elsewhere))), Service("part", byNode, Endpoints(A0.ForNode(2), A1))).Then(
+				via(2).Of("app", "part").Gets(EachOf(A0, A1))),
+		}})
+})

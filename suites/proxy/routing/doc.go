@@ -1,0 +1,2 @@
+// Package routing checks that each kind of address, port and protocol of a Service is served.
+package routing

@@ -1,0 +1,66 @@
+package routing
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+)
+
+// forwards demands that a port of the protocol is forwarded, for every kind of client.
+func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
+	ginkgo.GinkgoHelper()
+	// A port for the protocol, and one that the controls of the prober know.
+	ports := []candidate.PodPort{{Protocol: protocol, Number: 9090}, {Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
+	pods, clients := make([]candidate.Pod, 2), []candidate.Client(nil)
+	check.Concurrently(3, func(i int) {
+		if i == 2 {
+			clients = kit.ClientPods(ctx, net)
+			return
+		}
+		pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i), Labels: map[string]string{"app": "app"}, Ports: ports})
+	})
+	options := []check.ServiceOption{check.WithPorts(check.Port("", protocol, kit.ExposedPort, 9090))}
+	var external netip.Addr
+	if protocol == corev1.ProtocolSCTP { // the others are sent to node ports and external IPs by the checks of these
+		external = net.ExternalAddress()
+		options = append(options, kit.OnNodePorts(), kit.OnExternalIPs(external))
+	}
+	svc := net.Expose(ctx, check.Service("app", options...))
+	var cases []check.Case
+	call := func(to netip.AddrPort, want check.Want, clients ...candidate.Client) {
+		for _, c := range clients {
+			cases = append(cases, check.Case{From: c, To: to, Protocol: protocol, Want: want})
+		}
+	}
+	call(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), append(clients, check.Host(net.Node(0)), check.Host(net.Node(2)))...)
+	if external.IsValid() {
+		for i := range 3 {
+			call(kit.OnNode(net, i, svc), check.AnsweredBy(pods...), check.Outside(net.Node(i)), clients[2])
+		}
+		call(kit.ExposedAt(external), check.AnsweredBy(pods...), append(kit.Outsiders(net), clients[0])...)
+	}
+	net.Expect(ctx, "the Service is created", cases...)
+}
+
+var _ = ginkgo.Describe("a port of a Service", func() {
+	check.It(spec.ProxyTCPForwarded, "forwards TCP to a Service's endpoints and keeps connections open when another Service is created", func(ctx context.Context, net *check.Network) {
+		forwards(ctx, net, corev1.ProtocolTCP)
+		pod := net.Backends(ctx, "kept", net.Node(1))[0]
+		svc := net.Expose(ctx, kit.Exposed("kept", kit.OnNodePorts()))
+		kept := []check.Case{
+			{From: check.Host(net.Node(0)), To: check.ServiceAddress(svc, kit.ExposedPort), Connection: "kept", Want: check.AnsweredBy(pod)},
+			{From: check.Outside(net.Node(2)), To: kit.OnNode(net, 2, svc), Connection: "kept", Want: check.AnsweredBy(pod)},
+		}
+		net.Expect(ctx, "a second Service is created", kept...)
+		net.Expect(ctx, "a third Service is created", append(kept, kit.CaughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
+	})
+	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolUDP) })
+	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolSCTP) })
+})

@@ -1,0 +1,57 @@
+package routing
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/engine"
+	"github.com/service-conformance/conformance/internal/engine/kit"
+	. "github.com/service-conformance/conformance/internal/model/steps"
+)
+
+// hostBackends starts a program in the host network of each node, all on one number that it returns.
+func hostBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
+	ginkgo.GinkgoHelper()
+	number := net.HostPort()
+	nodes := []string{net.Node(0), net.Node(1), net.Node(2)}
+	return kit.ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}, HostNetwork: true}, []int{number}, nodes[:kit.NodeCount(net)]...), number
+}
+
+// programsAnswer are calls of pods to the programs of hostBackends at the address of each node.
+func programsAnswer(net *check.Network, programs []candidate.Pod, number int, clients []candidate.Client) (cases []check.Case) {
+	for i, p := range programs {
+		cases = append(cases, kit.EachWay(netip.AddrPortFrom(kit.NodeAddress(net, i), uint16(number)), check.AnsweredBy(p), clients[(i+1)%3])...)
+	}
+	return cases
+}
+
+var _ = ginkgo.Describe("every client", func() {
+	// Only the cluster IP is the subject of these checks. Each other address decides its own requirement.
+	everyone := From(kit.InCluster, Outside())
+	traffic := kit.InCluster.To(ClusterIP).And(
+		everyone.To(EveryNodePort).About(spec.ProxyNodePortReachable), everyone.To(ExternalIP).About(spec.ProxyExternalIPReachable),
+		kit.InCluster.To(LoadBalancerIP).About(spec.ProxyLoadBalancerFromCluster), Outside().To(LoadBalancerIP).About(spec.ProxyLoadBalancerReachable))
+
+	engine.Declare(engine.Row{ID: "proxy-every-way-1", Requirement: spec.ProxyEveryWay, Options: engine.Options{check.Long()},
+		Title: "routes pods, nodes and external clients to a pod through every Service address", Steps: Steps{
+			When("a Service with one endpoint is created", Service("app", Selects(A0), Exposed)).Then(traffic.Gets(AnyOf(A0))),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-every-way-2", Requirement: spec.ProxyEveryWay, Options: engine.Options{check.Long()},
+		Title: "routes pods, nodes and external clients to a hostNetwork pod through every Service address", Steps: Steps{
+			When("a Service with a host-network endpoint is created", Service("program", Selects(H1), Exposed)).Then(traffic.Gets(AnyOf(H1))),
+		}})
+
+	engine.Declare(engine.Row{ID: "proxy-every-way-local-1", Requirement: spec.ProxyEveryWayLocal, Options: engine.Options{check.MayFail(spec.ProxyExternalLocalFromCluster), check.Long()},
+		Title: "routes pods, nodes and external clients to the endpoint's node with externalTrafficPolicy Local", Steps: Steps{
+			When("a Service with externalTrafficPolicy Local and one endpoint is created", Service("app", Selects(A0), Exposed, ExternalLocal)).Then(
+				kit.InCluster.To(ClusterIP).And(kit.InCluster.To(ExternalIP, LoadBalancerIP).About(spec.ProxyExternalLocalFromCluster),
+					Outside(0).To(ExternalIP).About(spec.ProxyExternalIPReachable), Outside(0).To(LoadBalancerIP).About(spec.ProxyLoadBalancerReachable),
+					everyone.To(NodePortOn(0))).Gets(AnyOf(A0))),
+		}})
+})
