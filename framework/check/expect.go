@@ -14,6 +14,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // Case is one cell of a matrix of clients and destinations: what is sent, and what is demanded of the outcomes.
@@ -43,6 +44,8 @@ type Case struct {
 	// Essential and Decides say what the case means for the requirements of the check; see Essential and About.
 	Essential bool
 	Decides   spec.ID
+	// Circumstances are settings for known deviations that the check's objects do not show. Their Go type is not a stable API.
+	Circumstances bug.Settings
 	// superseded, if set, ends the wait for an unmet assertion without a result; see ExpectAtPublished.
 	superseded func() bool
 }
@@ -98,6 +101,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
+	n.notePasses(s.cases, failed, outcomes)
 	var elsewhere []int
 	if failed != nil {
 		elsewhere = n.fail(ctx, what, within, held, failed, outcomes)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -56,18 +55,49 @@ func (n *Network) FactsOf(c Case, observed string) bug.Facts {
 
 // trafficFacts returns those of a case. wrong are its outcomes if it failed.
 func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
-	each := cmp.Or(c.Want.Still, &c.Want)
-	always := func(w *Want) func(candidate.Outcome) bool {
-		return func(o candidate.Outcome) bool { return w.Met(slices.Repeat([]candidate.Outcome{o}, len(wrong))) }
-	}
-	from, to := n.clientOf(c), n.destinationOf(c)
-	n.journal.withCluster(func(cluster *recap.Cluster) {
-		route := cluster.Route(new(c.probe()), from, to)
+	n.withRoute(c, func(route *recap.Route) {
 		if f = route.Facts; len(wrong) > 0 {
-			f.Observed = route.WrongResult(recap.Expectation{Accepts: always(each), Sticky: always(&c.Want), AboutSource: c.Want.AboutSource}, wrong)
+			f.Observed = route.WrongResult(c.expectation(make([]candidate.Outcome, len(wrong))), wrong)
 		}
 	})
 	return f
+}
+
+// notePasses records the kind of each case that passed, so that a baseline can exclude it. failed is the result of awaitUnless.
+func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome) {
+	var buffer []candidate.Outcome
+	for i, seen := range outcomes {
+		c := &cases[i]
+		if len(seen) == 0 || failed != nil && !failed[i].Want.Met(seen) || !c.Want.Met(seen) {
+			continue
+		}
+		var pass bug.Pass
+		buffer = append(buffer[:0], seen...)
+		n.withRoute(c, func(route *recap.Route) { pass = route.Pass(c.expectation(buffer), seen) })
+		note(func(l *ledger) { l.passes = append(l.passes, pass) })
+	}
+}
+
+func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
+	from, to := n.clientOf(c), n.destinationOf(c)
+	n.journal.withCluster(func(cluster *recap.Cluster) {
+		route := cluster.Route(new(c.probe()), from, to)
+		route.When.Add(c.Circumstances)
+		f(route)
+	})
+}
+
+// expectation tries other results on the case. It overwrites the buffer, which has an element for each request.
+func (c *Case) expectation(buffer []candidate.Outcome) recap.Expectation {
+	always := func(w *Want) func(candidate.Outcome) bool {
+		return func(o candidate.Outcome) bool {
+			for i := range buffer {
+				buffer[i] = o
+			}
+			return w.Met(buffer)
+		}
+	}
+	return recap.Expectation{Accepts: always(cmp.Or(c.Want.Still, &c.Want)), Sticky: always(&c.Want), AboutSource: c.Want.AboutSource}
 }
 
 // recordedLookups returns the cases of an assertion on the DNS.

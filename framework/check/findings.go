@@ -107,7 +107,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if n.foundUnserved(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
-	if failed != nil {
+	if n.notePasses(s.cases, failed, outcomes); failed != nil {
 		n.PodsLive(ctx)
 		s.cases = failed
 	}
@@ -127,7 +127,9 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 		p.probes = append(p.probes, s.cases[i].probe())
 	}
 	silent, _ := p.scout(ctx, indexes(len(s.cases)))
-	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, n.sendExcept(ctx, silent, p.probes))
+	outcomes := n.sendExcept(ctx, silent, p.probes)
+	n.notePasses(s.cases, nil, outcomes)
+	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, outcomes)
 }
 
 // observations has an entry for each of count cases, of which those at the given places were sent.

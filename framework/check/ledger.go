@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -42,6 +43,8 @@ type ledger struct {
 	findings []Finding
 	// cases are those of the assertion that ended the check.
 	cases []verdict.Case
+	// passes are the cases of traffic that passed.
+	passes []bug.Pass
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
 	// converged is set once the controllers have done something that the check waited for.

@@ -14,6 +14,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/gomegatext"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -69,6 +70,7 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 func (r *running) record(report *ginkgo.SpecReport) {
 	end := r.ending(report)
 	outcomes := r.failures(end)
+	r.result.Passed = bug.PassesOf(r.passes...)
 	if len(outcomes) > 0 {
 		r.noteCircumstances(outcomes)
 		r.result.Failure = r.describe(outcomes, end, location(report.Failure.Location))

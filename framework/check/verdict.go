@@ -52,6 +52,8 @@ type Result struct {
 	// are not a stable API.
 	Attempts []verdict.Attempt `json:"attempts,omitempty"`
 	Outage   *verdict.Outage   `json:"outage,omitempty"`
+	// Passed has the kinds of traffic case that passed. Its Go type is not a stable API.
+	Passed bug.Passes `json:"passed,omitzero"`
 	// Uses are optional features that the check used and none of its requirements is about.
 	Uses []string `json:"uses,omitempty"`
 	// Untested are those of the requirements that the check did not test, although it tested others.

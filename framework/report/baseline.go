@@ -98,7 +98,7 @@ func (u *baselineUpdate) findBugs() {
 		}
 		failures[i] = f.without(kept)
 	}
-	u.bugs = append(u.bugs, u.bugsOf(failures)...)
+	u.bugs = append(u.bugs, bug.Entries(casesOf(failures), u.evidence())...)
 }
 
 // blame lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.

@@ -70,15 +70,29 @@ func (r *Report) passed() map[spec.ID]bool {
 }
 
 // bugsOf groups failures by their identity.
-func (r *Report) bugsOf(failures []failure) []bug.Bug {
-	var all []bug.Failure
+func (r *Report) bugsOf(failures []failure) []bug.Bug { return bug.Group(casesOf(failures), r.passed()) }
+
+// evidence returns what the run saw work. Below revision 6, that is only requirements.
+func (r *Report) evidence() *bug.Evidence {
+	var passes []bug.Pass
+	var failed []bug.Facts
+	for i := range r.Checks {
+		passes = append(passes, r.Checks[i].Passed.List()...)
+	}
+	for _, f := range r.failures() {
+		failed = append(failed, f.cases...)
+	}
+	return bug.NewEvidence(r.passed(), passes, failed)
+}
+
+func casesOf(failures []failure) (all []bug.Failure) {
 	for _, f := range failures {
 		if len(f.cases) > 0 && f.State == verdict.Violated {
 			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
 			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.index, Incidental: f.Incidental})
 		}
 	}
-	return bug.Group(all, r.passed())
+	return all
 }
 
 // openBugs returns the bugs that are no known deviations. A report below revision 5 identifies none.

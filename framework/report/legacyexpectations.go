@@ -164,7 +164,7 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 	if len(matched)+len(absent) == 0 {
 		return nil
 	}
-	bugs := r.bugsOf(matched)
+	bugs := bug.GroupLoosely(casesOf(matched), r.passed())
 	for _, f := range r.failures() {
 		then := catalogueAt(version).Checks[f.check.Check]
 		candidates := bugs
@@ -172,7 +172,7 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 			candidates = slices.Concat(bugs, absent)
 			// Words do not say how far a bug reaches. A newer generated check may find it under settings that no earlier check had.
 			if i := slices.IndexFunc(matched, f.resembles); i >= 0 && f.check.Failure != nil && f.check.Failure.Diagnosed {
-				candidates = append(candidates, r.bugsOf([]failure{f})...)
+				candidates = append(candidates, bug.GroupLoosely(casesOf([]failure{f}), r.passed())...)
 				if _, ok := origins[f.Requirement]; !ok {
 					origins[f.Requirement] = origins[matched[i].Requirement]
 				}

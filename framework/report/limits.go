@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // Limits on a report that is read. Each is at least ten times what a run of all suites writes.
@@ -82,5 +84,9 @@ func (r *Report) oversized() bool {
 	if s := r.Selection; s != nil {
 		n = max(n, len(s.Features), len(s.Profiles), len(s.ClaimedSuites), len(s.ServiceCIDRs))
 	}
-	return max(n, len(r.Profiles)) > maxPerCheck
+	passes := 0
+	for i := range r.Checks {
+		passes += r.Checks[i].Passed.Len()
+	}
+	return max(n, len(r.Profiles)) > maxPerCheck || passes > bug.MaxPasses
 }

@@ -41,8 +41,8 @@ func (r *Report) Problems() (problems []error) {
 	if r.oversized() {
 		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, the limit", maxPerCheck)
 	}
-	if r.Revision > bugIdentity && catalogues.Version(r.Catalogue) > 0 {
-		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, bugIdentity, r.SuiteVersion)
+	if r.Revision > passedKinds && catalogues.Version(r.Catalogue) > 0 {
+		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, passedKinds, r.SuiteVersion)
 	}
 	catalogue, version := r.catalogue(), catalogues.Version(r.Catalogue)
 	seen := map[[3]string]bool{}

@@ -39,6 +39,9 @@ const typedRecord = 4
 // bugIdentity is the first Revision whose failed cases have facts, by which known deviations identify a bug.
 const bugIdentity = 5
 
+// passedKinds is the first Revision that has the kinds of traffic case that passed, and detailed settings.
+const passedKinds = 6
+
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
 	SchemaVersion int                   `json:"schemaVersion"`
@@ -239,7 +242,7 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
-		SchemaVersion: SchemaVersion, Revision: bugIdentity, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
+		SchemaVersion: SchemaVersion, Revision: passedKinds, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))

@@ -13,14 +13,20 @@ import (
 func newBaselines() *cobra.Command {
 	var t baselines.Trial
 	var names []string
-	var sample int
-	var keep string
+	var sample, sets int
+	var keep, file string
 	cmd := &cobra.Command{
 		Use:   "baselines",
 		Short: "verify that a baseline holds under other seeds, and covers no second bug",
 		Long: `For each of some random faults that fail a MUST, half of them in traffic: run its suite, write a baseline, and use it with two other
 seeds and with a second fault. The exit code is 1 unless 99% stay green, the median baseline has at most three entries, and every
-second fault of another requirement turns the run red.`,
+second fault of another requirement turns the run red.
+
+Three other measurements each replace that one:
+  --sample 0           Only the pairs of faults of one requirement. 90% must be red.
+  --sets N             Sets of five traffic faults. 94% must be green on another seed, and 96% red with a sixth fault that fails
+                       a case which passed before.
+  --expectations FILE  Every traffic fault, or a sample, under that file. 95% must stay red; the others are listed.`,
 		Example: "  conformance selftest baselines --sample 100 --seed 1",
 		Args:    noArguments,
 	}
@@ -29,15 +35,24 @@ second fault of another requirement turns the run red.`,
 	cmd.Flags().IntVar(&t.Pairs, "pairs", 20, "number of faults that also get a second fault of the same requirement")
 	cmd.Flags().StringSliceVar(&names, "fault", nil, "faults to try in place of a sample")
 	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
+	cmd.Flags().IntVar(&sets, "sets", 0, "number of sets of five traffic faults")
+	cmd.Flags().StringVar(&file, "expectations", "", "list the traffic faults that this `file` hides")
+	cmd.Flags().BoolVar(&t.Quick, "quick", false, "run only the checks of --quick")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := (&selftestFlags{faults: names, parallel: 1}).options()
 		switch {
 		case err != nil:
 			return err
-		case sample < 1 || t.Seed < 1:
-			return usage("--sample and --seed must be at least 1")
+		case sample < 0 || sets < 0 || t.Seed < 1:
+			return usage("--seed must be at least 1, and --sample and --sets at least 0")
+		case sets > 0 && (file != "" || len(names) > 0 || cmd.Flags().Changed("sample")):
+			return usage("--sets draws its own faults; omit --expectations, --fault and --sample")
 		case len(names) > 0:
 			sample = len(o.Faults)
+		case file != "":
+			if o.Faults = baselines.InTraffic(baselines.Shuffled(t.Seed)); cmd.Flags().Changed("sample") {
+				o.Faults = o.Faults[:min(sample, len(o.Faults))]
+			}
 		default:
 			o.Faults = baselines.Shuffled(t.Seed)
 		}
@@ -50,7 +65,18 @@ second fault of another requirement turns the run red.`,
 		if t.Out = cmd.OutOrStdout(); keep == "" {
 			defer os.RemoveAll(t.Dir)
 		}
-		ok, err := t.Run(cmd.Context(), o.Faults, sample)
+		var ok bool
+		switch {
+		case sets > 0:
+			ok, err = t.Sets(cmd.Context(), sets)
+		case file != "":
+			if _, err := report.ReadExpectations(file); err != nil {
+				return usage("%w", err)
+			}
+			ok, err = t.Hidden(cmd.Context(), file, o.Faults)
+		default:
+			ok, err = t.Run(cmd.Context(), o.Faults, sample)
+		}
 		if err != nil {
 			return cmp.Or(interrupted(cmd.Context(), err), harness("%w", err))
 		}

@@ -107,15 +107,10 @@ var evident = map[string]spec.ID{
 	UnreadyEndpoint: spec.ProxyUnreadyEndpointAvoided, TerminatingEndpoint: spec.ProxyTerminatingAvoided,
 }
 
-// Add adds facts to a list that keeps only the simplest of those that differ by further settings alone.
+// Add adds facts to a list that lacks them.
 func Add(list []Facts, f Facts) []Facts {
-	simpler := func(a, b Facts) bool {
-		when := a.When
-		a.When = b.When
-		return a == b && when.holdIn(b.When)
-	}
-	if slices.ContainsFunc(list, func(g Facts) bool { return simpler(g, f) }) {
+	if slices.Contains(list, f) {
 		return list
 	}
-	return append(slices.DeleteFunc(list, func(g Facts) bool { return simpler(f, g) }), f)
+	return append(list, f)
 }

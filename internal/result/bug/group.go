@@ -26,33 +26,53 @@ type group struct {
 	checks       []int
 	// direct counts the cases of checks that are about the requirement.
 	direct int
+	// passed says that the requirement is not known to fail always.
+	passed bool
+	// cases are the same as failed, with their detailed settings.
+	cases []namedCase
+	// parts are the groups that have been merged, starting with this one as it was.
+	parts []*group
 }
 
-// Group returns bugs that cover all failed cases, and as little else as the evidence allows. passed has the requirements that
-// some check saw hold.
-func Group(failures []Failure, passed map[spec.ID]bool) (bugs []Bug) {
+// Group returns the bugs behind some failures, for people to read. Their patterns are too wide for a baseline: see Entries.
+// passed has the requirements that some check saw hold.
+func Group(failures []Failure, passed map[spec.ID]bool) []Bug {
+	return bugsOf(merged(failures, passed, (*group).sharesTrigger))
+}
+
+// GroupLoosely is Group that also merges bugs without a common trigger. The meaning of entries in earlier formats depends on it.
+func GroupLoosely(failures []Failure, passed map[spec.ID]bool) []Bug {
+	return bugsOf(merged(failures, passed, func(_, _ *group) bool { return true }))
+}
+
+func bugsOf(groups []*group) (bugs []Bug) {
+	for _, g := range groups {
+		bugs = append(bugs, g.Bug)
+	}
+	return bugs
+}
+
+func merged(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
 	groups, direct := collect(failures), map[spec.ID]bool{}
 	for _, f := range failures { // without a check of its own, a requirement had no chance to hold
 		direct[f.Requirement] = direct[f.Requirement] || !f.Incidental
 	}
 	for _, g := range groups {
-		g.describe(passed[g.Requirement] || !direct[g.Requirement])
+		g.passed = passed[g.Requirement] || !direct[g.Requirement]
+		g.describe()
+		g.parts = []*group{new(*g)}
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
 		return cmp.Or(slices.Compare(a.rank(), b.rank()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
 	})
-	var roots []*group
 	for _, g := range groups {
-		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) }); i >= 0 {
+		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) && mayMerge(root, g) }); i >= 0 {
 			roots[i].absorb(g)
 		} else {
 			roots = append(roots, g)
 		}
 	}
-	for _, g := range roots {
-		bugs = append(bugs, g.Bug)
-	}
-	return bugs
+	return roots
 }
 
 // collect files each case under the most basic requirement that it breaks, among those that have failed.
@@ -72,6 +92,8 @@ func collect(failures []Failure) (groups []*group) {
 				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
 			}
 			g := groups[i]
+			g.cases = append(g.cases, namedCase{c, id})
+			c.When = c.When.WithoutDetails()
 			if g.failed = append(g.failed, c); !slices.Contains(g.checks, f.Check) {
 				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)
 			}
@@ -85,13 +107,13 @@ func collect(failures []Failure) (groups []*group) {
 
 // describe sets the pattern to what all failed cases share. If the requirement never held, nothing suggests that the bug depends on
 // the kinds of client and destination that happened to be tried, or on incidental settings.
-func (g *group) describe(passed bool) {
+func (g *group) describe() {
 	g.Pattern = g.failed[0].Pattern()
 	for _, f := range g.failed {
 		g.widen(f.Pattern())
 	}
 	heldWithout := func(p Pattern) bool { return slices.ContainsFunc(g.held, func(f Facts) bool { return !p.Matches(f) }) }
-	matters := func(p Pattern) bool { return passed || heldWithout(p) }
+	matters := func(p Pattern) bool { return g.passed || heldWithout(p) }
 	ofAPI := !strings.HasPrefix(string(g.Requirement), "proxy-")
 	g.When = g.When.filter(func(name, value string) bool {
 		switch {
@@ -155,7 +177,25 @@ func (g *group) explains(other *group) bool {
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
+// sharesTrigger keeps a group whose cases have nothing in common from explaining every other: each case must then have the trigger
+// of one of them.
+func (g *group) sharesTrigger(other *group) bool {
+	if !g.ofTraffic() || !g.passed || g.When.trigger() != "" {
+		return true
+	}
+	var triggers []Settings
+	for _, f := range g.failed {
+		if !slices.ContainsFunc(triggers, func(s Settings) bool { return s.holdIn(f.When) }) {
+			triggers = append(triggers, f.When.trigger())
+		}
+	}
+	return !slices.ContainsFunc(other.failed, func(f Facts) bool {
+		return !slices.ContainsFunc(triggers, func(s Settings) bool { return s.holdIn(f.When) })
+	})
+}
+
 func (g *group) absorb(other *group) {
+	g.parts = append(g.parts, other)
 	for _, f := range other.failed {
 		g.widen(f.Pattern())
 	}

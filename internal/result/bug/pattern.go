@@ -3,7 +3,6 @@ package bug
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -75,6 +74,18 @@ func (f Facts) Pattern() Pattern {
 	return Pattern{When: f.When, From: Set(f.From), To: Set(f.To), Request: Set(f.Request), Field: Set(f.Field), Value: Set(f.Value), Observed: Set(f.Observed)}
 }
 
+// Unlike returns the pattern of a case that p does not match, with only those detailed settings that p asks about.
+func (p Pattern) Unlike(f Facts) Pattern {
+	q := f.Pattern()
+	q.When = f.When.WithoutDetails()
+	for name, value := range p.When.all {
+		if f.When.Get(name) != value {
+			q.When.insert(name + "=" + f.When.Get(name))
+		}
+	}
+	return q
+}
+
 var status = regexp.MustCompile(`^http-\d{1,3}$`)
 
 // Problems returns what is wrong with a pattern that a user wrote.
@@ -90,7 +101,7 @@ func (p Pattern) Problems() (problems []error) {
 		if s, ok := vocabulary[name]; ok {
 			oneOf("when: "+name, s.values, value)
 		} else {
-			oneOf("when", slices.Sorted(maps.Keys(vocabulary)), name)
+			problems = append(problems, fmt.Errorf("when: unknown setting %q; docs/reference/known-deviations.md lists them", name))
 		}
 	}
 	oneOf("from", clients, p.From.List()...)

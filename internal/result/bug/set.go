@@ -15,9 +15,13 @@ const separator = "\n"
 
 // SetOf returns the set of the words that are not empty.
 func SetOf[T ~string](words ...T) Set {
-	var all []string
+	all := make([]string, 0, len(words))
 	for _, w := range words {
-		all = append(all, Set(w).List()...)
+		for word := range strings.SplitSeq(string(w), separator) {
+			if word != "" {
+				all = append(all, word)
+			}
+		}
 	}
 	slices.Sort(all)
 	return Set(strings.Join(slices.Compact(all), separator))

@@ -19,13 +19,15 @@ type setting struct {
 	// incidental marks what many checks have for reasons of their own. It becomes part of a bug only if the run has also
 	// seen the requirement hold.
 	incidental bool
+	// detail marks the finer settings of traffic. One becomes part of an entry only to set it apart from a case that passed.
+	detail bool
 }
 
-func field(values ...string) setting      { return setting{values, false} }
-func incidental(values ...string) setting { return setting{values, true} }
+func field(values ...string) setting      { return setting{values: values} }
+func incidental(values ...string) setting { return setting{values: values, incidental: true} }
 
 // vocabulary has all settings. Users' files depend on these names and values, so they can only be added to.
-var vocabulary = map[string]setting{
+var vocabulary = withDetails(map[string]setting{
 	"allocateLoadBalancerNodePorts": field("true", "false"),
 	"appProtocol":                   field("unset", "set"),
 	"clusterIP":                     field("set", "None"),
@@ -60,13 +62,61 @@ var vocabulary = map[string]setting{
 	"type":                 incidental("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"),
 	"unreadyEndpoints":     incidental("none", "some"),
 	"updated":              incidental("false", "true"),
+})
+
+// details has the names of the finer settings, by their two values.
+var details = map[[2]string]string{
+	{"unset", "set"}: `annotations conditions endpointHostname externalName generateName ingress ingressHostname labels loadBalancerIP
+		nodeHints nodePorts portName selector serviceProxyName targetRef zoneHints`,
+	{"set", "unset"}:   `nodeName`,
+	{"one", "several"}: `protocols selectorLabels services servingEndpoints slicePorts sourceRanges`,
+	{"false", "true"}: `longName nameStartsWithDigit prefixName longTimeout preferDualStack preferSameNode requestedClusterIP requestedNodePort
+		afterFirstPort afterSecondPort longPortName highPort highTargetPort portIsNodePort portIsTargetPort sharedPortNumber
+		afterFirstAddress unlistedAddress secondaryFamily toOwnNode toOtherNode loopback unconnected specialTraffic
+		duplicateEndpoints endpointOnNode endpointOnOtherNode mirrored onlyTerminating unsetConditions wrongNodeName
+		endpointAdded endpointRemoved readinessChanged slicesDeletedFirst idle nodeChanged proxyRestarted
+		allocateLoadBalancerNodePortsChanged externalIPsChanged externalTrafficPolicyChanged ingressChanged internalTrafficPolicyChanged
+		ipFamiliesChanged labelsChanged loadBalancerSourceRangesChanged portsChanged publishNotReadyAddressesChanged selectorChanged
+		sessionAffinityChanged sessionAffinityConfigChanged trafficDistributionChanged typeChanged`,
+}
+
+func withDetails(all map[string]setting) map[string]setting {
+	for values, names := range details {
+		for name := range strings.FieldsSeq(names) {
+			all[name] = setting{values: values[:], incidental: true, detail: true}
+		}
+	}
+	return all
 }
 
 // Set adds a setting, unless the value is its default or invalid.
 func (s *Settings) Set(name, value string) {
 	if slices.Index(vocabulary[name].values, value) > 0 {
-		*s = Settings(SetOf(string(*s), name+"="+value))
+		s.insert(name + "=" + value)
 	}
+}
+
+// Add adds all of other.
+func (s *Settings) Add(other Settings) {
+	for pair := range strings.SplitSeq(string(other), separator) {
+		if pair != "" {
+			s.insert(pair)
+		}
+	}
+}
+
+func (s *Settings) insert(pair string) {
+	at := 0
+	for next := range strings.SplitSeq(string(*s), separator) {
+		if next > pair {
+			*s = (*s)[:at] + Settings(pair) + separator + (*s)[at:]
+		}
+		if next >= pair {
+			return
+		}
+		at += len(next) + len(separator)
+	}
+	*s = Settings(strings.TrimPrefix(string(*s)+separator+pair, separator))
 }
 
 // Flag adds a setting that has only one value besides its default, if on is true.
@@ -117,6 +167,18 @@ func (s Settings) filter(keep func(name, value string) bool) (kept Settings) {
 // Essential returns the settings that are not incidental.
 func (s Settings) Essential() Settings {
 	return s.filter(func(name, _ string) bool { return !vocabulary[name].incidental })
+}
+
+// WithoutDetails returns the settings that reports of revision 5 have too.
+func (s Settings) WithoutDetails() Settings {
+	return s.filter(func(name, _ string) bool { return !vocabulary[name].detail })
+}
+
+// trigger leaves out the details, and what checks set only to get more addresses.
+func (s Settings) trigger() Settings {
+	return s.filter(func(name, _ string) bool {
+		return !vocabulary[name].detail && name != "ports" && name != "type" && name != "externalIPs"
+	})
 }
 
 // Common returns the settings that all have.

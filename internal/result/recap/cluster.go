@@ -3,6 +3,7 @@ package recap
 import (
 	"cmp"
 	"encoding/json"
+	"math"
 	"net/http"
 	"net/netip"
 	"reflect"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
@@ -47,11 +49,14 @@ type service struct {
 	corev1.Service
 	lists                                         map[string][]endpoint
 	deleted, recreated, updated, endpointsChanged bool
+	// fields are the settings of the object as it is, and history has the details of how it got there.
+	fields, history bug.Settings
 }
 
 type endpoint struct {
 	candidate.Pod
 	terminating, hinted bool
+	details             bug.Settings
 }
 
 // NewCluster returns a cluster without objects.
@@ -73,6 +78,7 @@ func (c *Cluster) Follow(r Request) {
 	var stored struct {
 		metav1.ObjectMeta `json:"metadata"`
 		Endpoints         []discoveryv1.Endpoint
+		Ports             []discoveryv1.EndpointPort
 		Subsets           []corev1.EndpointSubset
 	}
 	_ = json.Unmarshal(r.Response, &stored) // a deletion need not return the object
@@ -84,31 +90,45 @@ func (c *Cluster) Follow(r Request) {
 			s.deleted = true
 		} else if json.Unmarshal(r.Response, &now) == nil && now.Name == name {
 			c.store(s, &now)
+			var sent struct{ Spec corev1.ServiceSpec }
+			if r.Method == http.MethodPost && json.Unmarshal(r.Body, &sent) == nil {
+				s.history.Add(requested(&sent.Spec))
+			}
 		}
 	case "Pod":
 		if p := c.pods[candidate.PodName{Namespace: namespace, Name: name}]; p != nil && stored.Name != "" {
-			c.touch(p)
+			c.touch(p, "endpointRemoved")
 			p.Labels = stored.Labels
-			c.touch(p)
+			c.touch(p, "endpointAdded")
 		}
 	case "EndpointSlice", "Endpoints":
 		key := kind + "/" + namespace + "/" + name
-		if was := c.listers[key]; was != nil {
-			was.endpointsChanged = true
-			delete(was.lists, key)
-		}
 		if kind == "EndpointSlice" {
 			name = stored.Labels[discoveryv1.LabelServiceName]
 		}
+		var before []endpoint
+		was := c.listers[key]
+		if was != nil {
+			before, was.endpointsChanged = was.lists[key], true
+			delete(was.lists, key)
+		}
 		if !gone {
 			c.listers[key] = c.service(namespace, name)
-			c.listers[key].lists[key] = listed(stored.Endpoints, stored.Subsets)
+			c.listers[key].lists[key] = listed(stored.Endpoints, stored.Ports, stored.Subsets)
+		}
+		if was != nil {
+			was.history.Add(changedEndpoints(before, was.lists[key]))
 		}
 	}
 }
 
 func (c *Cluster) store(s *service, now *corev1.Service) {
 	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
+	if s.Name != "" && !s.deleted {
+		s.history.Add(changedFields(&s.Service, now))
+	}
+	s.fields = ServiceSettings(now)
+	s.fields.Add(serviceDetails(now))
 	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
 	for _, p := range now.Spec.Ports {
 		c.claim(address{"", p.NodePort, p.Protocol}, s, "nodePort")
@@ -133,10 +153,10 @@ func (c *Cluster) claim(a address, s *service, kind string) {
 	c.owners[a] = owner{s, kind, o.previous}
 }
 
-func listed(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (all []endpoint) {
-	add := func(ip string, node *string, unready, terminating, hinted bool) {
+func listed(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, subsets []corev1.EndpointSubset) (all []endpoint) {
+	add := func(ip string, node *string, unready, terminating, hinted bool, details bug.Settings) {
 		if a, err := netip.ParseAddr(ip); err == nil {
-			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted})
+			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted, details})
 		}
 	}
 	for _, e := range endpoints {
@@ -144,11 +164,14 @@ func listed(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (
 		if terminating {
 			ready = e.Conditions.Serving
 		}
-		add(cmp.Or(e.Addresses...), e.NodeName, ready != nil && !*ready, terminating, e.Hints != nil)
+		details := endpointDetails(&e)
+		details.Flag("slicePorts", len(ports) > 1)
+		details.Flag("highTargetPort", slices.ContainsFunc(ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port > math.MaxInt16 }))
+		add(cmp.Or(e.Addresses...), e.NodeName, ready != nil && !*ready, terminating, e.Hints != nil, details)
 	}
 	for _, subset := range subsets {
 		for i, a := range slices.Concat(subset.Addresses, subset.NotReadyAddresses) {
-			add(a.IP, a.NodeName, i >= len(subset.Addresses), false, false)
+			add(a.IP, a.NodeName, i >= len(subset.Addresses), false, false, "mirrored=true")
 		}
 	}
 	return all
@@ -157,23 +180,28 @@ func listed(endpoints []discoveryv1.Endpoint, subsets []corev1.EndpointSubset) (
 // FollowPod records what the check did to a pod.
 func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
 	p := cmp.Or(c.pods[pod.PodName], &endpoint{Pod: pod})
+	change := "readinessChanged"
 	switch c.pods[pod.PodName] = p; action {
 	case transcript.Start:
-		*p = endpoint{Pod: pod}
+		*p, change = endpoint{Pod: pod}, "endpointAdded"
 	case transcript.Ready, transcript.Unready:
 		p.Unready = action == transcript.Unready
 	case transcript.Terminate:
 		p.terminating = true
 	case transcript.Remove:
 		delete(c.pods, pod.PodName)
+		change = "endpointRemoved"
 	}
-	c.touch(p)
+	c.touch(p, change)
 }
 
 // touch marks the Services that select a pod which has changed.
-func (c *Cluster) touch(p *endpoint) {
+func (c *Cluster) touch(p *endpoint, change string) {
 	for _, s := range c.services {
-		s.endpointsChanged = s.endpointsChanged || s.selects(p)
+		if s.selects(p) {
+			s.endpointsChanged = true
+			s.history.Flag(change, true)
+		}
 	}
 }
 

@@ -49,7 +49,8 @@ func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
 }
 
 func (s *service) settings() bug.Settings {
-	when := ServiceSettings(&s.Service)
+	when := s.fields
+	when.Add(s.history)
 	when.Flag("deleted", s.deleted)
 	when.Flag("recreated", s.recreated)
 	when.Flag("updated", s.updated)
@@ -72,7 +73,7 @@ func (c *Cluster) Shared() bug.Settings {
 func (c *Cluster) Named(name string) bug.Settings {
 	labels := strings.Split(strings.ToLower(name), ".")
 	if i := slices.Index(labels, "svc"); i >= 2 {
-		return c.service(labels[i-1], labels[i-2]).settings()
+		return c.service(labels[i-1], labels[i-2]).settings().WithoutDetails()
 	}
 	return ""
 }
@@ -82,6 +83,8 @@ type Route struct {
 	bug.Facts
 	cluster   *Cluster
 	endpoints []endpoint
+	// listed has the same by their pod.
+	listed map[candidate.PodName][]endpoint
 	// previous are the endpoints of a Service that gave up the address in an update.
 	previous []endpoint
 	// node is where the Service is looked up, and local says that a traffic policy keeps the probe there.
@@ -99,6 +102,7 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	}
 	if o.service != nil {
 		r.To, r.When = o.kind, o.settings()
+		r.addAddress(o.service, p)
 	}
 	if o.service != nil && !o.deleted {
 		r.addEndpoints(o.service, p)
@@ -110,6 +114,11 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	r.When.Set("protocol", string(p.Protocol))
 	r.When.Flag("ipFamily", p.To.Addr().Is6())
 	r.When.Flag("connection", p.Connection != "" || p.SourcePort != 0)
+	r.When.Flag("unconnected", p.Unconnected)
+	r.When.Flag("specialTraffic", p.Wire != "" || p.Payload > 0 || p.Rate > 0)
+	r.When.Flag("loopback", p.To.Addr().IsLoopback())
+	r.When.Flag("toOwnNode", from.Kind != verdict.FromExternal && (to.Node != "" && to.Node == from.Node || p.To.Addr().IsLoopback()))
+	r.When.Flag("toOtherNode", from.Kind != verdict.FromExternal && to.Node != "" && to.Node != from.Node)
 	return r
 }
 
@@ -128,23 +137,32 @@ func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
 	r.When.Flag("unreadyEndpoints", some(func(e endpoint) bool { return e.Unready }))
 	r.When.Flag("terminatingEndpoints", some(func(e endpoint) bool { return e.terminating }))
 	r.When.Flag("hints", some(func(e endpoint) bool { return e.hinted }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
-	r.When.Flag("hairpin", len(r.cluster.listings(r.endpoints, p.From.Pod)) > 0)
+	r.listed = map[candidate.PodName][]endpoint{}
 	for name, pod := range r.cluster.pods {
-		r.When.Flag("hostNetwork", pod.HostNetwork && len(r.cluster.listings(r.endpoints, name)) > 0)
+		if listings := r.cluster.listings(r.endpoints, name); len(listings) > 0 {
+			r.listed[name] = listings
+			r.When.Flag("hairpin", name == p.From.Pod)
+			r.When.Flag("hostNetwork", pod.HostNetwork)
+			r.When.Flag("wrongNodeName", slices.ContainsFunc(listings, func(e endpoint) bool { return e.Node != "" && e.Node != pod.Node }))
+		}
 	}
+	r.addEndpointDetails()
 }
 
 // listings returns the endpoints that stand for a pod.
-func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) []endpoint {
+func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) (all []endpoint) {
 	pod := c.pods[name]
-	return slices.DeleteFunc(slices.Clone(endpoints), func(e endpoint) bool {
-		return pod == nil || !slices.ContainsFunc(e.Addresses, func(a netip.Addr) bool { return slices.Contains(pod.Addresses, a) })
-	})
+	for _, e := range endpoints {
+		if pod != nil && slices.ContainsFunc(e.Addresses, func(a netip.Addr) bool { return slices.Contains(pod.Addresses, a) }) {
+			all = append(all, e)
+		}
+	}
+	return all
 }
 
 // objection returns the kind of result that says why a pod should not have answered, or "" if the objects give no reason.
 func (r *Route) objection(pod candidate.PodName) string {
-	listings := r.cluster.listings(r.endpoints, pod)
+	listings := r.listed[pod]
 	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
 	switch {
 	case len(listings) == 0:

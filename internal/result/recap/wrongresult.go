@@ -87,14 +87,20 @@ func (r *Route) wrongAnswer(want Expectation, o candidate.Outcome, silent bool) 
 		}
 	}
 	switch {
-	case silent && objection == bug.TerminatingEndpoint:
-		return bug.Answered
 	case silent:
-		return cmp.Or(objection, bug.Answered)
+		return unwantedAnswer(objection)
 	case anotherPod, objection != "" && objection != bug.TerminatingEndpoint:
 		return cmp.Or(objection, bug.WrongEndpoint)
 	case want.AboutSource:
 		return bug.WrongSource
 	}
 	return bug.Unbalanced
+}
+
+// unwantedAnswer is the kind of result if a pod answers although none should.
+func unwantedAnswer(objection string) string {
+	if objection == "" || objection == bug.TerminatingEndpoint {
+		return bug.Answered
+	}
+	return objection
 }

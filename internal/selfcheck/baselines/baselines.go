@@ -15,7 +15,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Trial runs the program as a user would. A known deviation changes what a generated check does, so every run is a real one.
@@ -26,6 +25,8 @@ type Trial struct {
 	Seed uint64
 	// Pairs is the number of faults that also get a second fault of the same requirement.
 	Pairs int
+	// Quick adds --quick to every run.
+	Quick bool
 	Out   io.Writer
 
 	// entries has the size of each baseline.
@@ -39,6 +40,21 @@ func (t *tally) add(good bool) {
 	if t.of++; good {
 		t.good++
 	}
+}
+
+func (t tally) String() string { return fmt.Sprintf("%d of %d", t.good, t.of) }
+
+func (t tally) atLeast(percent int) bool { return 100*t.good >= percent*t.of }
+
+var errNoFailure = errors.New("no fault failed a MUST")
+
+// subject is a reference with some faults, the suite that tests it, and the directory of its reports.
+type subject struct{ dir, suite, faults string }
+
+func subjectOf(f *fault.Fault) subject { return subject{f.Name, suiteOf(f), f.Name} }
+
+func (s subject) with(f *fault.Fault) subject {
+	return subject{s.dir, s.suite, s.faults + "," + f.Name}
 }
 
 // Shuffled returns the faults that break a MUST without --slow, in random order, with every other one in traffic.
@@ -66,7 +82,7 @@ func Shuffled(seed uint64) (all []*fault.Fault) {
 
 func musts(f *fault.Fault) (ids []string) {
 	for _, id := range f.Breaks {
-		if spec.Default().Get(id).Level == spec.Must {
+		if isMust(id) {
 			ids = append(ids, string(id))
 		}
 	}
@@ -78,31 +94,39 @@ func suiteOf(f *fault.Fault) string {
 	return map[string]string{"proxy": "proxy", "alloc": "allocation", "api": "apischema"}[prefix]
 }
 
-// Run tries faults until n have failed their suite, and reports whether the baselines were good enough.
+// Run tries single faults until n have failed their suite, and reports whether the baselines were good enough. If n is 0, it tries
+// only the pairs.
 func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool, err error) {
 	for _, f := range faults {
-		if len(t.entries) == n {
+		if n > 0 && len(t.entries) == n || n == 0 && t.sameRequirement.of >= t.Pairs {
 			break
 		}
-		if err := t.try(ctx, f); err != nil {
+		if err := t.try(ctx, f, n == 0); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
 	if len(t.entries) == 0 {
-		return false, errors.New("no fault failed a MUST")
+		return false, errNoFailure
 	}
-	slices.Sort(t.entries)
-	median := t.entries[len(t.entries)/2]
-	fmt.Fprintf(t.Out, "\ngreen on two other seeds: %d of %d\nentries: median %d, most %d\n", t.stable.good, t.stable.of, median, slices.Max(t.entries))
-	fmt.Fprintf(t.Out, "red with a fault of another requirement: %d of %d\n", t.otherRequirement.good, t.otherRequirement.of)
-	fmt.Fprintf(t.Out, "red with a fault of the same requirement: %d of %d\n", t.sameRequirement.good, t.sameRequirement.of)
-	return 100*t.stable.good >= 99*t.stable.of && median <= 3 && t.otherRequirement.good == t.otherRequirement.of, nil
+	median := t.printEntries()
+	fmt.Fprintf(t.Out, "red with a fault of the same requirement: %s\n", t.sameRequirement)
+	if n == 0 {
+		return t.sameRequirement.atLeast(90), nil
+	}
+	fmt.Fprintf(t.Out, "red with a fault of another requirement: %s\ngreen on two other seeds: %s\n", t.otherRequirement, t.stable)
+	return t.stable.atLeast(99) && median <= 3 && t.otherRequirement.atLeast(100), nil
 }
 
-// run returns the exit code of a run of a fault's suite, whose report it keeps under a name.
-func (t *Trial) run(ctx context.Context, f *fault.Fault, name string, seed uint64, flags ...string) (int, error) {
+func (t *Trial) printEntries() (median int) {
+	median = slices.Sorted(slices.Values(t.entries))[len(t.entries)/2]
+	fmt.Fprintf(t.Out, "\nentries: median %d, most %d\n", median, slices.Max(t.entries))
+	return median
+}
+
+// run returns the exit code of a run, whose report it keeps under a name.
+func (t *Trial) run(ctx context.Context, s subject, name string, seed uint64, flags ...string) (int, error) {
 	cmd := exec.CommandContext(ctx, t.Program, append([]string{
-		"run", "--suite", suiteOf(f), "--seed", fmt.Sprint(t.Seed + seed), "--report-dir", filepath.Join(t.Dir, f.Name, name),
+		"run", "--suite", s.suite, "--fault", s.faults, fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed), "--report-dir", filepath.Join(t.Dir, s.dir, name),
 	}, flags...)...)
 	output, err := cmd.CombinedOutput()
 	if code := cmd.ProcessState.ExitCode(); code >= 0 && code <= report.ExitUsage {
@@ -111,48 +135,83 @@ func (t *Trial) run(ctx context.Context, f *fault.Fault, name string, seed uint6
 	return 0, fmt.Errorf("%w: %s", err, output)
 }
 
-func (t *Trial) baseline(f *fault.Fault) string { return filepath.Join(t.Dir, f.Name, "baseline.yaml") }
+// runUntilRed is run under an expectations file. To save time, it starts with the checks of one fault's requirements.
+func (t *Trial) runUntilRed(ctx context.Context, s subject, name string, f *fault.Fault, file string) (int, error) {
+	flags := []string{"--expectations", file, "--fail-fast"}
+	code, err := t.run(ctx, s, name, 1, append(flags, "--focus", strings.Join(musts(f), ","))...)
+	if err != nil || code == report.ExitNonConformant {
+		return code, err
+	}
+	return t.run(ctx, s, name, 1, flags...)
+}
 
-func (t *Trial) try(ctx context.Context, f *fault.Fault) error {
-	if code, err := t.run(ctx, f, "0", 0, "--fault", f.Name); err != nil {
-		return err
+func (t *Trial) baseline(s subject) string { return filepath.Join(t.Dir, s.dir, "baseline.yaml") }
+
+// record writes the baseline of a first run, if that fails.
+func (t *Trial) record(ctx context.Context, s subject) (failed bool, err error) {
+	if code, err := t.run(ctx, s, "0", 0); err != nil {
+		return false, err
 	} else if code != report.ExitNonConformant {
-		fmt.Fprintf(t.Out, "%s: left out, because its run exits %d\n", f.Name, code)
+		fmt.Fprintf(t.Out, "%s: left out, because its run exits %d\n", s.faults, code)
+		return false, nil
+	}
+	if output, err := exec.CommandContext(ctx, t.Program, "report", "baseline", filepath.Join(t.Dir, s.dir, "0"), "--update", t.baseline(s)).CombinedOutput(); err != nil {
+		return false, fmt.Errorf("%w: %s", err, output)
+	}
+	file, err := report.ReadExpectations(t.baseline(s))
+	t.entries = append(t.entries, len(file.Deviations))
+	fmt.Fprintf(t.Out, "%s: entries %d", s.faults, len(file.Deviations))
+	return true, err
+}
+
+// repeat uses the baseline with some other seeds.
+func (t *Trial) repeat(ctx context.Context, s subject, seeds uint64) error {
+	green := true
+	for i := range seeds {
+		code, err := t.run(ctx, s, fmt.Sprint(i+1), i+1, "--expectations", t.baseline(s))
+		if err != nil {
+			return err
+		}
+		green = green && code == 0
+		fmt.Fprintf(t.Out, ", seed %d exits %d", t.Seed+i+1, code)
+	}
+	t.stable.add(green)
+	return nil
+}
+
+func (t *Trial) try(ctx context.Context, f *fault.Fault, onlyPair bool) error {
+	if onlyPair && len(t.partners(f, "same")) == 0 {
 		return nil
 	}
-	if output, err := exec.CommandContext(ctx, t.Program, "report", "baseline", filepath.Join(t.Dir, f.Name, "0"), "--update", t.baseline(f)).CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, output)
-	}
-	file, err := report.ReadExpectations(t.baseline(f))
-	var codes [2]int
-	for i := uint64(0); i < 2 && err == nil; i++ {
-		codes[i], err = t.run(ctx, f, fmt.Sprint(i+1), i+1, "--fault", f.Name, "--expectations", t.baseline(f))
-	}
-	if err != nil {
+	failed, err := t.record(ctx, subjectOf(f))
+	if err != nil || !failed {
 		return err
 	}
-	t.entries = append(t.entries, len(file.Deviations))
-	t.stable.add(codes == [2]int{})
-	fmt.Fprintf(t.Out, "%s: entries %d, other seeds exit %d and %d", f.Name, len(file.Deviations), codes[0], codes[1])
 	defer fmt.Fprintln(t.Out)
-	if err := t.addSecond(ctx, f, "another", &t.otherRequirement); err != nil || t.sameRequirement.of >= t.Pairs {
+	if !onlyPair {
+		if err = t.repeat(ctx, subjectOf(f), 2); err == nil {
+			err = t.addSecond(ctx, f, "another", &t.otherRequirement)
+		}
+	}
+	if err != nil || t.sameRequirement.of >= t.Pairs {
 		return err
 	}
 	return t.addSecond(ctx, f, "same", &t.sameRequirement)
 }
 
-// addSecond runs a fault together with one of the "same" or "another" requirement, under the baseline of the first.
-func (t *Trial) addSecond(ctx context.Context, f *fault.Fault, kind string, red *tally) error {
-	for _, g := range Shuffled(t.Seed<<16 + uint64(len(t.entries))) {
+// partners returns the other faults of the "same" or "another" requirement, in random order.
+func (t *Trial) partners(f *fault.Fault, kind string) []*fault.Fault {
+	return slices.DeleteFunc(Shuffled(t.Seed<<16+uint64(len(t.entries))), func(g *fault.Fault) bool {
 		same := slices.ContainsFunc(musts(g), func(id string) bool { return slices.Contains(musts(f), id) })
-		if g == f || suiteOf(g) != suiteOf(f) || same != (kind == "same") {
-			continue
-		}
-		both := []string{"--fault", f.Name + "," + g.Name, "--expectations", t.baseline(f), "--fail-fast"}
-		code, err := t.run(ctx, f, kind, 1, append([]string{"--focus", strings.Join(musts(g), ",")}, both...)...)
-		if err == nil && code == 0 {
-			code, err = t.run(ctx, f, kind, 1, both...)
-		}
+		return g == f || suiteOf(g) != suiteOf(f) || same != (kind == "same")
+	})
+}
+
+// addSecond runs a fault together with a partner, under the baseline of the first.
+func (t *Trial) addSecond(ctx context.Context, f *fault.Fault, kind string, red *tally) error {
+	s := subjectOf(f)
+	for _, g := range t.partners(f, kind) {
+		code, err := t.runUntilRed(ctx, s.with(g), kind, g, t.baseline(s))
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,217 @@
+package bug
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Entries returns known deviations that cover all failed cases, and no kind of case that passed. Each has one kind of result.
+func Entries(failures []Failure, e *Evidence) (all []Bug) {
+	for _, root := range merged(failures, e.passed, (*group).sharesTrigger) {
+		var entries []Bug
+		for _, part := range root.parts {
+			left := slices.DeleteFunc(slices.Clone(part.cases), func(c namedCase) bool { return slices.ContainsFunc(entries, c.fits) })
+			if len(left) > 0 {
+				for _, p := range e.patterns(root, part, left) {
+					entries = append(entries, Bug{Pattern: p})
+				}
+			}
+		}
+		for _, b := range entries {
+			all = append(all, root.named(b))
+		}
+	}
+	return all
+}
+
+// namedCase is a failed case with all its settings, and the requirement that it is filed under.
+type namedCase struct {
+	Facts
+	id spec.ID
+}
+
+func (c namedCase) fits(b Bug) bool { return b.Matches(c.Facts) }
+
+// named gives an entry the requirements of the cases that it matches.
+func (g *group) named(b Bug) Bug {
+	for _, part := range g.parts {
+		for _, c := range part.cases {
+			switch {
+			case b.Names(c.id) || !c.fits(b):
+			case b.Requirement == "":
+				b.Requirement = c.id
+			default:
+				b.Also = SetOf(b.Also, Set(c.id))
+			}
+		}
+	}
+	return b
+}
+
+// patterns describes the cases that are left of one part of a bug.
+func (e *Evidence) patterns(root, part *group, left []namedCase) []Pattern {
+	certain, doubtful := e.against(left[0].Observed)
+	if len(certain)+len(doubtful) == 0 || !part.ofTraffic() {
+		return part.byTrigger(left)
+	}
+	s := search{base: part.Pattern, certain: certain, doubtful: doubtful}
+	for _, other := range root.parts {
+		if other.Observed == part.Observed && other.ofTraffic() {
+			s.base.widen(other.Pattern)
+			s.cases = append(s.cases, other.cases...)
+		}
+	}
+	return s.run()
+}
+
+func (g *group) ofTraffic() bool {
+	return !slices.ContainsFunc(g.failed, func(f Facts) bool { return f.From == "" || f.To == "" })
+}
+
+// byTrigger describes cases that no pass sets apart. If they share no setting, each simplest one gets a pattern of its own.
+func (g *group) byTrigger(left []namedCase) (all []Pattern) {
+	if !g.ofTraffic() || g.When.trigger() != "" || !g.passed {
+		return []Pattern{g.Pattern}
+	}
+	for sortBySimplicity(left); len(left) > 0; {
+		trigger, alike := left[0].When.trigger(), group{Bug: g.Bug, held: g.held, passed: true}
+		left = slices.DeleteFunc(left, func(c namedCase) bool {
+			if c.When = c.When.WithoutDetails(); trigger.holdIn(c.When) {
+				alike.failed = append(alike.failed, c.Facts)
+			}
+			return trigger.holdIn(c.When)
+		})
+		alike.describe()
+		all = append(all, alike.Pattern)
+	}
+	return all
+}
+
+func sortBySimplicity(cases []namedCase) {
+	slices.SortStableFunc(cases, func(a, b namedCase) int {
+		return strings.Count(string(a.When), "=") - strings.Count(string(b.When), "=")
+	})
+}
+
+// search splits a pattern until it matches no pass, by sequential covering: it takes the simplest failed case that is left, which is
+// usually a shrunk one, and adds those of its properties that best tell failures from passes.
+type search struct {
+	base              Pattern
+	cases             []namedCase
+	certain, doubtful []terms
+}
+
+// condition requires a setting, or excludes one kind of client or destination.
+type condition struct {
+	excluded terms
+	setting  Settings
+	// weight is lower for what is less likely to trigger a bug.
+	weight float64
+}
+
+func (s *search) run() (all []Pattern) {
+	sortBySimplicity(s.cases)
+	s.certain, s.doubtful = s.base.excluded().filter(s.certain), s.base.excluded().filter(s.doubtful)
+	kinds := make([]terms, len(s.cases))
+	for i, c := range s.cases {
+		kinds[i] = c.kind()
+	}
+	left := slices.Clone(kinds)
+	for len(left) > 0 {
+		seed := s.cases[slices.Index(kinds, left[0])]
+		p := s.patternOf(separate(conditionsOf(seed.Facts), left, s.certain), kinds)
+		excluded := p.excluded()
+		all, left = append(all, p), slices.DeleteFunc(left[1:], func(kind terms) bool { return !excluded.overlaps(kind) })
+	}
+	return all
+}
+
+// conditionsOf returns all conditions that a case meets, the likeliest first.
+func conditionsOf(f Facts) (all []condition) {
+	for _, name := range SettingNames {
+		value, weight := f.When.Get(name), 1.0
+		if vocabulary[name].detail {
+			weight *= 0.9
+		}
+		if value == vocabulary[name].values[0] {
+			weight *= 0.5
+		}
+		all = append(all, condition{otherThan(name, value), Settings(name + "=" + value), weight})
+	}
+	for _, word := range slices.Concat(clients, destinations) {
+		if word != f.From && word != f.To {
+			all = append(all, condition{excluded: term("from", word).with(term("to", word)), weight: 1})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
+	return all
+}
+
+// separate chooses conditions that exclude all passes, and few failures, by their information gain.
+func separate(candidates []condition, failures, passes []terms) (chosen []condition) {
+	precision := func(failures, passes int) float64 { return math.Log(float64(failures) / float64(failures+passes)) }
+	for left := passes; len(left) > 0; {
+		best, most := condition{}, math.Inf(-1)
+		for _, c := range candidates {
+			f, p := c.excluded.count(failures), c.excluded.count(left)
+			if gain := c.weight * float64(f) * (precision(f, p) - precision(len(failures), len(left))); p < len(left) && gain > most {
+				best, most = c, gain
+			}
+		}
+		if best.weight == 0 { // they differ only in terms of a later release
+			break
+		}
+		chosen, failures, left = append(chosen, best), best.excluded.filter(failures), best.excluded.filter(left)
+	}
+	slices.SortStableFunc(chosen, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
+	for i := len(chosen) - 1; i >= 0; i-- { // later choices can make an earlier one redundant
+		if rest := slices.Concat(chosen[:i], chosen[i+1:]); together(rest).count(passes) == 0 {
+			chosen = rest
+		}
+	}
+	return chosen
+}
+
+func together(conditions []condition) (t terms) {
+	for _, c := range conditions {
+		t = t.with(c.excluded)
+	}
+	return t
+}
+
+// patternOf adds conditions to the base. It also adds what all failures have, if that excludes a doubtful pass.
+func (s *search) patternOf(conditions []condition, failures []terms) Pattern {
+	p, excluded := s.base, together(conditions)
+	for _, c := range conditions {
+		p.When.Add(c.setting)
+	}
+	var from, to Set
+	for i, c := range s.cases {
+		if !excluded.overlaps(failures[i]) && !(from.Has(c.From) && to.Has(c.To)) {
+			from, to = SetOf(from, Set(c.From)), SetOf(to, Set(c.To))
+		}
+	}
+	if excluded.overlaps(valuesOf["from"]) {
+		p.From = from
+	}
+	if excluded.overlaps(valuesOf["to"]) {
+		p.To = to
+	}
+	for doubtful := p.excluded().filter(s.doubtful); ; {
+		best, fewest := Pattern{}, len(doubtful)/2+1
+		for name, value := range s.cases[0].When.all {
+			if t := otherThan(name, value); t.count(doubtful) < min(fewest, len(doubtful)) && t.count(failures) == len(failures) {
+				best.When, fewest = Settings(name+"="+value), t.count(doubtful)
+			}
+		}
+		if best.When == "" {
+			return p
+		}
+		p.When.Add(best.When)
+		doubtful = best.excluded().filter(doubtful)
+	}
+}

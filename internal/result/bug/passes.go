@@ -1,0 +1,122 @@
+package bug
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+)
+
+// Pass is a kind of traffic case that passed.
+type Pass struct {
+	From, To string
+	When     Settings
+	// RulesOut are the wrong results that the case could have shown. For example, a Service whose endpoints are all ready
+	// cannot show that unready ones get traffic.
+	RulesOut Set
+	// Sampled says that the case saw too few choices of an endpoint to rule out a wrong one.
+	Sampled bool
+}
+
+// Passes are the kinds of case that passed in one check. A run has thousands, so each is stored as a bit mask.
+type Passes struct {
+	// Terms are the meanings of the bits, lowest first, such as "from=pod", "protocol=UDP" or "rulesOut=no-answer".
+	Terms string `json:"terms"`
+	// Masks has a hexadecimal number for each kind. Both lists are separated by spaces.
+	Masks string `json:"masks"`
+}
+
+// Limits on the Passes of a report that is read.
+const (
+	maxTerms      = 256
+	maxTermLength = 64
+	// MaxPasses is the limit for a whole report.
+	MaxPasses = 500_000
+)
+
+func (p Pass) terms() []string {
+	terms := append(Set(p.When).List(), "from="+p.From, "to="+p.To)
+	for _, result := range p.RulesOut.List() {
+		terms = append(terms, "rulesOut="+result)
+	}
+	if p.Sampled {
+		terms = append(terms, "sampled=true")
+	}
+	return terms
+}
+
+// PassesOf returns the stored form of some passes, which does not depend on their order.
+func PassesOf(passes ...Pass) Passes {
+	lists, seen := make([][]string, len(passes)), map[string]bool{}
+	for i, p := range passes {
+		lists[i] = p.terms()
+		for _, term := range lists[i] {
+			seen[term] = true
+		}
+	}
+	terms, masks := slices.Sorted(maps.Keys(seen)), make([]string, len(passes))
+	for i, list := range lists {
+		var mask big.Int
+		for _, term := range list {
+			bit, _ := slices.BinarySearch(terms, term)
+			mask.SetBit(&mask, bit, 1)
+		}
+		masks[i] = mask.Text(16)
+	}
+	slices.Sort(masks)
+	return Passes{strings.Join(terms, " "), strings.Join(slices.Compact(masks), " ")}
+}
+
+// Len returns the number of passes.
+func (s Passes) Len() int { return strings.Count(s.Masks, " ") + min(1, len(s.Masks)) }
+
+// List returns the passes.
+func (s Passes) List() (all []Pass) {
+	terms := strings.Fields(s.Terms)
+	var mask big.Int
+	var when, rulesOut []string
+	for text := range strings.FieldsSeq(s.Masks) {
+		mask.SetString(text, 16)
+		when, rulesOut = when[:0], rulesOut[:0]
+		var p Pass
+		for bit, term := range terms {
+			if mask.Bit(bit) == 0 {
+				continue
+			}
+			switch name, value, _ := strings.Cut(term, "="); name {
+			case "from":
+				p.From = value
+			case "to":
+				p.To = value
+			case "sampled":
+				p.Sampled = true
+			case "rulesOut":
+				rulesOut = append(rulesOut, value)
+			default:
+				when = append(when, term)
+			}
+		}
+		p.When, p.RulesOut = Settings(strings.Join(when, separator)), Set(strings.Join(rulesOut, separator))
+		all = append(all, p)
+	}
+	return all
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *Passes) UnmarshalJSON(data []byte) error {
+	type plain Passes
+	if err := json.Unmarshal(data, (*plain)(s)); err != nil {
+		return err
+	}
+	terms := strings.SplitN(s.Terms, " ", maxTerms+1)
+	valid := len(terms) <= maxTerms && slices.IsSorted(terms) && !slices.ContainsFunc(terms, func(term string) bool { return len(term) > maxTermLength })
+	for mask := range strings.SplitSeq(s.Masks, " ") {
+		valid = valid && len(mask) <= maxTerms/4 && strings.Trim(mask, "0123456789abcdef") == ""
+	}
+	if !valid {
+		return errors.New("the passed cases of a check are malformed")
+	}
+	return nil
+}

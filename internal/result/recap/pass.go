@@ -1,0 +1,54 @@
+package recap
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// manyRequests is the least that a case sends if it tests the choice of endpoints.
+const manyRequests = 15
+
+// Pass describes a case that passed with at least one outcome.
+func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
+	p, first := bug.Pass{From: r.From, To: r.To, When: r.When}, outcomes[0]
+	results := append(make([]string, 0, 16), bug.NonEndpoint)
+	add := func(applies bool, kinds ...string) {
+		if applies {
+			results = append(results, kinds...)
+		}
+	}
+	add(len(r.previous) > 0, bug.PreviousService)
+	switch {
+	case first.Pod.Name != "":
+		allowed := 0
+		for name := range r.listed {
+			other := first
+			if other.Pod = name; name == first.Pod || want.Accepts(other) {
+				allowed++
+			} else {
+				add(true, cmp.Or(r.objection(name), bug.WrongEndpoint))
+			}
+		}
+		affinity, many := r.When.Get("sessionAffinity") == "ClientIP", len(outcomes) >= manyRequests
+		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
+		add(want.AboutSource, bug.WrongSource)
+		add(affinity && many && allowed > 1, bug.AffinityLost)
+		add(!want.Sticky(first), bug.Unbalanced)
+		p.Sampled = affinity || !many || r.When.Get("connection") == "reused"
+	case first.HTTP != nil:
+		add(true, bug.NoAnswer)
+		add(first.HTTP.Code != http.StatusOK, bug.Status(http.StatusOK))
+		add(first.HTTP.Code == http.StatusOK, bug.Status(http.StatusServiceUnavailable))
+	default:
+		for name := range r.listed {
+			add(true, unwantedAnswer(r.objection(name)))
+		}
+		add(!want.Accepts(candidate.Outcome{Result: candidate.Refused}), bug.Refused)
+		add(!want.Accepts(candidate.Outcome{Result: candidate.Dropped}), bug.Dropped)
+	}
+	p.RulesOut = bug.SetOf(results...)
+	return p
+}
