@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -35,6 +34,18 @@ deviations: []
 // UpdateBaseline adds the bugs of the run to an expectations file, which may be empty, and converts the entries in earlier formats.
 // It keeps reasons and comments. The notes say what has changed, what no longer fails, and what no entry can cover.
 func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []string, err error) {
+	return r.updateBaseline(name, data, false)
+}
+
+// NarrowBaseline is UpdateBaseline that also replaces each entry that covers a case which passed in this run.
+func (r *Report) NarrowBaseline(name string, data []byte) (text []byte, notes []string, err error) {
+	if r.Revision < passedKinds {
+		return nil, nil, errors.New("the report is from an earlier release and does not say which cases passed; repeat the run with this one")
+	}
+	return r.updateBaseline(name, data, true)
+}
+
+func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []byte, notes []string, err error) {
 	unknown := slices.DeleteFunc(r.outcomesIn(verdict.Inconclusive), func(f failure) bool { return f.check.Effect == "" && f.known() == nil })
 	switch {
 	case r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0:
@@ -58,17 +69,24 @@ func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []
 	if err != nil {
 		return nil, nil, err
 	}
-	u := baselineUpdate{Report: r, file: file}
+	u := baselineUpdate{matcher: r.matcher(), file: file, narrow: narrow, notes: file.Warnings}
 	u.findBugs()
 	u.blame(unknown)
 	u.rewrite()
-	text, err = file.encode(u.entries)
+	if r.Revision < passedKinds && len(u.bugs) > len(file.Deviations) {
+		u.note("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
+	}
+	text, reformatted, err := file.encode(u.entries)
+	if reformatted {
+		u.note("the layout or encoding of %s allows no edit in place, so it is reformatted", name)
+	}
 	return text, u.notes, err
 }
 
 type baselineUpdate struct {
-	*Report
-	file *baselineFile
+	*matcher
+	narrow bool
+	file   *baselineFile
 	// bugs has one for each entry of the file, which is empty unless it describes a bug of this run, followed by the new ones.
 	bugs    []bug.Bug
 	entries []baselineEntry
@@ -82,23 +100,14 @@ func (u *baselineUpdate) note(format string, args ...any) {
 }
 
 func (u *baselineUpdate) findBugs() {
-	failures := u.failures()
 	u.bugs = make([]bug.Bug, len(u.file.Deviations))
 	for i := range u.bugs {
 		if x := &u.file.Deviations[i]; x.Own && x.Typed() && len(u.coveredBy(x)) > 0 {
 			u.bugs[i] = x.bug()
 		}
 	}
-	for i, f := range failures {
-		kept := slices.DeleteFunc(f.check.Deviations(), func(x *Expectation) bool { return x.Own || u.file.Extends == "" })
-		for _, x := range u.file.Deviations {
-			if !x.legacy() && x.concerns(f.check.found(), &u.Candidate) {
-				kept = append(kept, &x)
-			}
-		}
-		failures[i] = f.without(kept)
-	}
-	u.bugs = append(u.bugs, bug.Entries(casesOf(failures), u.evidence())...)
+	kept := slices.DeleteFunc(slices.Clone(u.file.Deviations), func(x Expectation) bool { return x.legacy() })
+	u.bugs = append(u.bugs, u.entriesFor(u.uncovered(kept, u.file.Extends != ""))...)
 }
 
 // blame lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.
@@ -130,24 +139,27 @@ func (u *baselineUpdate) blame(unknown []failure) {
 }
 
 func (u *baselineUpdate) rewrite() {
-	passed, converted := u.passed(), 0
+	converted := 0
 	for i := range u.file.Deviations {
 		x, entry := &u.file.Deviations[i], u.file.entry(i)
 		covered := u.coveredBy(x)
-		successors := slices.DeleteFunc(slices.Clone(u.bugs), func(b bug.Bug) bool {
-			return !b.Typed() || !slices.ContainsFunc(covered, func(f failure) bool { return f.shows(b) })
-		})
-		tested := slices.ContainsFunc(u.Checks, func(c CheckVerdict) bool {
-			return c.tested() && c.Verdict != check.Unknown && (x.names(c.Requirements, c.Check, &u.Candidate) || x.Check != "" && x.appliesTo(c.Check, &u.Candidate))
-		})
-		if k := slices.IndexFunc(u.bugs, func(b bug.Bug) bool { return b.Names(x.Requirement) }); len(covered) == 0 && tested && k >= 0 && entry.unedited() {
-			successors = u.bugs[k : k+1] // other checks show it with this seed
-		}
+		tested := len(covered) == 0 && u.ranChecksOf(x) && u.reachedTrigger(x)
+		successors := u.successors(entry, covered, tested)
 		if x.expired(u.Started) {
-			u.note("expired on %s: %s", x.Expires, x.Requirement)
+			u.note("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
+		}
+		width := u.breadthOf(x)
+		if width.farTooWide() && !u.narrow {
+			u.note("may hide new bugs: %s matches %s of case that failed, and %d that passed; add --narrow to replace it", x.Requirement, counted(width.failed, "kind"), width.passed)
 		}
 		switch {
-		case x.legacy() && len(successors) > 0:
+		case u.narrow && width.passed > 0:
+			for k, b := range u.narrowed(u.bugs[i], width.failures) {
+				u.add(entry.describing(b, k == 0))
+				u.note("narrowed: %s: %s", b.Requirement, b.Describe())
+			}
+			continue
+		case len(successors) > 0:
 			converted++
 			for k, b := range successors {
 				u.add(entry.describing(b, k == 0))
@@ -156,7 +168,9 @@ func (u *baselineUpdate) rewrite() {
 		case u.bugs[i].Typed() && u.bugs[i] != x.bug():
 			entry = entry.describing(u.bugs[i], true)
 		case len(covered) > 0:
-		case tested && passed[x.Requirement]:
+		case x.excludes(&u.Candidate) != "":
+			u.note("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
+		case tested && u.held[x.Requirement]:
 			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
 		case tested:
 			u.note("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
@@ -175,10 +189,26 @@ func (u *baselineUpdate) rewrite() {
 	}
 }
 
+// successors returns the bugs that take the place of an entry in an earlier format.
+func (u *baselineUpdate) successors(e baselineEntry, covered []failure, tested bool) (all []bug.Bug) {
+	if !e.legacy() {
+		return nil
+	}
+	for _, b := range u.bugs {
+		if tested && e.unedited() && b.Names(e.Requirement) { // other checks show it with this seed
+			return []bug.Bug{b}
+		}
+		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.shows(b) }) {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
 // add appends an entry and reports true, unless it can be merged with one for the same bug without losing what the user wrote.
 func (u *baselineUpdate) add(e baselineEntry) bool {
 	for i, other := range u.entries {
-		if other.bug() != e.bug() || other.Check != "" {
+		if other.bug() != e.bug() || other.Check != "" || other.excludes(&u.Candidate) != "" {
 			continue
 		}
 		if other.Expectation == e.Expectation || e.unedited() {
@@ -187,6 +217,7 @@ func (u *baselineUpdate) add(e baselineEntry) bool {
 		}
 		if other.unedited() {
 			e.takeComments(other.node)
+			e.place = other.place
 			u.entries[i] = e
 			return false
 		}

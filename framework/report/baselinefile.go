@@ -21,6 +21,9 @@ type baselineFile struct {
 	existed  bool
 	document yaml.Node
 	list     *yaml.Node
+	// written and nodes are the entries as they were read.
+	written []Expectation
+	nodes   []*yaml.Node
 }
 
 func openBaseline(name string, data []byte) (f *baselineFile, err error) {
@@ -35,56 +38,90 @@ func openBaseline(name string, data []byte) (f *baselineFile, err error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	root := cmp.Or(cmp.Or(f.document.Content...), &yaml.Node{})
-	for pair := range slices.Chunk(root.Content, 2) {
-		if strings.EqualFold(pair[0].Value, "deviations") {
-			f.list = pair[1]
-		}
-	}
-	if f.list == nil {
+	if _, f.list = yamlfile.Member(root, "deviations"); f.list == nil {
 		f.list = &yaml.Node{}
 		root.Content = append(root.Content, yamlText("deviations"), f.list)
 	}
 	if root.Kind != yaml.MappingNode || len(f.list.Content) != len(f.Deviations) {
 		return nil, fmt.Errorf("%s: deviations must be a plain list to be updated", name)
 	}
+	f.written, f.nodes = slices.Clone(f.Deviations), f.list.Content
 	return f, nil
 }
 
-// encode returns the file with other entries. If they are the same, so are its bytes.
-func (f *baselineFile) encode(entries []baselineEntry) ([]byte, error) {
+// encode returns the file with other entries. Only the lines of those that differ change, unless it reports otherwise.
+func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted bool, err error) {
 	var nodes []*yaml.Node
+	byPlace := map[int][]*yaml.Node{}
 	for _, e := range entries {
-		nodes = append(nodes, e.node)
+		nodes, byPlace[e.place] = append(nodes, e.node), append(byPlace[e.place], e.node)
 	}
 	if slices.Equal(nodes, f.list.Content) {
-		return f.original, nil
+		return f.original, false, nil
+	}
+	replaced := map[int][]*yaml.Node{}
+	for i := range f.list.Content {
+		if !slices.Equal(byPlace[i], f.list.Content[i:i+1]) {
+			replaced[i] = byPlace[i]
+		}
+	}
+	if text = yamlfile.EditList(f.original, "deviations", replaced, byPlace[atTheEnd]); f.verify(text, entries) == nil {
+		return text, false, nil
 	}
 	f.list.Kind, f.list.Tag, f.list.Style, f.list.Value, f.list.Content = yaml.SequenceNode, "", 0, "", nodes
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	encoder.CompactSeqIndent()
-	if err := errors.Join(encoder.Encode(&f.document), encoder.Close()); err != nil {
-		return nil, err
+	if text, err = yamlfile.Encode(&f.document); err == nil {
+		err = f.verify(text, entries)
 	}
-	if _, err := parseExpectations("the updated file", out.Bytes()); err != nil {
-		return nil, fmt.Errorf("%w; if the file has YAML anchors, write their values out and try again", err)
+	if err != nil {
+		return nil, false, fmt.Errorf("%w; if the file has YAML anchors, write their values out and try again", err)
 	}
-	return out.Bytes(), nil
+	return text, true, nil
 }
+
+// verify makes sure that a text has exactly these entries, in any order.
+func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
+	read, err := parseExpectations("the updated file", text)
+	if err != nil {
+		return err
+	}
+	var got, want []string
+	key := func(x Expectation) string {
+		x.Own, x.Reason = false, strings.TrimSpace(x.Reason)
+		return string(asJSON(x))
+	}
+	for _, x := range read.Deviations {
+		got = append(got, key(x))
+	}
+	for _, e := range entries {
+		if e.place != atTheEnd && e.node == f.nodes[e.place] {
+			e.Expectation = f.written[e.place]
+		}
+		want = append(want, key(e.Expectation))
+	}
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) || read.Extends != f.Extends {
+		return errors.New("the update would change the meaning of an entry")
+	}
+	return nil
+}
+
+// atTheEnd is the place of a new entry.
+const atTheEnd = -1
 
 type baselineEntry struct {
 	Expectation
 	node *yaml.Node
+	// place is the index of the entry of the file that it is, or replaces.
+	place int
 }
 
 func (f *baselineFile) entry(i int) baselineEntry {
-	return baselineEntry{f.Deviations[i], f.list.Content[i]}
+	return baselineEntry{f.Deviations[i], f.nodes[i], i}
 }
 
 func newBaselineEntry(b bug.Bug) baselineEntry {
 	node := &yaml.Node{Content: []*yaml.Node{yamlText("reason"), yamlText(failedInBaseline)}}
-	return baselineEntry{Expectation{Reason: failedInBaseline}, node}.describing(b, false)
+	return baselineEntry{Expectation{Reason: failedInBaseline}, node, atTheEnd}.describing(b, false)
 }
 
 // unedited reports whether the entry has no field that a user wrote.
@@ -94,7 +131,7 @@ func (e baselineEntry) unedited() bool {
 
 // describing returns the entry with the description of a bug in place of its own.
 func (e baselineEntry) describing(b bug.Bug, withComments bool) baselineEntry {
-	old, replaced := cmp.Or(e.node.Alias, e.node), []string{}
+	old, replaced := cmp.Or(e.node.Alias, e.node), []string{"also"}
 	if e.legacy() {
 		replaced = []string{"check", "symptom", "cases", "inconclusive", "intermittent"}
 		e.Check, e.Symptom, e.Cases, e.Inconclusive, e.Intermittent = "", "", nil, false, false

@@ -53,13 +53,6 @@ func (f failure) shows(b bug.Bug) bool {
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
 }
 
-// coveredBy returns the failed and inconclusive outcomes of which an entry covers a case.
-func (r *Report) coveredBy(x *Expectation) []failure {
-	return slices.DeleteFunc(r.outcomesIn(verdict.Violated, verdict.Inconclusive), func(f failure) bool {
-		return !x.concerns(f.check.found(), &r.Candidate) || len(f.without([]*Expectation{x}).cases) == len(f.cases)
-	})
-}
-
 // passed has the requirements that some check saw hold, while it failed nothing else.
 func (r *Report) passed() map[spec.ID]bool {
 	all := map[spec.ID]bool{}
@@ -70,19 +63,8 @@ func (r *Report) passed() map[spec.ID]bool {
 }
 
 // bugsOf groups failures by their identity.
-func (r *Report) bugsOf(failures []failure) []bug.Bug { return bug.Group(casesOf(failures), r.passed()) }
-
-// evidence returns what the run saw work. Below revision 6, that is only requirements.
-func (r *Report) evidence() *bug.Evidence {
-	var passes []bug.Pass
-	var failed []bug.Facts
-	for i := range r.Checks {
-		passes = append(passes, r.Checks[i].Passed.List()...)
-	}
-	for _, f := range r.failures() {
-		failed = append(failed, f.cases...)
-	}
-	return bug.NewEvidence(r.passed(), passes, failed)
+func (r *Report) bugsOf(failures []failure) []bug.Bug {
+	return bug.Group(casesOf(failures), r.passed())
 }
 
 func casesOf(failures []failure) (all []bug.Failure) {
@@ -117,10 +99,10 @@ func (run Run) forResults(results []check.Result) Run {
 	for _, result := range results {
 		r.Checks = append(r.Checks, CheckVerdict{Result: result})
 	}
-	entries := slices.Clone(run.Expectations.Deviations)
+	entries, m := slices.Clone(run.Expectations.Deviations), r.matcher()
 	for i := range entries {
 		alone := entries[i]
-		if alone.Blocks = ""; entries[i].Blocks != "" && !run.Selection.ofShard() && r.noLongerShows(&alone) {
+		if alone.Blocks = ""; entries[i].Blocks != "" && !run.Selection.ofShard() && m.noLongerShows(&alone) {
 			entries[i] = alone
 		}
 	}

@@ -198,7 +198,7 @@ deviations:
 
 func TestAMistakenEntryIsExplained(t *testing.T) {
 	for mistake, want := range map[[2]string]string{
-		{"protocol:", "protokoll:"}: "is not one of allocate", {"UDP", "udp"}: "TCP, UDP, SCTP", {"UDP", "[TCP, UDP]"}: "exactly one value",
+		{"protocol:", "protokoll:"}: `unknown setting "protokoll"`, {"UDP", "udp"}: "TCP, UDP, SCTP", {"UDP", "[TCP, UDP]"}: "exactly one value",
 		{"[nodePort]", "[]"}: "omit it", {"[nodePort]", ""}: "omit it", {"observed:", "source:"}: "observed is required", {"to:", "also:"}: "unknown requirement",
 	} {
 		if _, err := parseExpectations("f", []byte(strings.Replace(knownFallback, mistake[0], mistake[1], 1))); err == nil || !strings.Contains(err.Error(), want) {
@@ -278,7 +278,7 @@ func FuzzExpectationsFile(f *testing.F) {
 	r := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack)})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		text, _, err := r.UpdateBaseline("f", data)
-		if err == nil && !slices.ContainsFunc(ownList(t, string(text)).Deviations, func(x Expectation) bool { return len(r.coveredBy(&x)) > 0 }) {
+		if err == nil && !slices.ContainsFunc(ownList(t, string(text)).Deviations, func(x Expectation) bool { return len(r.matcher().coveredBy(&x)) > 0 }) {
 			t.Errorf("the updated file does not cover the bug:\n%s", text)
 		}
 	})

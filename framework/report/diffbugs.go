@@ -15,46 +15,110 @@ import (
 
 // This file tells the changes between two reports as bugs.
 
-// withBugs names the bug behind each change. It adds the bugs that came or went in a requirement that fails in both reports, and
-// withdraws a fix if no check that failed was repeated.
+// withBugs names the bug behind each change, and adds the bugs that came or went in a requirement that fails in both reports.
 func withBugs(changes []Change, old, now *Report) []Change {
-	was, is := old.ByID(), now.ByID()
-	change := func(id spec.ID) int {
-		return slices.IndexFunc(changes, func(c Change) bool { return c.Requirement == id })
+	d := bugDiff{changes, old.matcher(), now.matcher()}
+	if min(old.Revision, now.Revision) >= bugIdentity {
+		d.addNewBugs()
+		d.addFixedBugs()
 	}
-	for _, side := range []struct {
-		with, without *Report
-		kind          Kind
-	}{{now, old, Regression}, {old, now, Fix}} {
-		failures, others, held := side.with.failures(), side.without.failures(), side.without.heldIn()
-		holds := func(f failure) bool {
-			return held[[2]string{side.with.stableName(f), ""}] || held[[2]string{side.with.stableName(f), string(f.Requirement)}]
-		}
-		var bugs []bug.Bug
-		if side.with.Revision >= bugIdentity {
-			bugs = side.with.bugsOf(failures)
-		}
-		for _, f := range failures {
-			id, k := f.Requirement, slices.IndexFunc(bugs, f.shows)
-			i := change(id)
-			if i >= 0 && changes[i].Kind == Fix && side.kind == Fix && len(held) > 0 && !slices.ContainsFunc(failures, func(g failure) bool { return g.Requirement == id && holds(g) }) {
-				changes[i].Kind, changes[i].Why = Gone, "the checks that failed it were not repeated"
-			}
-			if k < 0 {
-				continue
-			}
-			x := f.known()
-			alone := side.without.Revision >= bugIdentity && (x == nil || x.Own) && !slices.ContainsFunc(others, func(g failure) bool { return g.shows(bugs[k]) })
-			if alone && holds(f) && (i < 0 || changes[i].Kind == Relisted) && (x == nil || side.kind == Fix) {
-				changes = slices.DeleteFunc(changes, func(c Change) bool { return c.Requirement == id })
-				i, changes = len(changes), append(changes, Change{Requirement: id, Level: is[id].Level, Kind: side.kind, Old: was[id].Words(), New: is[id].Words()})
-			}
-			if i >= 0 && changes[i].Bug == "" {
-				changes[i].Bug = fmt.Sprintf("%s: %s", bugs[k].Requirement, bugs[k].Describe())
-			}
+	d.withdrawUntestedFixes()
+	d.name(now, now.failures())
+	d.name(old, old.failures())
+	return d.changes
+}
+
+type bugDiff struct {
+	changes  []Change
+	old, now *matcher
+}
+
+// of returns the change of a requirement, or nil.
+func (d *bugDiff) of(id spec.ID) *Change {
+	if i := slices.IndexFunc(d.changes, func(c Change) bool { return c.Requirement == id }); i >= 0 {
+		return &d.changes[i]
+	}
+	return nil
+}
+
+// mark gives a kind to a requirement that has the same result in both reports.
+func (d *bugDiff) mark(id spec.ID, kind Kind) {
+	if c := d.of(id); c == nil {
+		is := d.now.ByID()[id]
+		d.changes = append(d.changes, Change{Requirement: id, Level: is.Level, Kind: kind, Old: d.old.ByID()[id].Words(), New: is.Words()})
+	} else if c.Kind == Relisted {
+		c.Kind, c.Why = kind, ""
+	}
+}
+
+func failsIn(failures []failure, id spec.ID) bool {
+	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
+}
+
+// addNewBugs takes a failure as new if a job with the baseline of the old report would report it. Any other is an old bug, even if a
+// check names it after a requirement that passed.
+func (d *bugDiff) addNewBugs() {
+	failures, fresh := d.now.failures(), d.now.uncovered(d.old.accepted(), false)
+	was, is := d.old.ByID(), d.now.ResultsByID()
+	for i := range d.changes {
+		c, id := &d.changes[i], d.changes[i].Requirement
+		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == check.NonConformant && failsIn(failures, id) && !failsIn(fresh, id) {
+			c.Kind = Relisted
 		}
 	}
-	return changes
+	fresh = slices.DeleteFunc(fresh, func(f failure) bool { return f.known() != nil })
+	for _, f := range fresh {
+		d.mark(f.Requirement, Regression)
+	}
+	d.name(d.now.Report, fresh)
+}
+
+// addFixedBugs takes a bug as fixed if the new report has no case of it, and a check that failed passes.
+func (d *bugDiff) addFixedBugs() {
+	failures, others, holds := d.old.failures(), d.now.failures(), d.holdsNow()
+	bugs := d.old.bugsOf(failures)
+	for _, f := range failures {
+		k := slices.IndexFunc(bugs, f.shows)
+		if x := f.known(); k >= 0 && (x == nil || x.Own) && holds(f) && !slices.ContainsFunc(others, func(g failure) bool { return g.shows(bugs[k]) }) {
+			d.mark(f.Requirement, Fix)
+			d.of(f.Requirement).name(bugs[k])
+		}
+	}
+}
+
+func (d *bugDiff) withdrawUntestedFixes() {
+	failures, holds := d.old.failures(), d.holdsNow()
+	repeated := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return !holds(f) })
+	for i := range d.changes {
+		if c := &d.changes[i]; c.Kind == Fix && len(d.now.held) > 0 && failsIn(failures, c.Requirement) && !failsIn(repeated, c.Requirement) {
+			c.Kind, c.Why = Gone, "the checks that failed it were not repeated"
+		}
+	}
+}
+
+// holdsNow returns a function that reports whether the check of an old failure has seen its requirement hold.
+func (d *bugDiff) holdsNow() func(failure) bool {
+	held := d.now.heldIn()
+	return func(f failure) bool {
+		return held[[2]string{d.old.stableName(f), ""}] || held[[2]string{d.old.stableName(f), string(f.Requirement)}]
+	}
+}
+
+// name gives the changes that have no bug yet those of some failures.
+func (d *bugDiff) name(r *Report, failures []failure) {
+	if r.Revision < bugIdentity {
+		return
+	}
+	bugs := r.bugsOf(failures)
+	for _, f := range failures {
+		if c, k := d.of(f.Requirement), slices.IndexFunc(bugs, f.shows); c != nil && k >= 0 {
+			c.name(bugs[k])
+		}
+	}
+}
+
+func (c *Change) name(b bug.Bug) {
+	c.Bug = cmp.Or(c.Bug, fmt.Sprintf("%s: %s", b.Requirement, b.Describe()))
 }
 
 func (r *Report) stableName(f failure) string {
@@ -82,11 +146,11 @@ const (
 func (c Change) heading() string {
 	result := check.Verdict(cmp.Or(c.newResult, c.New))
 	switch {
-	case (c.Kind == Regression || c.Kind == New) && result == check.NonConformant:
+	case (c.Kind == Regression || c.Kind == New) && result == check.NonConformant, c.Kind == Regression && result == check.Verdict(verdict.Excused):
 		return newBug
 	case c.Kind == Fix && check.Verdict(cmp.Or(c.oldResult, c.Old)) != check.Unknown:
 		return fixedBug
-	case c.Kind == Gone, c.Kind == Regression && result != check.Verdict(verdict.Excused):
+	case c.Kind == Gone, c.Kind == Regression:
 		return noLongerTested
 	}
 	return otherChange
@@ -136,6 +200,8 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 					result = "it also has another bug"
 				} else if c.Results()[0].String() == c.Results()[1].String() {
 					result = fmt.Sprintf("%s in both, but listed under another cause", c.Results()[1])
+				} else if c.Kind == Relisted && c.Old == string(check.Conformant) {
+					result += "; the old report has this bug under another requirement"
 				}
 				fmt.Fprintf(w, "%s%s (%s): %s\n", indent, c.Requirement, c.Level, result)
 				if i == 0 && c.Why != "" && c.Why != told && c.Kind != Fix && c.Kind != Relisted {

@@ -18,15 +18,21 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 	r.noteOtherBugs(run)
 	r.noteSkipped()
+	m := r.matcher()
+	fixed := func(x *Expectation) bool { return m.noLongerShows(x) && m.reachedTrigger(x) }
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
+		if b := m.breadthOf(x); b.farTooWide() && list.inForce(x, run.Started) {
+			r.noteExpectation("expectation %d (%s) may hide new bugs: it matches %s of case that failed, and %d that passed; "+
+				"narrow it with `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
+		}
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown)
 		switch builtIn := list.builtIn(x); {
 		case x.Universal: // nobody has to fail as Kubernetes does
-		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && r.noLongerShows(x) && !list.FailOnUnexpectedPass:
+		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && fixed(x) && !list.FailOnUnexpectedPass:
 			r.noteExpectation("expectation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
-		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !r.noLongerShows(x)):
+		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !fixed(x)):
 		case passed && builtIn && !list.FailOnUnexpectedPass:
 			r.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
 		case passed:
@@ -45,11 +51,6 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// noLongerShows reports whether the requirement of an entry passed, and no case needed the entry.
-func (r *Report) noLongerShows(x *Expectation) bool {
-	return x.excludes(&r.Candidate) == "" && r.passed()[x.Requirement] && len(r.coveredBy(x)) == 0
-}
-
 // noteOtherBugs explains, once for each requirement, a failure that a known deviation names but does not cover.
 func (r *Report) noteOtherBugs(run *Run) {
 	told := map[spec.ID]bool{}
@@ -61,9 +62,10 @@ func (r *Report) noteOtherBugs(run *Run) {
 		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.inWords() }) {
 			r.noteExpectation("the expectations file describes failures in words; `conformance report baseline REPORT --update FILE` converts it")
 		}
-		if left := f.without(entries).cases; len(left) > 0 && slices.ContainsFunc(entries, func(x *Expectation) bool { return x.bug().Names(f.Requirement) }) {
+		k := slices.IndexFunc(entries, func(x *Expectation) bool { return x.bug().Names(f.Requirement) })
+		if left := f.without(entries).cases; len(left) > 0 && k >= 0 {
 			told[f.Requirement] = true
-			r.noteExpectation("the known deviation of %s has another symptom than this: %s", f.Requirement, left[0].Pattern().Describe())
+			r.noteExpectation("the known deviation of %s has another symptom than this: %s", f.Requirement, entries[k].Unlike(left[0]).Describe())
 		}
 	}
 }
@@ -104,5 +106,5 @@ func (r *Report) whyUnmatched(x *Expectation) string {
 	case named:
 		return "its checks failed on a different requirement"
 	}
-	return fmt.Sprintf("check pattern %q matches no check of that requirement in this run; it must match a whole name, such as %q", x.Check, slices.Min(names))
+	return fmt.Sprintf("check pattern %q matches no check of that requirement in this run; it must be the ID of a check or match a whole name, such as %q", x.Check, slices.Min(names))
 }

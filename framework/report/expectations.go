@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +18,6 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
-	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // Expectation is a known failure of an implementation. It needs a reason.
@@ -85,6 +82,8 @@ type Expectations struct {
 	BuiltIn bool `json:"builtIn,omitempty"`
 	// FailOnUnexpectedPass fails the run when a built-in entry passes, as with any other list.
 	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
+	// Warnings name the parts of a file that have no effect.
+	Warnings []string `json:"-"`
 }
 
 func (e *Expectations) builtIn(x *Expectation) bool { return e.BuiltIn && !x.Own }
@@ -210,75 +209,6 @@ func CheckPublished() error {
 		}
 	}
 	return errors.Join(problems...)
-}
-
-// ReadExpectations reads a list from a file.
-func ReadExpectations(file string) (Expectations, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return Expectations{}, fmt.Errorf("read expectations: %w", err)
-	}
-	return parseExpectations(file, data)
-}
-
-func parseExpectations(name string, data []byte) (e Expectations, err error) {
-	if err := yamlfile.Unmarshal(name, data, &e); err != nil {
-		return e, err
-	}
-	e = Expectations{Deviations: e.Deviations, Extends: e.Extends} // a file is never built in, even if it is a copy of a built-in list
-	var problems []error
-	if e.Extends != "" && e.Extends != extendsBuiltIn {
-		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q, or omit it", name, e.Extends, extendsBuiltIn))
-	}
-	for i, x := range e.Deviations {
-		bad := func(format string, args ...any) {
-			problems = append(problems, fmt.Errorf("%s: deviation %d (%s): %w", name, i+1, x.Requirement, fmt.Errorf(format, args...)))
-		}
-		if spec.Default().Get(x.Requirement) == nil {
-			bad("unknown requirement")
-		}
-		if x.Own {
-			bad("own is set by the run and is not allowed in an expectations file")
-		}
-		if x.Universal {
-			bad("universal is set by the run and is not allowed in an expectations file")
-		}
-		if _, err := regexp.Compile(x.Symptom); err != nil {
-			bad("symptom: %w; use Go's regular expression syntax", err)
-		}
-		if x.Cases != nil && len(*x.Cases) == 0 {
-			bad("cases is empty; list at least one, or omit it to cover any failure")
-		}
-		if x.Inconclusive && x.Symptom == "" {
-			bad("inconclusive needs a symptom, or it would cover a broken environment")
-		}
-		for _, err := range x.Problems() {
-			bad("%w", err)
-		}
-		if x.Typed() && x.inWords() {
-			bad("symptom, cases and inconclusive cannot be combined with observed; remove them")
-		}
-		if x.Reason == "" {
-			bad("a reason is required")
-		}
-		if x.Class != "" && !slices.Contains(spec.DeviationClasses, x.Class) {
-			bad("unknown class %q; use one of %v, or omit it", x.Class, spec.DeviationClasses)
-		}
-		if _, err := spec.ParseVersions(x.Versions); err != nil {
-			bad("versions %q: %w", x.Versions, err)
-		}
-		if err := candidate.CheckProxyMode(x.ProxyMode); err != nil {
-			bad("%w", err)
-		}
-		if x.Expires != "" {
-			if _, err := time.Parse(time.DateOnly, x.Expires); err != nil {
-				bad("expires %q is not a date like 2027-01-31", x.Expires)
-			}
-		} else if x.WaitsFor != "" {
-			bad("waitsFor is set (%s), so expires must give a review date", x.WaitsFor)
-		}
-	}
-	return e, errors.Join(problems...)
 }
 
 // covers reports whether the expectation speaks of this result of this candidate.

@@ -139,6 +139,7 @@ func patternOf(s verdict.Signature) bug.Pattern {
 // impliedEntries extends a user's earlier entries to the checks that they could not name: those that are newer, and those that come
 // across the bug while they test something else. The bug is that of the cases which the entries match in this run.
 func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
+	m := r.matcher()
 	var matched []failure
 	var absent []bug.Bug
 	origins, version := map[spec.ID]Expectation{}, lastWithSymptoms
@@ -147,7 +148,7 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 			continue
 		}
 		origins[x.Requirement] = x
-		for _, f := range r.coveredBy(&x) {
+		for _, f := range m.coveredBy(&x) {
 			matched, origins[f.Requirement] = append(matched, f), x
 		}
 		if x.Cases != nil {

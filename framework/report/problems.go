@@ -13,6 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 var (
@@ -39,7 +40,7 @@ func (r *Report) Problems() (problems []error) {
 		}
 	}
 	if r.oversized() {
-		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, the limit", maxPerCheck)
+		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, or %d passed cases, the limit", maxPerCheck, bug.MaxPasses)
 	}
 	if r.Revision > passedKinds && catalogues.Version(r.Catalogue) > 0 {
 		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, passedKinds, r.SuiteVersion)

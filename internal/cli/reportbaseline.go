@@ -15,6 +15,7 @@ import (
 
 func newReportBaseline() *cobra.Command {
 	var file string
+	var narrow bool
 	cmd := &cobra.Command{
 		Use:   "baseline REPORT",
 		Short: "print or update an expectations file that accepts the bugs of a report",
@@ -27,6 +28,9 @@ func newReportBaseline() *cobra.Command {
 			if len(args) != 1 {
 				return usage("specify one report")
 			}
+			if narrow && file == "" {
+				return usage("--narrow needs --update FILE")
+			}
 			var old []byte
 			if file != "" {
 				var err error
@@ -38,7 +42,11 @@ func newReportBaseline() *cobra.Command {
 			if err != nil {
 				return usage("%w", err)
 			}
-			text, notes, err := r.UpdateBaseline(file, old)
+			update := r.UpdateBaseline
+			if narrow {
+				update = r.NarrowBaseline
+			}
+			text, notes, err := update(file, old)
 			switch {
 			case err != nil:
 			case file == "":
@@ -58,6 +66,7 @@ func newReportBaseline() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&file, "update", "", "add the bugs to this `file` and convert its old entries, keeping reasons and comments")
+	cmd.Flags().BoolVar(&narrow, "narrow", false, "with --update, also narrow the entries that cover cases which passed; use your widest run")
 	return cmd
 }
 

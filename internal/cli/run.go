@@ -232,6 +232,7 @@ func (f *runFlags) validate() (err error) {
 	if err != nil {
 		return usage("%w", err)
 	}
+	warnings = append(warnings, options.RepeatWarnings(f.given)...)
 	for _, warning := range append(warnings, f.table.SecretWarnings(f.given)...) {
 		fmt.Fprintln(f.Out, "warning:", warning)
 	}

@@ -77,7 +77,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "implementation", Value: &f.declared, Traits: common, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
 			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all); -NAME excludes one, and those that need it"},
 			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
-			{Name: "expectations", Value: &f.Expectations, Traits: uncertified, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
+			{Name: "expectations", Value: &f.Expectations, Traits: uncertified | options.Single, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
 			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
 		}.About(aboutClaim),

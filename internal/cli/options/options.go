@@ -32,6 +32,8 @@ const (
 	Common
 	// Shell options are commands, which may hold secrets.
 	Shell
+	// Single options are strings that a user may expect to add up. A second value gets a warning.
+	Single
 )
 
 // Option is one flag.
@@ -97,7 +99,35 @@ func (t Table) Register(flags *pflag.FlagSet) {
 		}
 		flag := flags.Lookup(o.Name)
 		flag.Hidden, flag.NoOptDefVal = o.Traits&Internal != 0, cmp.Or(o.Bare, flag.NoOptDefVal)
+		if o.Traits&Single != 0 {
+			flag.Value = &single{Value: flag.Value}
+		}
 	}
+}
+
+// single remembers the values that a later one replaced.
+type single struct {
+	pflag.Value
+	replaced []string
+}
+
+func (s *single) Set(value string) error {
+	if old := s.String(); old != "" && old != value {
+		s.replaced = append(s.replaced, old)
+	}
+	return s.Value.Set(value)
+}
+
+// RepeatWarnings names the ignored values of Single options.
+func RepeatWarnings(flags *pflag.FlagSet) (warnings []string) {
+	flags.Visit(func(flag *pflag.Flag) {
+		if s, ok := flag.Value.(*single); ok {
+			for _, value := range s.replaced {
+				warnings = append(warnings, fmt.Sprintf("--%s %q is ignored, because only the last one counts; merge them", flag.Name, value))
+			}
+		}
+	})
+	return warnings
 }
 
 // TrimLists removes the spaces around the values of list options.

@@ -32,6 +32,9 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	if p.Expectations != "" && p.Expectations != "none" && p.expectations.Deviations == nil && p.expectations.Extends == "" {
 		fmt.Fprintf(p.Out, "warning: %s is empty, so not even the built-in known deviations apply; write it with `conformance report baseline`\n", p.Expectations)
 	}
+	for _, warning := range p.expectations.Warnings {
+		fmt.Fprintln(p.Out, "warning:", warning)
+	}
 	if warning := spec.VersionWarning(what.Version); warning != "" {
 		fmt.Fprintln(p.Out, "warning:", warning)
 	}

@@ -2,8 +2,6 @@ package yamlfile
 
 import (
 	"cmp"
-	"encoding"
-	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,11 +13,7 @@ import (
 // an unquoted 2.10 into "2.1", 010 into "8" and no into "false".
 func keepText(n *yaml.Node, v reflect.Value) {
 	n, v = cmp.Or(n.Alias, n), reflect.Indirect(v)
-	if !v.CanSet() {
-		return
-	}
-	switch v.Addr().Interface().(type) {
-	case json.Unmarshaler, encoding.TextUnmarshaler:
+	if !v.CanSet() || decodesItself(v.Type()) {
 		return
 	}
 	switch {
@@ -48,9 +42,8 @@ func keepMemberText(name string, n *yaml.Node, v reflect.Value) {
 			v.SetMapIndex(key, value)
 		}
 	case v.Kind() == reflect.Struct:
-		for _, field := range reflect.VisibleFields(v.Type()) {
-			tag, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-			if value, err := v.FieldByIndexErr(field.Index); err == nil && strings.EqualFold(cmp.Or(tag, field.Name), name) {
+		for _, field := range fieldsOf(v.Type()) {
+			if value, err := v.FieldByIndexErr(field.Index); err == nil && strings.EqualFold(field.Name, name) {
 				keepText(n, value)
 			}
 		}

@@ -4,6 +4,7 @@ package yamlfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -43,23 +44,54 @@ func Parse(name string, data []byte) (root *yaml.Node, err error) {
 
 // Unmarshal decodes the file's only document into a value with JSON field tags.
 func Unmarshal(name string, data []byte, into any) error {
-	root, err := Parse(name, data)
+	_, _, err := Decode(name, data, into)
+	return err
+}
+
+// Decode is Unmarshal that also returns the document, and a warning for each key that repeats another in different case.
+func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []string, err error) {
+	if root, err = Parse(name, data); err != nil || root == nil {
+		return nil, nil, err
+	}
+	if hasMergeKey(root) {
+		if !checkAliases(root, 0, new(MaxSize/4)) {
+			return nil, nil, fmt.Errorf("%s: its aliases refer to themselves or expand too far; write their values out", name)
+		}
+		if err = root.Decode(new(any)); err == nil { // which validates the merges
+			root = expanded(root)
+			data, err = yaml.Marshal(root)
+		}
+	}
 	if err != nil {
-		return err
+		return nil, nil, fmt.Errorf("%s: %s", name, withoutLibrary(err))
 	}
-	if err := k8syaml.UnmarshalStrict(data, into); err != nil {
-		text := libraryPrefix.ReplaceAllString(strings.Join(strings.Fields(err.Error()), " "), "")
-		return fmt.Errorf("%s: %s", name, wrongType.ReplaceAllString(text, "$2 has the wrong type: found $1, expected $3"))
+	err = k8syaml.UnmarshalStrict(data, into)
+	l := locator{name: name, values: err != nil, seen: map[[2]any]bool{}}
+	if located := l.visit(root, reflect.TypeOf(into), "the file"); err != nil {
+		return nil, nil, cmp.Or(located, fmt.Errorf("%s: %s", name, withoutLibrary(err)))
 	}
-	if root != nil {
-		keepText(root, reflect.ValueOf(into))
+	keepText(root, reflect.ValueOf(into))
+	return root, l.warnings, nil
+}
+
+// Member returns a key of a mapping and its value, or nil. Like Decode, it ignores case.
+func Member(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+	for i := 0; mapping != nil && i+1 < len(mapping.Content); i += 2 {
+		if strings.EqualFold(mapping.Content[i].Value, name) {
+			return mapping.Content[i], mapping.Content[i+1]
+		}
 	}
-	return nil
+	return nil, nil
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+func withoutLibrary(err error) string {
+	return libraryPrefix.ReplaceAllString(oneLine(err.Error()), "")
 }
 
 var (
 	libraryPrefix = regexp.MustCompile(`^.*?(json|yaml): (unmarshal errors: )?`)
-	wrongType     = regexp.MustCompile(`cannot unmarshal (.+) into Go struct field \w*\.(\S+) of type (\S+)`)
 	tabIndent     = regexp.MustCompile(`(?m)^ *\t`)
 )
 

@@ -10,7 +10,8 @@ type sample struct {
 }
 
 func TestCommonSpellingsAreRead(t *testing.T) {
-	for _, text := range []string{"workers: 2", "# head\n---\nworkers: 2\n...\n", "workers: 2\n---\n# nothing\n", "\ufeffworkers: 2\r\n", `{"workers": 2}`} {
+	for _, text := range []string{"workers: 2", "# head\n---\nworkers: 2\n...\n", "workers: 2\n---\n# nothing\n", "\ufeffworkers: 2\r\n", `{"workers": 2}`,
+		"<<: {workers: 3}\nworkers: 2", "workers: 2\n<<: {workers: 3}", "<<: [{workers: 2}, {workers: 3}]"} {
 		var got sample
 		if err := Unmarshal("f", []byte(text), &got); err != nil || got.Workers != 2 {
 			t.Errorf("%q: %+v, %v", text, got, err)
@@ -22,9 +23,11 @@ func TestErrorsNameTheCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"workers: 2\n---\nworkers: 3":  "f:2: a second YAML document",
 		"---\n---\nworkers: 3":         "f:2: a second YAML document",
-		"worker: 2":                    `f: unknown field "worker"`,
+		"worker: 2":                    `f:1: unknown field "worker"`,
 		"workers: 2\nworkers: 3":       `key "workers" already set`,
-		"workers: many":                "f: workers has the wrong type: found string, expected int",
+		"workers: many":                `f:1: workers must be a whole number, not "many"`,
+		"- 1":                          "f:1: the file must be a mapping, not a list",
+		"&a {<<: *a}":                  "refer to themselves",
 		"a:\n\tb: 1":                   "spaces, not tabs",
 		"a:\u00a01\nb: 2":              "non-breaking space",
 		"```yaml\na: 1\n```":           "code fence",

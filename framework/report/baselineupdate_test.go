@@ -1,0 +1,142 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// passing returns the result of a check in which some cases passed, each of which could have shown its result.
+func passing(id spec.ID, title string, cases ...bug.Facts) check.Result {
+	var passes []bug.Pass
+	for _, f := range cases {
+		passes = append(passes, bug.Pass{From: f.From, To: f.To, When: f.When, RulesOut: bug.Set(f.Observed)})
+	}
+	r := seeing(id, title)
+	r.Passed = bug.PassesOf(passes...)
+	return r
+}
+
+func withSetting(f bug.Facts, name string) bug.Facts {
+	f.When.Flag(name, true)
+	return f
+}
+
+func updated(t *testing.T, r *Report, file string) (text, notes string) {
+	t.Helper()
+	data, all, err := r.UpdateBaseline("f", []byte(file))
+	if err != nil {
+		t.Fatalf("%v\n%s", err, file)
+	}
+	return string(data), strings.Join(all, "\n")
+}
+
+func TestTheJobTheDiffAndTheUpdateAgree(t *testing.T) {
+	corner := withSetting(overTCP, "afterSecondPort")
+	a, b, c := seeing(localDrops, "a", corner), passing(localDrops, "b", overTCP), seeing(spec.ProxyServiceRecreated, "c")
+	old := Build(Run{}, []check.Result{a, b, c})
+	file, _ := updated(t, old, "")
+	for name, now := range map[string]struct {
+		results []check.Result
+		isNew   bool
+	}{
+		"the same":                {[]check.Result{a, b, c}, false},
+		"under another name":      {[]check.Result{a, b, seeing(spec.ProxyServiceRecreated, "c", corner)}, false},
+		"the whole feature":       {[]check.Result{a, seeing(localDrops, "b", overTCP), c}, true},
+		"in the check that fails": {[]check.Result{seeing(localDrops, "a", corner, overTCP), b, c}, true},
+	} {
+		job := Build(Run{Expectations: ownList(t, file)}, now.results)
+		for _, r := range []*Report{job, Build(Run{}, now.results)} {
+			changes := Changes(old, r)
+			text, _ := updated(t, r, file)
+			got := [...]bool{job.ExitCode() == 1, Regressed(changes), strings.HasPrefix(countBugs(changes), "1 new bug"), text != file}
+			if got != [...]bool{now.isNew, now.isNew, now.isNew, now.isNew} {
+				t.Errorf("%s: job, diff, count and update say %v under\n%s", name, got, file)
+			}
+		}
+	}
+}
+
+func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
+	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{seeing(localDrops, "a", fallsBack)}
+	file, _ := updated(t, Build(run, results), "")
+	file, notes := updated(t, Build(run, results), file+`  versions: "<1.30"`)
+	if run.Expectations = ownList(t, file); Build(run, results).ExitCode() != 0 || !strings.Contains(notes, "does not apply") {
+		t.Errorf("%s\n%s", notes, file)
+	}
+}
+
+func TestOnlyARunThatReachesTheTriggerShowsAFix(t *testing.T) {
+	for tested, want := range map[bug.Facts]string{overTCP: "not tested", fallsBack: "no longer fails"} {
+		run := Run{Selection: &Selection{Focus: []string{"*a"}, Unasked: []spec.ID{localDrops}}, Expectations: ownList(t, knownFallback)}
+		r := Build(run, []check.Result{passing(localDrops, "a", tested)})
+		if _, notes := updated(t, r, knownFallback); !strings.Contains(notes, want) || len(r.ExpectationNotes) > 0 != (tested == fallsBack) {
+			t.Errorf("got %q and %q, want %q", notes, r.ExpectationNotes, want)
+		}
+	}
+}
+
+func TestAWideEntryIsReportedAndNarrowed(t *testing.T) {
+	passes := []bug.Facts{fallsBack}
+	for _, name := range bug.SettingNames[:12] {
+		passes = append(passes, withSetting(fallsBack, name))
+	}
+	results := []check.Result{seeing(localDrops, "a", withSetting(fallsBack, "labels")), passing(localDrops, "b", passes...)}
+	for _, wide := range []string{knownFallback, "deviations:\n- {requirement: proxy-external-local-drops, reason: issues/123}\n"} {
+		r := Build(Run{Expectations: ownList(t, wide)}, results)
+		if text, notes := updated(t, r, wide); text != wide || r.ExitCode() != 0 || strings.Count(fmt.Sprint(notes, r.ExpectationNotes), "may hide new bugs") != 2 {
+			t.Errorf("%s %q\n%s", notes, r.ExpectationNotes, text)
+		}
+		data, _, err := r.NarrowBaseline("f", []byte(wide))
+		text := string(data)
+		if err != nil || !strings.Contains(text, "issues/123") || exitCodeWith(t, text, results...) != 0 || exitCodeWith(t, text, seeing(localDrops, "b", fallsBack)) != 1 {
+			t.Errorf("%v\n%s", err, text)
+		}
+	}
+}
+
+func TestAnUpdateLeavesOtherLinesAlone(t *testing.T) {
+	r := Build(Run{}, []check.Result{seeing(spec.AllocUnique, "a", bug.Facts{Observed: bug.Duplicate})})
+	const added = "- requirement: alloc-unique\n  observed: allocated-twice\n  reason: " + failedInBaseline + "\n"
+	const head = "\ufeff---\ndeviations:\n\n    -   requirement:  'proxy-hairpin'   # ours\n        reason: |\n          - a\n          # b\n"
+	const merges = "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- <<: *a\n  reason: s\n"
+	const tail = "\n# Keep this.\nextends:   built-in\n...\n"
+	for file, want := range map[string]string{
+		head + tail:                   head + "    " + strings.Replace(added, "\n", "\n    ", 2) + tail,
+		merges:                        merges + added,
+		"deviations: [] # none yet\n": "deviations: # none yet\n" + added,
+		"deviations:\n" + tail:        "deviations:\n" + added + tail,
+		"extends:  built-in\n":        "extends:  built-in\ndeviations:\n" + added,
+		"{\"deviations\": []}\n":      "{\"deviations\": [\n    " + `{"observed":"allocated-twice","reason":"` + failedInBaseline + `","requirement":"alloc-unique"}]}` + "\n",
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			if got, _ := updated(t, r, strings.ReplaceAll(file, "\n", newline)); got != strings.ReplaceAll(want, "\n", newline) {
+				t.Errorf("got  %q\nwant %q", got, want)
+			}
+		}
+	}
+}
+
+func TestNoPartOfAFileIsDroppedSilently(t *testing.T) {
+	for line, want := range map[string]string{
+		"failOnUnexpectedPass: true": "f:7: failOnUnexpectedPass has no effect", "  To: clusterIP": `f:7: "To" repeats "to" of line 4`,
+		"  form: pod": `f:7: unknown field "form"`, "  intermittent: often": "f:7: intermittent must be true or false", "  from: {a: b}": "f:7: found",
+		"  from: moon": "f:2: deviation 1",
+	} {
+		if list, err := parseExpectations("f", []byte(knownFallback+line)); !strings.Contains(fmt.Sprint(list.Warnings, err), want) {
+			t.Errorf("%s: %q, %v", line, list.Warnings, err)
+		}
+	}
+}
+
+func TestAnEntryCanNameItsCheckByID(t *testing.T) {
+	file, title := knownFallback+"  check: proxy-external-local-drops-1", spec.DefaultCheckNames()[localDrops][0]
+	if exitCodeWith(t, file, seeing(localDrops, title, fallsBack)) != 0 || exitCodeWith(t, file, seeing(localDrops, "another", fallsBack)) != 1 {
+		t.Error("the entry does not cover exactly that check")
+	}
+}

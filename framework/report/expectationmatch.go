@@ -1,0 +1,159 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// matcher compares entries with the results of a run. The notes of a run, the update of a baseline and the comparison of reports all
+// use it, and it matches a case as the verdict does, by verdict.Deviation.Covers.
+type matcher struct {
+	*Report
+	// outcomes are those that failed or are inconclusive.
+	outcomes []failure
+	held     map[spec.ID]bool
+	// evidence is what the run saw work. Below revision 6, that is only requirements.
+	evidence func() *bug.Evidence
+}
+
+func (r *Report) matcher() *matcher {
+	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), held: r.passed()}
+	m.evidence = sync.OnceValue(func() *bug.Evidence {
+		var passes []bug.Pass
+		var failed []bug.Facts
+		for i := range r.Checks {
+			passes = append(passes, r.Checks[i].Passed.List()...)
+		}
+		for _, f := range m.outcomes {
+			failed = append(failed, f.cases...)
+		}
+		return bug.NewEvidence(m.held, passes, failed)
+	})
+	return m
+}
+
+// coveredBy returns the outcomes of which an entry covers a case.
+func (m *matcher) coveredBy(x *Expectation) (all []failure) {
+	d := x.deviation(bugIdentity)
+	for _, f := range m.outcomes {
+		if slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) && x.concerns(f.check.found(), &m.Candidate) {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// uncovered returns the failures with the cases that a run with some entries would report. builtIn adds the published ones.
+func (m *matcher) uncovered(entries []Expectation, builtIn bool) (all []failure) {
+	for _, f := range m.failures() {
+		applied := slices.DeleteFunc(f.check.Deviations(), func(x *Expectation) bool { return x.Own || !builtIn })
+		for i := range entries {
+			if entries[i].concerns(f.check.found(), &m.Candidate) {
+				applied = append(applied, &entries[i])
+			}
+		}
+		if f = f.without(applied); len(f.cases) > 0 {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// entriesFor returns what a baseline needs to cover some failures.
+func (m *matcher) entriesFor(failures []failure) []bug.Bug {
+	if len(failures) == 0 {
+		return nil
+	}
+	return bug.Entries(casesOf(failures), m.evidence())
+}
+
+// accepted returns the entries that the run used, and those that an update would add to them.
+func (m *matcher) accepted() (entries []Expectation) {
+	for i := range m.Checks {
+		for _, x := range m.Checks[i].Deviations() {
+			if !slices.Contains(entries, *x) {
+				entries = append(entries, *x)
+			}
+		}
+	}
+	for _, b := range m.entriesFor(m.uncovered(entries, true)) {
+		entries = append(entries, Expectation{Requirement: b.Requirement, Pattern: b.Pattern, Own: true})
+	}
+	return entries
+}
+
+// noLongerShows reports whether the requirement of an entry passed, and no case needed the entry.
+func (m *matcher) noLongerShows(x *Expectation) bool {
+	return m.held[x.Requirement] && x.excludes(&m.Candidate) == "" && len(m.coveredBy(x)) == 0
+}
+
+// ranChecksOf reports whether a check that an entry names reached a verdict.
+func (m *matcher) ranChecksOf(x *Expectation) bool {
+	named := spec.Glob(cmp.Or(x.Check, "*"))
+	for i := range m.Checks {
+		if c := &m.Checks[i]; (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.tested() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check) {
+			return x.excludes(&m.Candidate) == ""
+		}
+	}
+	return false
+}
+
+// reachedTrigger reports whether the run would have shown the bug of an entry, given that it tested the requirement. If the run has no
+// record of such cases, it must lack no check of the requirement.
+func (m *matcher) reachedTrigger(x *Expectation) bool {
+	switch {
+	case !x.Typed() || x.Check != "" || m.evidence().Tested(x.Pattern):
+		return true
+	case x.From+x.To != "" && m.Selection != nil && m.Selection.Partial() && m.evidence().Tested(bug.Pattern{Observed: x.Observed}):
+		return false
+	}
+	return m.Selection == nil || !slices.Contains(m.Selection.Unasked, x.Requirement) && !slices.Contains(m.Missing, x.Requirement)
+}
+
+// breadth says how an entry compares with the failures that it covers.
+type breadth struct {
+	// failures have only the covered cases.
+	failures []failure
+	// failed and passed count the kinds of case that match its conditions.
+	failed, passed int
+}
+
+// farTooWide leaves room for a bug that shows only in some attempts.
+func (b breadth) farTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
+
+func (m *matcher) breadthOf(x *Expectation) (b breadth) {
+	if !x.Own || x.legacy() || x.Intermittent || x.Check != "" {
+		return b
+	}
+	d, p, kinds := x.deviation(bugIdentity), x.Pattern, map[bug.Facts]bool{}
+	for _, f := range m.coveredBy(x) {
+		f.cases = slices.DeleteFunc(slices.Clone(f.cases), func(c bug.Facts) bool { return !d.Covers(f.Outcome, c) })
+		b.failures = append(b.failures, f)
+		for _, c := range f.cases {
+			if c.From != "" {
+				kinds[c], p.Observed = true, bug.SetOf(p.Observed, bug.Set(c.Observed))
+			}
+		}
+	}
+	if b.failed = len(kinds); b.failed > 0 {
+		b.passed = m.evidence().Passing(p)
+	}
+	return b
+}
+
+// narrowed returns what covers the same failures as an entry, and no case that passed. It keeps the entry's own conditions.
+func (m *matcher) narrowed(wide bug.Bug, failures []failure) []bug.Bug {
+	all := m.entriesFor(failures)
+	for i := range all {
+		b := &all[i]
+		b.When.Add(wide.When)
+		b.From, b.To, b.Blocks = cmp.Or(b.From, wide.From), cmp.Or(b.To, wide.To), wide.Blocks
+	}
+	return all
+}

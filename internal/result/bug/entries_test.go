@@ -1,0 +1,91 @@
+package bug
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+const drops = spec.ProxyExternalLocalDrops
+
+func covered(entries []Bug, id spec.ID, f Facts) bool {
+	return slices.ContainsFunc(entries, func(b Bug) bool { return b.Covers(id, f) })
+}
+
+func TestEntriesCoverEveryFailureAndNoPass(t *testing.T) {
+	ids := []spec.ID{drops, spec.ProxyServiceRemoved, spec.ProxyNodePortReachable}
+	results := []string{NoAnswer, RemoteEndpoint, NonEndpoint}
+	for seed := range uint64(40) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		draw := func(settings int) Facts {
+			f := Facts{From: clients[r.IntN(3)], To: destinations[r.IntN(3)], Observed: results[r.IntN(3)]}
+			for range settings {
+				f.When.Flag(SettingNames[r.IntN(12)*8], true)
+			}
+			return f
+		}
+		bugs := []Pattern{draw(0).Pattern(), {When: draw(2).When}, {When: draw(1).When, To: "nodePort"}, {When: draw(2).When, From: "pod"}}
+		bugs[0].Observed = ""
+		var failures []Failure
+		var failed []Facts
+		var passes []Pass
+		for range 200 {
+			f := draw(r.IntN(7))
+			if i := slices.IndexFunc(bugs, func(p Pattern) bool { return p.Matches(f) }); i >= 0 {
+				failed, failures = append(failed, f), append(failures, Failure{Requirement: ids[i%3], Failed: []Facts{f}, Check: r.IntN(3)})
+			} else {
+				passes = append(passes, Pass{From: f.From, To: f.To, When: f.When, RulesOut: SetOf(results...)})
+			}
+		}
+		entries := Entries(failures, NewEvidence(nil, PassesOf(passes...).List(), failed))
+		for _, f := range failures {
+			if !covered(entries, f.Requirement, f.Failed[0]) {
+				t.Fatalf("seed %d: no entry covers %+v", seed, f)
+			}
+		}
+		for _, b := range entries {
+			for _, p := range passes {
+				if b.Matches(Facts{When: p.When, From: p.From, To: p.To, Observed: b.Observed.List()[0]}) {
+					t.Fatalf("seed %d: %s covers %+v", seed, b.Describe(), p)
+				}
+			}
+		}
+	}
+}
+
+func TestBugsWithoutACommonTriggerStayApartInAnOlderReport(t *testing.T) {
+	const removed, reachable = spec.ProxyServiceRemoved, spec.ProxyNodePortReachable
+	failures := []Failure{
+		{Requirement: removed, Failed: []Facts{{When: "recreated=true", From: "node", To: "clusterIP", Observed: NoAnswer}, {When: "updated=true", From: "pod", To: "nodePort", Observed: NoAnswer}}},
+		{Requirement: reachable, Failed: []Facts{{When: "protocol=UDP", From: "pod", To: "nodePort", Observed: NoAnswer}}},
+	}
+	passed := map[spec.ID]bool{removed: true, reachable: true}
+	entries := Entries(failures, NewEvidence(passed, nil, nil))
+	if len(entries) != 3 || len(Group(failures, passed)) != 2 || covered(entries, removed, Facts{When: "updated=true", From: "node", To: "nodePort", Observed: NoAnswer}) {
+		t.Errorf("entries %+v, bugs %+v", entries, Group(failures, passed))
+	}
+}
+
+func TestEverySettingIsDocumented(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/reference/known-deviations.md")
+	for _, name := range SettingNames {
+		if !strings.Contains(string(page), "`"+name+"`") {
+			t.Errorf("%s is missing: %v", name, err)
+		}
+	}
+}
+
+func FuzzPasses(f *testing.F) {
+	f.Add([]byte(`{"terms": "from=pod labels=set rulesOut=no-answer sampled=true to=nodePort", "masks": "15 1f"}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var s Passes
+		if json.Unmarshal(data, &s) == nil && NewEvidence(nil, s.List(), nil).Passing(Pattern{Observed: NoAnswer}) > s.Len() {
+			t.Errorf("%+v has more passes than its length", s)
+		}
+	})
+}

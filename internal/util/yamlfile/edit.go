@@ -1,0 +1,165 @@
+package yamlfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Encode writes a node in the style of Kubernetes manifests.
+func Encode(n *yaml.Node) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	encoder.CompactSeqIndent()
+	err := errors.Join(encoder.Encode(n), encoder.Close())
+	return out.Bytes(), err
+}
+
+// EditList changes the list under a top-level key, and leaves all other lines of the file as they are. replaced has the successors
+// of some items, by index. It returns nil if the layout of the file does not allow that. The caller should verify the result.
+func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*yaml.Node) []byte {
+	root, err := Parse("", data)
+	if err != nil || root == nil || !utf8.Valid(data) || otherLineBreak.Match(data) {
+		return nil
+	}
+	text, hasBOM := strings.CutPrefix(string(data), bom)
+	e := editor{newline: "\n", indent: root.Column - 1}
+	if strings.Contains(text, "\r\n") {
+		e.newline = "\r\n"
+	}
+	if !strings.HasSuffix(text, "\n") {
+		text += e.newline
+	}
+	e.lines = strings.SplitAfter(text, "\n")
+	key, list := Member(root, name)
+	switch inFlow := root.Style&yaml.FlowStyle != 0; {
+	case inFlow || key != nil && list.Style&yaml.FlowStyle != 0 && len(list.Content) > 0:
+		if key == nil || len(replaced) > 0 {
+			return nil
+		}
+		e.prependInFlow(list, added)
+	case key == nil:
+		e.lines[e.endOf(root.Line-1, len(e.lines))-1] += strings.Repeat(" ", e.indent) + name + ":" + e.newline + e.render(added)
+	case len(list.Content) == 0:
+		at := min(list.Line, len(e.lines)) - 1
+		e.lines[at] = emptyValue.ReplaceAllString(e.lines[at], "$1") + e.render(added)
+	default:
+		limit := len(e.lines)
+		if next := slices.Index(root.Content, key) + 2; next < len(root.Content) {
+			limit = root.Content[next].Line - 1
+		}
+		e.editBlock(list, limit, replaced, added)
+	}
+	if hasBOM {
+		e.lines[0] = bom + e.lines[0]
+	}
+	return []byte(strings.Join(e.lines, ""))
+}
+
+const bom = "\ufeff"
+
+var (
+	otherLineBreak = regexp.MustCompile("\r([^\n]|$)|[\u0085\u2028\u2029]")
+	emptyValue     = regexp.MustCompile(`^([^#]*?)[ \t]*(\[\s*\]|~|null)`)
+	documentEnd    = regexp.MustCompile(`^(---|\.\.\.)\s`)
+)
+
+type editor struct {
+	lines   []string
+	newline string
+	// indent is the column of the list's dashes.
+	indent int
+}
+
+// editBlock edits a list with dashes, which ends before the line with the index limit.
+func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.Node, added []*yaml.Node) {
+	for i, item := range slices.Backward(list.Content) {
+		start := min(item.Line, len(e.lines)) - 1
+		for start > 0 && !strings.HasPrefix(strings.TrimSpace(e.lines[start]), "-") {
+			start--
+		}
+		e.indent = indentOf(e.lines[start])
+		end := e.endOf(start, limit)
+		if successors, ok := replaced[i]; ok {
+			text := e.render(successors)
+			text = e.lostComments(item, e.lines[start:end], text) + text
+			clear(e.lines[start:end])
+			e.lines[start] = text
+		}
+		if limit = start; i == len(list.Content)-1 {
+			e.lines[end-1] += e.render(added)
+		}
+	}
+}
+
+// endOf returns the index after the last line of what begins at start. Blank lines and comments below it are no part of it.
+func (e *editor) endOf(start, limit int) int {
+	end := start + 1
+	for i := end; i < limit && !documentEnd.MatchString(e.lines[i]); i++ {
+		if text := strings.TrimSpace(e.lines[i]); text != "" && (text[0] != '#' || indentOf(e.lines[i]) > e.indent) {
+			end = i + 1
+		}
+	}
+	return end
+}
+
+func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
+
+// lostComments returns a line for each comment of an item that its replacement lacks.
+func (e *editor) lostComments(item *yaml.Node, lines []string, replacement string) string {
+	var out strings.Builder
+	for _, comment := range append(slices.Clone(lines), item.LineComment) {
+		if comment = strings.TrimSpace(comment); strings.HasPrefix(comment, "#") && !strings.Contains(replacement, comment) {
+			out.WriteString(strings.Repeat(" ", e.indent) + comment + e.newline)
+		}
+	}
+	for _, child := range item.Content {
+		out.WriteString(e.lostComments(child, nil, replacement))
+	}
+	return out.String()
+}
+
+func (e *editor) render(items []*yaml.Node) string {
+	if len(items) == 0 {
+		return ""
+	}
+	data, _ := Encode(withoutCommentLines(&yaml.Node{Kind: yaml.SequenceNode, Content: items})) // the caller verifies the result
+	var out strings.Builder
+	for line := range strings.Lines(string(data)) {
+		out.WriteString(strings.Repeat(" ", e.indent) + strings.TrimSuffix(line, "\n") + e.newline)
+	}
+	return out.String()
+}
+
+func withoutCommentLines(n *yaml.Node) *yaml.Node {
+	out := *n
+	out.HeadComment, out.FootComment, out.Content = "", "", nil
+	for _, child := range n.Content {
+		out.Content = append(out.Content, withoutCommentLines(child))
+	}
+	return &out
+}
+
+// prependInFlow adds items after the opening bracket, because the parser does not say where a list ends. A JSON file stays JSON.
+func (e *editor) prependInFlow(list *yaml.Node, added []*yaml.Node) {
+	var items []string
+	for _, n := range added {
+		var value any
+		_ = n.Decode(&value) // the caller verifies the result
+		data, _ := json.Marshal(value)
+		items = append(items, e.newline+"    "+string(data))
+	}
+	if len(list.Content) > 0 {
+		items = append(items, "")
+	}
+	line := []rune(e.lines[list.Line-1])
+	at := min(list.Column, len(line))
+	e.lines[list.Line-1] = string(line[:at]) + strings.Join(items, ",") + string(line[at:])
+}

@@ -1,0 +1,106 @@
+package yamlfile
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+	k8syaml "sigs.k8s.io/yaml"
+)
+
+// locator compares a document with the type that it is decoded into, because the decoder knows no line numbers.
+type locator struct {
+	name string
+	// values makes it decode each value too, which is slow.
+	values   bool
+	warnings []string
+	seen     map[[2]any]bool
+}
+
+func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
+	for n = cmp.Or(n.Alias, n); t.Kind() == reflect.Pointer; {
+		t = t.Elem()
+	}
+	if l.seen[[2]any{n, t}] {
+		return nil
+	}
+	l.seen[[2]any{n, t}] = true
+	switch {
+	case decodesItself(t):
+	case n.Kind == yaml.MappingNode && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map):
+		return l.members(n, t)
+	case n.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
+		for _, item := range n.Content {
+			if err := l.visit(item, t.Elem(), "each item of "+field); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if !l.values {
+		return nil
+	}
+	data, _ := yaml.Marshal(n) // it was parsed
+	var mismatch *json.UnmarshalTypeError
+	switch err := k8syaml.Unmarshal(data, reflect.New(t).Interface()); {
+	case errors.As(err, &mismatch) && !decodesItself(t):
+		found := cmp.Or(map[yaml.Kind]string{yaml.MappingNode: "a mapping", yaml.SequenceNode: "a list"}[n.Kind], fmt.Sprintf("%.40q", n.Value))
+		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.name, n.Line, oneLine(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
+	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // it has no alias of something outside
+		return fmt.Errorf("%s:%d: %s", l.name, n.Line, withoutLibrary(err))
+	}
+	return nil
+}
+
+var typeNames = map[reflect.Kind]string{
+	reflect.Bool: "true or false", reflect.String: "text", reflect.Slice: "a list", reflect.Struct: "a mapping", reflect.Map: "a mapping", reflect.Float64: "a number",
+}
+
+func (l *locator) members(n *yaml.Node, t reflect.Type) error {
+	var fields []reflect.StructField
+	if t.Kind() == reflect.Struct {
+		fields = fieldsOf(t)
+	}
+	given := map[int]*yaml.Node{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		key := pair[0]
+		var member reflect.Type
+		switch i := slices.IndexFunc(fields, func(f reflect.StructField) bool { return strings.EqualFold(f.Name, key.Value) }); {
+		case t.Kind() == reflect.Map:
+			member = t.Elem()
+		case i < 0:
+			return fmt.Errorf("%s:%d: unknown field %q; check its spelling and indentation", l.name, key.Line, key.Value)
+		default:
+			if first := given[i]; first != nil {
+				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %q repeats %q of line %d, and only one of them counts; remove the other", l.name, key.Line, key.Value, first.Value, first.Line))
+			}
+			member, given[i] = fields[i].Type, key
+		}
+		if err := l.visit(pair[1], member, key.Value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fieldsOf returns the fields of a struct under the names that files use.
+func fieldsOf(t reflect.Type) (fields []reflect.StructField) {
+	for _, f := range reflect.VisibleFields(t) {
+		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); f.IsExported() && tag != "-" && (tag != "" || !f.Anonymous) {
+			f.Name = cmp.Or(tag, f.Name)
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+func decodesItself(t reflect.Type) bool {
+	t = reflect.PointerTo(t)
+	return t.Implements(reflect.TypeFor[json.Unmarshaler]()) || t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}

@@ -1,0 +1,55 @@
+package yamlfile
+
+import (
+	"cmp"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+)
+
+func hasMergeKey(n *yaml.Node) bool {
+	return n.Tag == "!!merge" || slices.ContainsFunc(n.Content, hasMergeKey)
+}
+
+// expanded returns a copy without aliases and merge keys. The strict decoder takes a key that overrides a merged one for a duplicate.
+// The caller must have ruled out cycles.
+func expanded(n *yaml.Node) *yaml.Node {
+	n = cmp.Or(n.Alias, n)
+	out := &yaml.Node{Kind: n.Kind, Style: n.Style &^ yaml.FlowStyle, Tag: n.Tag, Value: n.Value, Line: n.Line}
+	var sources []*yaml.Node
+	for i := 0; i < len(n.Content); i++ {
+		if n.Kind != yaml.MappingNode || i%2 == 1 || n.Content[i].Tag != "!!merge" {
+			out.Content = append(out.Content, expanded(n.Content[i]))
+			continue
+		}
+		i++
+		if source := expanded(n.Content[i]); source.Kind == yaml.SequenceNode {
+			sources = append(sources, source.Content...)
+		} else {
+			sources = append(sources, source)
+		}
+	}
+	for _, source := range sources {
+		for pair := range slices.Chunk(source.Content, 2) {
+			if len(pair) == 2 && !hasKey(out, pair[0].Value) {
+				out.Content = append(out.Content, pair...)
+			}
+		}
+	}
+	return out
+}
+
+func hasKey(mapping *yaml.Node, name string) bool {
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == name {
+			return true
+		}
+	}
+	return false
+}
+
+// checkAliases rejects cycles, and aliases that would expand to more than a file can hold.
+func checkAliases(n *yaml.Node, depth int, budget *int) bool {
+	*budget--
+	return *budget > 0 && depth < 100 && !slices.ContainsFunc(cmp.Or(n.Alias, n).Content, func(child *yaml.Node) bool { return !checkAliases(child, depth+1, budget) })
+}
