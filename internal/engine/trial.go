@@ -114,7 +114,7 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 			}
 			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
-				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want,
+				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want, Circumstances: t.circumstances(index),
 			}
 			trials = append(trials, t)
 		}
