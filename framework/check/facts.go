@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,9 +81,12 @@ func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcom
 
 func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
 	from, to := n.clientOf(c), n.destinationOf(c)
+	node := slices.IndexFunc(n.plane.Nodes(), func(node candidate.Node) bool { return node.Name == cmp.Or(to.Node, from.Node) })
 	n.journal.withCluster(func(cluster *recap.Cluster) {
 		route := cluster.Route(new(c.probe()), from, to)
 		route.When.Add(c.Circumstances)
+		route.When.Flag("afterFirstNode", node > 0)
+		route.When.Flag("afterSecondNode", node > 1)
 		f(route)
 	})
 }

@@ -138,6 +138,9 @@ func (u *baselineUpdate) blame(unknown []failure) {
 	}
 }
 
+// manyEntries for one requirement and result suggest that no setting triggers the bug.
+const manyEntries = 6
+
 func (u *baselineUpdate) rewrite() {
 	converted := 0
 	for i := range u.file.Deviations {
@@ -182,7 +185,12 @@ func (u *baselineUpdate) rewrite() {
 	if converted > 0 {
 		u.note("converted from an earlier format: %d of %d entries", converted, len(u.file.Deviations))
 	}
+	alike := map[[2]string]int{}
 	for _, b := range u.bugs[len(u.file.Deviations):] {
+		key := [2]string{string(b.Requirement), string(b.Observed)}
+		if alike[key]++; alike[key] == manyEntries && b.Field == "" {
+			u.note("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
+		}
 		if u.add(newBaselineEntry(b)) && u.file.existed {
 			u.note("added: %s: %s", b.Requirement, b.Describe())
 		}

@@ -18,6 +18,9 @@ import (
 // withBugs names the bug behind each change, and adds the bugs that came or went in a requirement that fails in both reports.
 func withBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.matcher(), now.matcher()}
+	if now.Revision < passedKinds { // its cases lack the settings that would set them apart from the passes
+		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.held, nil, nil) }
+	}
 	if min(old.Revision, now.Revision) >= bugIdentity {
 		d.addNewBugs()
 		d.addFixedBugs()

@@ -72,9 +72,9 @@ var details = map[[2]string]string{
 	{"one", "several"}: `protocols selectorLabels services servingEndpoints slicePorts sourceRanges`,
 	{"false", "true"}: `longName nameStartsWithDigit prefixName longTimeout preferDualStack preferSameNode requestedClusterIP requestedNodePort
 		afterFirstPort afterSecondPort longPortName highPort highTargetPort portIsNodePort portIsTargetPort sharedPortNumber
-		afterFirstAddress unlistedAddress secondaryFamily toOwnNode toOtherNode loopback unconnected specialTraffic
+		afterFirstAddress unlistedAddress secondaryFamily toOwnNode toOtherNode loopback unconnected specialTraffic afterFirstNode afterSecondNode
 		duplicateEndpoints endpointOnNode endpointOnOtherNode mirrored onlyTerminating unsetConditions wrongNodeName
-		endpointAdded endpointRemoved readinessChanged slicesDeletedFirst idle nodeChanged proxyRestarted
+		endpointAdded endpointRemoved readinessChanged slicesDeletedFirst idle nodeChanged proxyRestarted timedSession
 		allocateLoadBalancerNodePortsChanged externalIPsChanged externalTrafficPolicyChanged ingressChanged internalTrafficPolicyChanged
 		ipFamiliesChanged labelsChanged loadBalancerSourceRangesChanged portsChanged publishNotReadyAddressesChanged selectorChanged
 		sessionAffinityChanged sessionAffinityConfigChanged trafficDistributionChanged typeChanged`,

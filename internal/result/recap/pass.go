@@ -36,6 +36,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
 		add(want.AboutSource, bug.WrongSource)
 		add(affinity && many && allowed > 1, bug.AffinityLost)
+		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // its kind also fails if the session lasts too long
 		add(!want.Sticky(first), bug.Unbalanced)
 		p.Sampled = affinity || !many || r.When.Get("connection") == "reused"
 	case first.HTTP != nil:

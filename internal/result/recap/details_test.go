@@ -1,0 +1,58 @@
+package recap
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/transcript"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// routeAfter creates a Service with one endpoint on the client's node, and updates its objects by replacing some text.
+func routeAfter(old, now string) *Route {
+	c := NewCluster()
+	for i, pod := range []string{"near", "far"} {
+		c.FollowPod(transcript.Start, candidate.Pod{PodName: candidate.PodName{Name: pod}, Node: pod, Addresses: []netip.Addr{netip.MustParseAddr(fmt.Sprint("10.1.0.", i))}})
+	}
+	for target, object := range map[string]string{
+		"/api/v1/namespaces/ns/services/s": `{"metadata":{"namespace":"ns","name":"s"},"spec":{"clusterIPs":["10.96.0.1"],"ports":[{"port":80,"protocol":"TCP"}]}}`,
+		"/apis/discovery.k8s.io/v1/namespaces/ns/endpointslices/l": `{"metadata":{"namespace":"ns","name":"l","labels":{"kubernetes.io/service-name":"s"}},
+			"endpoints":[{"addresses":["10.1.0.0"],"nodeName":"near"}]}`,
+	} {
+		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(object)})
+		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(strings.Replace(object, old, now, 1))})
+	}
+	return c.Route(&candidate.Probe{To: netip.MustParseAddrPort("10.96.0.1:80"), Protocol: "TCP"}, verdict.Place{Kind: verdict.FromPod, Node: "near"}, verdict.Place{})
+}
+
+func TestDetailsFollowFromTheObjects(t *testing.T) {
+	for name, edit := range map[string][2]string{
+		"labels":                       {`"name":"s"`, `"name":"s","labels":{"a":"b"}`},
+		"afterSecondPort":              {`"ports":[`, `"ports":[{"port":1},{"port":2},`},
+		"unlistedAddress":              {"80", "81"},
+		"internalTrafficPolicyChanged": {`"spec":{`, `"spec":{"internalTrafficPolicy":"Local",`},
+		"endpointRemoved":              {"10.1.0.0", "10.1.0.1"},
+		"wrongNodeName":                {"near", "far"},
+		"readinessChanged":             {`"near"`, `"near","conditions":{"ready":false}`},
+	} {
+		if standard := bug.Settings("").Get(name); routeAfter("", "").When.Get(name) != standard || routeAfter(edit[0], edit[1]).When.Get(name) == standard {
+			t.Errorf("%s does not follow from %s", name, edit[1])
+		}
+	}
+}
+
+func TestAPassRulesOutOnlyWhatItCouldHaveShown(t *testing.T) {
+	near := candidate.Outcome{Result: candidate.Answered, Pod: candidate.PodName{Name: "near"}}
+	isNear := func(o candidate.Outcome) bool { return o == near }
+	for further, want := range map[string]bool{"": false, `{"addresses":["10.1.0.1"],"conditions":{"ready":false}},`: true} {
+		p := routeAfter(`"endpoints":[`, `"endpoints":[`+further).Pass(Expectation{Accepts: isNear, Sticky: isNear}, []candidate.Outcome{near})
+		if p.RulesOut.Has(bug.UnreadyEndpoint) != want || !p.RulesOut.Has(bug.NoAnswer) || !p.Sampled {
+			t.Errorf("%+v", p)
+		}
+	}
+}
