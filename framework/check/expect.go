@@ -101,7 +101,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
-	n.notePasses(s.cases, failed, outcomes)
+	n.notePasses(s.cases, failed, outcomes, true)
 	var elsewhere []int
 	if failed != nil {
 		elsewhere = n.fail(ctx, what, within, held, failed, outcomes)

@@ -65,7 +65,7 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 }
 
 // notePasses records the kind of each case that passed, so that a baseline can exclude it. failed is the result of awaitUnless.
-func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome) {
+func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
 	for i, seen := range outcomes {
 		c := &cases[i]
@@ -75,6 +75,7 @@ func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcom
 		var pass bug.Pass
 		buffer = append(buffer[:0], seen...)
 		n.withRoute(c, func(route *recap.Route) { pass = route.Pass(c.expectation(buffer), seen) })
+		pass.Unconfirmed = !confirmed
 		note(func(l *ledger) { l.passes = append(l.passes, pass) })
 	}
 }

@@ -107,7 +107,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if n.foundUnserved(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
-	if n.notePasses(s.cases, failed, outcomes); failed != nil {
+	if n.notePasses(s.cases, failed, outcomes, true); failed != nil {
 		n.PodsLive(ctx)
 		s.cases = failed
 	}
@@ -128,7 +128,7 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	}
 	silent, _ := p.scout(ctx, indexes(len(s.cases)))
 	outcomes := n.sendExcept(ctx, silent, p.probes)
-	n.notePasses(s.cases, nil, outcomes)
+	n.notePasses(s.cases, nil, outcomes, false)
 	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, outcomes)
 }
 

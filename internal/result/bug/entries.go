@@ -22,7 +22,7 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 			}
 		}
 		for _, b := range entries {
-			all = append(all, root.named(b))
+			all = append(all, root.named(b, len(e.passes) > 0))
 		}
 	}
 	return all
@@ -32,20 +32,30 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 type namedCase struct {
 	Facts
 	id spec.ID
+	// stray marks a case that its check has listed under a failure with another result.
+	stray bool
 }
 
 func (c namedCase) fits(b Bug) bool { return b.Matches(c.Facts) }
 
-// named gives an entry the requirements of the cases that it matches.
-func (g *group) named(b Bug) Bug {
+// named gives an entry the requirements of the cases that it matches. How a generated check names a case depends on what else has
+// failed. So if passes limit the entry, it also gets the requirement that the case breaks by itself.
+func (g *group) named(b Bug, limited bool) Bug {
+	add := func(id spec.ID) {
+		if b.Requirement = cmp.Or(b.Requirement, id); !b.Names(id) {
+			b.Also = SetOf(b.Also, Set(id))
+		}
+	}
 	for _, part := range g.parts {
 		for _, c := range part.cases {
-			switch {
-			case b.Names(c.id) || !c.fits(b):
-			case b.Requirement == "":
-				b.Requirement = c.id
-			default:
-				b.Also = SetOf(b.Also, Set(c.id))
+			if !c.fits(b) {
+				continue
+			}
+			if !limited || !c.stray {
+				add(c.id)
+			}
+			if limited && c.Breaks != "" {
+				add(cmp.Or(c.Evident(), c.Breaks))
 			}
 		}
 	}
@@ -130,12 +140,20 @@ func (s *search) run() (all []Pattern) {
 	return all
 }
 
+// commonplace are settings that mostly come along with others, or with the way in which a check is written.
+var commonplace = []string{
+	"afterFirstNode", "afterSecondNode", "annotations", "endpointOnNode", "endpointOnOtherNode", "nodePorts", "portName", "protocols", "slicePorts", "unsetConditions",
+}
+
 // conditionsOf returns all conditions that a case meets, the likeliest first.
 func conditionsOf(f Facts) (all []condition) {
 	for _, name := range SettingNames {
 		value, weight := f.When.Get(name), 1.0
 		if vocabulary[name].detail {
 			weight *= 0.9
+		}
+		if slices.Contains(commonplace, name) {
+			weight *= 0.8
 		}
 		if value == vocabulary[name].values[0] {
 			weight *= 0.5
@@ -204,7 +222,7 @@ func (s *search) patternOf(conditions []condition, failures []terms) Pattern {
 	for doubtful := p.excluded().filter(s.doubtful); ; {
 		best, fewest := Pattern{}, len(doubtful)/2+1
 		for name, value := range s.cases[0].When.all {
-			if t := otherThan(name, value); t.count(doubtful) < min(fewest, len(doubtful)) && t.count(failures) == len(failures) {
+			if t := otherThan(name, value); !slices.Contains(commonplace, name) && t.count(doubtful) < min(fewest, len(doubtful)) && t.count(failures) == len(failures) {
 				best.When, fewest = Settings(name+"="+value), t.count(doubtful)
 			}
 		}

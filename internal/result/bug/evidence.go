@@ -15,10 +15,11 @@ type Evidence struct {
 }
 
 type passedKind struct {
-	kind     terms
-	rulesOut Set
+	kind                 terms
+	rulesOut             Set
+	sampled, unconfirmed bool
 	// failedToo marks a kind of which another case failed.
-	sampled, failedToo bool
+	failedToo bool
 }
 
 // NewEvidence takes the requirements and the cases that passed, and all failed cases of the same run.
@@ -30,7 +31,7 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 	for _, p := range passes {
 		if !seen[p] {
 			kind := Facts{When: p.When, From: p.From, To: p.To}.kind()
-			seen[p], e.passes = true, append(e.passes, passedKind{kind, p.RulesOut, p.Sampled, failedKinds[kind]})
+			seen[p], e.passes = true, append(e.passes, passedKind{kind, p.RulesOut, p.Sampled, p.Unconfirmed, failedKinds[kind]})
 		}
 	}
 	return e
@@ -44,7 +45,7 @@ func (e *Evidence) against(result string) (certain, doubtful []terms) {
 	for _, p := range e.passes {
 		switch {
 		case p.failedToo || !p.rulesOut.Has(result):
-		case p.sampled && slices.Contains(byChoice, result):
+		case p.unconfirmed, p.sampled && slices.Contains(byChoice, result):
 			doubtful = append(doubtful, p.kind)
 		default:
 			certain = append(certain, p.kind)

@@ -92,7 +92,7 @@ func collect(failures []Failure) (groups []*group) {
 				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
 			}
 			g := groups[i]
-			g.cases = append(g.cases, namedCase{c, id})
+			g.cases = append(g.cases, namedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
 			c.When = c.When.WithoutDetails()
 			if g.failed = append(g.failed, c); !slices.Contains(g.checks, f.Check) {
 				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)

@@ -18,6 +18,8 @@ type Pass struct {
 	RulesOut Set
 	// Sampled says that the case saw too few choices of an endpoint to rule out a wrong one.
 	Sampled bool
+	// Unconfirmed marks an attempt to shrink a failure. It has no controls, and the attempts that failed are not recorded.
+	Unconfirmed bool
 }
 
 // Passes are the kinds of case that passed in one check. A run has thousands, so each is stored as a bit mask.
@@ -43,6 +45,9 @@ func (p Pass) terms() []string {
 	}
 	if p.Sampled {
 		terms = append(terms, "sampled=true")
+	}
+	if p.Unconfirmed {
+		terms = append(terms, "unconfirmed=true")
 	}
 	return terms
 }
@@ -92,6 +97,8 @@ func (s Passes) List() (all []Pass) {
 				p.To = value
 			case "sampled":
 				p.Sampled = true
+			case "unconfirmed":
+				p.Unconfirmed = true
 			case "rulesOut":
 				rulesOut = append(rulesOut, value)
 			default:

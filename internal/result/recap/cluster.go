@@ -51,6 +51,8 @@ type service struct {
 	deleted, recreated, updated, endpointsChanged bool
 	// fields are the settings of the object as it is, and history has the details of how it got there.
 	fields, history bug.Settings
+	// probed is set once traffic has gone to it, so that a further EndpointSlice is a change.
+	probed bool
 }
 
 type endpoint struct {
@@ -87,7 +89,7 @@ func (c *Cluster) Follow(r Request) {
 	case "Service":
 		var now corev1.Service
 		if s := c.service(namespace, name); gone {
-			s.deleted = true
+			s.deleted, s.probed = true, false
 		} else if json.Unmarshal(r.Response, &now) == nil && now.Name == name {
 			c.store(s, &now)
 			var sent struct{ Spec corev1.ServiceSpec }
@@ -115,6 +117,7 @@ func (c *Cluster) Follow(r Request) {
 		if !gone {
 			c.listers[key] = c.service(namespace, name)
 			c.listers[key].lists[key] = listed(stored.Endpoints, stored.Ports, stored.Subsets)
+			c.listers[key].history.Flag("endpointAdded", was != c.listers[key] && c.listers[key].probed)
 		}
 		if was != nil {
 			was.history.Add(changedEndpoints(before, was.lists[key]))

@@ -105,6 +105,7 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 		r.addAddress(o.service, p)
 	}
 	if o.service != nil && !o.deleted {
+		o.probed = true
 		r.addEndpoints(o.service, p)
 	}
 	if was := o.previous; was != nil && !was.deleted && !was.recreated {
