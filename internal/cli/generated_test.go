@@ -193,6 +193,23 @@ func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
 	}
 }
 
+func TestTheBaselineOfACornerCaseDoesNotCoverTheFeature(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	const run = "run --quick --focus proxy-internal-local-node-endpoints-* --fault internal-local-ignored"
+	dir := t.TempDir()
+	expectExit(t, dir, 1, run+"-with-labels --seed 1")
+	expectExit(t, dir, 0, "report baseline conformance-report --update known.yaml")
+	if file := fileText(t, filepath.Join(dir, "known.yaml")); !strings.Contains(file, "labels: set") {
+		t.Errorf("the baseline lacks the trigger:\n%s", file)
+	}
+	expectExit(t, dir, 0, run+"-with-labels --seed 2 --expectations known.yaml")
+	stdout, _, code := conformance(t, dir, strings.Fields(run+" --seed 1 --fail-fast --expectations other.yaml --expectations known.yaml")...)
+	if code != report.ExitNonConformant || !strings.Contains(stdout, `"other.yaml" is ignored`) {
+		t.Errorf("exit code %d\n%s", code, stdout)
+	}
+}
+
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
