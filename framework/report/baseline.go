@@ -157,6 +157,9 @@ func (u *baselineUpdate) rewrite() {
 		}
 		switch {
 		case u.narrow && width.passed > 0:
+			if width.failures[0].known() != nil {
+				u.note("known failures are not shrunk, so a run without --expectations may give simpler entries")
+			}
 			for k, b := range u.narrowed(u.bugs[i], width.failures) {
 				u.add(entry.describing(b, k == 0))
 				u.note("narrowed: %s: %s", b.Requirement, b.Describe())

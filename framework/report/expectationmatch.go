@@ -17,13 +17,23 @@ type matcher struct {
 	*Report
 	// outcomes are those that failed or are inconclusive.
 	outcomes []failure
-	held     map[spec.ID]bool
+	// names has the requirements that the cases of each outcome break.
+	names [][]spec.ID
+	held  map[spec.ID]bool
 	// evidence is what the run saw work. Below revision 6, that is only requirements.
 	evidence func() *bug.Evidence
 }
 
 func (r *Report) matcher() *matcher {
 	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), held: r.passed()}
+	for _, f := range m.outcomes {
+		ids := []spec.ID{f.Requirement}
+		for _, c := range f.cases {
+			ids = append(ids, c.Breaks, c.Evident())
+		}
+		slices.Sort(ids)
+		m.names = append(m.names, slices.Compact(ids))
+	}
 	m.evidence = sync.OnceValue(func() *bug.Evidence {
 		var passes []bug.Pass
 		var failed []bug.Facts
@@ -38,11 +48,18 @@ func (r *Report) matcher() *matcher {
 	return m
 }
 
+// mayCover saves comparing each entry of a long file with each case of the outcome with an index.
+func (m *matcher) mayCover(x *Expectation, i int) bool {
+	f := &m.outcomes[i]
+	anyName := x.inWords() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService)
+	return (anyName || slices.ContainsFunc(m.names[i], x.bug().Names)) && x.concerns(f.check.found(), &m.Candidate)
+}
+
 // coveredBy returns the outcomes of which an entry covers a case.
 func (m *matcher) coveredBy(x *Expectation) (all []failure) {
 	d := x.deviation(bugIdentity)
-	for _, f := range m.outcomes {
-		if slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) && x.concerns(f.check.found(), &m.Candidate) {
+	for i, f := range m.outcomes {
+		if m.mayCover(x, i) && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) {
 			all = append(all, f)
 		}
 	}
@@ -51,10 +68,13 @@ func (m *matcher) coveredBy(x *Expectation) (all []failure) {
 
 // uncovered returns the failures with the cases that a run with some entries would report. builtIn adds the published ones.
 func (m *matcher) uncovered(entries []Expectation, builtIn bool) (all []failure) {
-	for _, f := range m.failures() {
+	for k, f := range m.outcomes {
+		if f.State != verdict.Violated {
+			continue
+		}
 		applied := slices.DeleteFunc(f.check.Deviations(), func(x *Expectation) bool { return x.Own || !builtIn })
 		for i := range entries {
-			if entries[i].concerns(f.check.found(), &m.Candidate) {
+			if m.mayCover(&entries[i], k) {
 				applied = append(applied, &entries[i])
 			}
 		}

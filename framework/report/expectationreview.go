@@ -24,7 +24,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		x := &list.Deviations[i]
 		if b := m.breadthOf(x); b.farTooWide() && list.inForce(x, run.Started) {
 			r.noteExpectation("expectation %d (%s) may hide new bugs: it matches %s of case that failed, and %d that passed; "+
-				"narrow it with `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
+				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
 		}
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown)

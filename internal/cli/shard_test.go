@@ -163,6 +163,7 @@ func decided(t *testing.T, folder string) []byte {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
+		c.Passed.Terms, c.Passed.Masks = "", "" // they depend on which addresses are reused
 		for k := range c.Outcomes {
 			o := &c.Outcomes[k]
 			o.Evidence, o.Cases, o.Observations, o.Context = "", nil, nil, nil
