@@ -71,7 +71,10 @@ func casesOf(failures []failure) (all []bug.Failure) {
 	for _, f := range failures {
 		if len(f.cases) > 0 && f.State == verdict.Violated {
 			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
-			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.index, Incidental: f.Incidental})
+			partly := slices.ContainsFunc(f.Observations, func(c verdict.Case) bool {
+				return c.Facts.Observed == bug.NoAnswer && slices.ContainsFunc(c.Observed.Results, func(t verdict.Tally) bool { return t.Backend != "" })
+			})
+			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.index, Incidental: f.Incidental, PartlyAnswered: partly})
 		}
 	}
 	return all

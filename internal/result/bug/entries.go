@@ -64,7 +64,7 @@ func (g *group) named(b Bug, limited bool) Bug {
 
 // patterns describes the cases that are left of one part of a bug.
 func (e *Evidence) patterns(root, part *group, left []namedCase) []Pattern {
-	certain, doubtful := e.against(left[0].Observed)
+	certain, doubtful := e.against(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
 	if len(certain)+len(doubtful) == 0 || !part.ofTraffic() {
 		return part.byTrigger(left)
 	}

@@ -71,6 +71,16 @@ func TestBugsWithoutACommonTriggerStayApartInAnOlderReport(t *testing.T) {
 	}
 }
 
+func TestAPinnedClientIsEvidenceUnlessOnlySomeEndpointsFail(t *testing.T) {
+	f := Facts{From: "pod", To: "externalIP", Observed: NoAnswer}
+	e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: "sessionAffinity=ClientIP", RulesOut: NoAnswer, Sampled: true}}, nil)
+	for partly, want := range map[bool]Settings{false: "sessionAffinity=None", true: ""} {
+		if got := Entries([]Failure{{Requirement: drops, Failed: []Facts{f}, PartlyAnswered: partly}}, e); got[0].When != want {
+			t.Errorf("partly answered %t: %+v", partly, got)
+		}
+	}
+}
+
 func TestEverySettingIsDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/known-deviations.md")
 	for _, name := range SettingNames {

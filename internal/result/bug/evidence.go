@@ -41,11 +41,12 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 var byChoice = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
 // against returns the kinds of case that could have shown a wrong result and never did. The doubtful ones may have passed by chance.
-func (e *Evidence) against(result string) (certain, doubtful []terms) {
+// someEndpoints says that the bug is known to affect only some endpoints.
+func (e *Evidence) against(result string, someEndpoints bool) (certain, doubtful []terms) {
 	for _, p := range e.passes {
 		switch {
 		case p.failedToo || !p.rulesOut.Has(result):
-		case p.unconfirmed, p.sampled && slices.Contains(byChoice, result):
+		case p.unconfirmed, p.sampled && (someEndpoints || slices.Contains(byChoice, result)):
 			doubtful = append(doubtful, p.kind)
 		default:
 			certain = append(certain, p.kind)
@@ -58,7 +59,7 @@ func (e *Evidence) against(result string) (certain, doubtful []terms) {
 func (e *Evidence) Passing(p Pattern) int {
 	kinds, excluded := map[terms]bool{}, p.excluded()
 	for _, result := range p.Observed.List() {
-		certain, _ := e.against(result)
+		certain, _ := e.against(result, false)
 		for _, kind := range excluded.filter(certain) {
 			kinds[kind] = true
 		}

@@ -17,6 +17,8 @@ type Failure struct {
 	Check int
 	// Incidental says that the check was about something else.
 	Incidental bool
+	// PartlyAnswered says that a case lacked an answer to only some of its requests.
+	PartlyAnswered bool
 }
 
 // group has the cases that broke one requirement in one way.
@@ -27,7 +29,8 @@ type group struct {
 	// direct counts the cases of checks that are about the requirement.
 	direct int
 	// passed says that the requirement is not known to fail always.
-	passed bool
+	passed         bool
+	partlyAnswered bool
 	// cases are the same as failed, with their detailed settings.
 	cases []namedCase
 	// parts are the groups that have been merged, starting with this one as it was.
@@ -92,6 +95,7 @@ func collect(failures []Failure) (groups []*group) {
 				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
 			}
 			g := groups[i]
+			g.partlyAnswered = g.partlyAnswered || f.PartlyAnswered && c.Observed == NoAnswer
 			g.cases = append(g.cases, namedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
 			c.When = c.When.WithoutDetails()
 			if g.failed = append(g.failed, c); !slices.Contains(g.checks, f.Check) {
