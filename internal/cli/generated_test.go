@@ -196,7 +196,7 @@ func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
 func TestTheBaselineOfACornerCaseDoesNotCoverTheFeature(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	const run = "run --quick --focus proxy-internal-local-node-endpoints-* --fault internal-local-ignored"
+	const run = "run --quick --suite proxy --fault internal-local-ignored"
 	dir := t.TempDir()
 	expectExit(t, dir, 1, run+"-with-labels --seed 1")
 	expectExit(t, dir, 0, "report baseline conformance-report --update known.yaml")
