@@ -2,7 +2,6 @@ package kit
 
 import (
 	"context"
-	"math/big"
 	"net/netip"
 
 	"github.com/onsi/ginkgo/v2"
@@ -92,33 +91,6 @@ func Allocated(ctx context.Context, net *check.Network) map[string]bool {
 	return taken
 }
 
-// bandHalf is a half of the static band. Checks that run concurrently and need an address to stay free each have their own.
-type bandHalf int64
-
-// The halves of the static band.
-const (
-	ForUnallocatedTraffic bandHalf = iota
-	ForDeletedServices
-)
-
-// Unallocated returns an address of a Service range that no Service has. It is one that the server does not choose by itself while others
-// are left.
-func Unallocated(ctx context.Context, net *check.Network, cidr netip.Prefix, half bandHalf) netip.Addr {
-	ginkgo.GinkgoHelper()
-	bands, taken := check.BandsOf(cidr), Allocated(ctx, net)
-	if bands.Offset == 0 {
-		check.Abort("Service CIDR %s has no static band", cidr)
-	}
-	size := max(1, int64(bands.Offset)/2)
-	for range 100 {
-		if a := check.AddressPlus(bands.First, big.NewInt(int64(half)*size+net.Rand().Int64N(size))); !taken[a.String()] {
-			return a
-		}
-	}
-	check.Abort("no address of the static band of %s is free", cidr)
-	return netip.Addr{}
-}
-
 // OnStaticAddress gives a Service an address of the static band, where the Service range has one. One that the server
 // has chosen may be another check's a moment after the Service is deleted, on a small range. What proxies do for that
 // check's Service would then be taken for what they did at the end of this one.
@@ -128,7 +100,7 @@ func OnStaticAddress(ctx context.Context, net *check.Network) check.ServiceOptio
 	if len(ranges) == 0 || check.BandsOf(ranges[0]).Offset == 0 {
 		return check.With(func(*corev1.Service) {})
 	}
-	return check.WithClusterIP(Unallocated(ctx, net, ranges[0], ForDeletedServices).String())
+	return check.WithClusterIP(net.FreeClusterIPs(ctx, net.PrimaryFamily(), 1)[0].String())
 }
 
 // SourceRanges sets loadBalancerSourceRanges.

@@ -52,7 +52,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 	check.It(spec.ProxyNftablesUnallocatedAddressDropped, "drops traffic to an unallocated IP in the Service CIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0))
-			a := kit.Unallocated(ctx, net, net.CIDR(), kit.ForUnallocatedTraffic)
+			a := net.FreeClusterIPs(ctx, net.PrimaryFamily(), 1)[0]
 			free := kit.Once(kit.EachWay(netip.AddrPortFrom(a, kit.ExposedPort), check.Dropped(), clients[0], check.Host(net.Node(1)), check.Outside(net.Node(2))))
 			net.Expect(ctx, "no Service has "+a.String(), free...)
 			if kit.Allocated(ctx, net)[a.String()] {
