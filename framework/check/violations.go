@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -21,6 +22,8 @@ type Violation struct {
 	Field, Kind string
 	// Subject, Expected and Observed are for people. An empty Observed stands for the response.
 	Subject, Expected, Observed string
+	// Within is how long a correct server may give this response. A reproducer repeats the request for that long.
+	Within time.Duration
 
 	// requests are those of the check up to the wrong response.
 	requests []*entry
@@ -56,6 +59,9 @@ func (m *invariants) swap(violations []Violation) []Violation {
 func (cp *ControlPlane) Violated(a Response, v Violation) {
 	cp.journal.mu.Lock()
 	e := cp.journal.entryOf(a)
+	if e != nil {
+		e.within = max(e.within, v.Within)
+	}
 	cp.journal.mu.Unlock()
 	a.Warnings = nil
 	v.Observed = cmp.Or(v.Observed, a.observation().Text)

@@ -14,6 +14,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	list := &run.Expectations
 	if run.Selection.ofShard() {
 		r.Expectations, r.BuiltInExpectations, r.FailOnUnexpectedPass = list.Deviations, list.BuiltIn, list.FailOnUnexpectedPass
+		r.ExpectationsFormat = list.Format
 		return
 	}
 	r.noteOtherBugs(run)

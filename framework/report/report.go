@@ -96,7 +96,8 @@ type Report struct {
 	UnexpectedPasses []Expectation `json:"unexpectedPasses,omitempty"`
 	// Expectations are the list of known deviations, in the report of a shard only: whether all checks of one pass is decided over all shards.
 	Expectations []Expectation `json:"expectations,omitempty"`
-	// BuiltInExpectations and FailOnUnexpectedPass are the settings of that list, also in the report of a shard only.
+	// ExpectationsFormat, BuiltInExpectations and FailOnUnexpectedPass are the settings of that list, also in the report of a shard only.
+	ExpectationsFormat   int  `json:"expectationsFormat,omitempty"`
 	BuiltInExpectations  bool `json:"builtInExpectations,omitempty"`
 	FailOnUnexpectedPass bool `json:"failOnUnexpectedPass,omitempty"`
 	// ExpectationNotes describe known deviations that have expired, matched nothing, or are built in and passed. They do not affect the verdict.

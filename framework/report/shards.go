@@ -48,7 +48,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 	selection.Shard, selection.Arguments = nil, withoutShard(selection.Arguments)
 	run := Run{
 		SuiteVersion: first.SuiteVersion, Candidate: first.Candidate, Started: first.Started, Seed: first.Seed, Selection: &selection, Submitter: first.Submitter,
-		Expectations: Expectations{Deviations: first.Expectations, BuiltIn: first.BuiltInExpectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
+		Expectations: Expectations{Deviations: first.Expectations, Format: first.ExpectationsFormat, BuiltIn: first.BuiltInExpectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
 	}
 	var end time.Time
 	var clusters []string

@@ -102,7 +102,7 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 
 // TestClustersWithoutASelectedCheckAreNotMade has a check of any cluster, one of traffic, one of a range that is named, and all.
 func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
-	for focus, want := range map[string]int{"api-externalname-syntax": 1, "proxy-hairpin": 1, "*that are stated of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
+	for focus, want := range map[string]int{"api-watch-events": 1, "proxy-hairpin": 1, "*that are stated of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
 		f := parsedFlags(t, "--tier=kind", "--focus", focus)
 		all, err := f.kind.clusters(f)
 		if err != nil {

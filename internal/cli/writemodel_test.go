@@ -8,12 +8,15 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
+const (
+	balancer  = " --focus *LoadBalancer?Service?with?a?health?check?node?port?right*"
+	portInUse = "deviations: [{requirement: api-node-port-in-use, request: update, observed: accepted, reason: known}]"
+)
+
 func TestWriteModelDecidesTheExitCode(t *testing.T) {
 	t.Parallel()
 	const (
-		balancer   = " --focus *LoadBalancer?Service?with?a?health?check?node?port?right*"
 		typeChange = " --focus *type?on?a?change?from?LoadBalancer?to?NodePort"
-		portInUse  = "deviations: [{requirement: api-node-port-in-use, request: update, observed: accepted, reason: known}]"
 		only65536  = "deviations: [{requirement: alloc-range-ipv6-112-108, reason: known}]"
 		repairRace = "format: 2\ndeviations: [{requirement: alloc-upgrade-secondary-unique, request: create, observed: accepted, reason: known}]"
 	)
@@ -42,5 +45,19 @@ func TestWriteModelDecidesTheExitCode(t *testing.T) {
 				t.Errorf("exit code %d, want %d for %q\n%s%s", code, want, c.fails, stdout, stderr)
 			}
 		})
+	}
+}
+
+func TestMergedShardsKeepTheFormatOfTheBaseline(t *testing.T) {
+	t.Parallel()
+	for header, want := range map[string]int{"": 0, "format: 2\n": 1} {
+		dir := t.TempDir()
+		putFile(t, filepath.Join(dir, "known.yaml"), header+portInUse)
+		for _, shard := range []string{"1", "2"} {
+			conformance(t, dir, strings.Fields("run --seed 1 --expectations known.yaml --fault node-port-twice --focus api-watch-* --shard "+shard+"/2 --report-dir "+shard+balancer)...)
+		}
+		if stdout, stderr, code := conformance(t, dir, "report", "merge", "1", "2", "--out", "all"); code != want {
+			t.Errorf("%q: exit code %d, want %d\n%s%s", header, code, want, stdout, stderr)
+		}
 	}
 }

@@ -112,6 +112,6 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 		if v == (writes.Value{Port: t.shared}) {
 			t.abandonShared()
 		}
-		t.rejected(a, subject, t.blameLeak(v, before, after)...)
+		t.rejectedFor(releaseLag, a, subject, t.blameLeak(v, before, after)...)
 	}
 }

@@ -65,7 +65,12 @@ func (t *trial) dropReported() {
 
 // rejected records that a valid request was rejected.
 func (t *trial) rejected(a check.Response, subject string, breaks ...spec.ID) {
-	v := check.Violation{Breaks: breaks, Field: cmp.Or(a.Fields()...), Subject: subject, Expected: "the request to be accepted"}
+	t.rejectedFor(0, a, subject, breaks...)
+}
+
+// rejectedFor is rejected for a request that a correct server may refuse for a while.
+func (t *trial) rejectedFor(within time.Duration, a check.Response, subject string, breaks ...spec.ID) {
+	v := check.Violation{Breaks: breaks, Field: cmp.Or(a.Fields()...), Subject: subject, Expected: "the request to be accepted", Within: within}
 	t.doubtful[v.Key()] = true
 	t.cp.Violated(a, v)
 }
