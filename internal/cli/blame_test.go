@@ -109,7 +109,7 @@ func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 	t.Parallel()
 	for _, c := range effort.Cases([]struct{ fault, focus, want string }{
 		{"deleted-affinity-service-served", "*generated: pairs 1", "affinity-timeouts"},
-		{"internal-local-ignored", "proxy-traffic-distribution-local-first-3", "traffic-policies"},
+		{"internal-local-ignored", "proxy-traffic-distribution-local-first-1", "traffic-policies"},
 		{"external-ips-not-served", "*generated: pairs 1", ""}, // some of its scenarios have affinity or a policy
 	}) {
 		r, _ := verdictsOf(t, "--fault", c.fault, "--focus", c.focus)

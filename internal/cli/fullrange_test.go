@@ -23,7 +23,7 @@ func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 	}{
 		{"few addresses", "10.96.0.0/24", "alloc-concurrent-dynamic", 100, 0, "free addresses, but the check needs 64 at once"},
 		{"few node ports", "10.96.0.0/24", "alloc-node-port-concurrent-dynamic", 20, 135, "free ports, but the check needs 32 at once"},
-		{"no address", "10.96.0.0/27", "alloc-static-exact", 28, 0, "the Service CIDR is too full for this check"},
+		{"no address", "10.96.0.0/27", "alloc-static-exact", 28, 0, "but the Service CIDR is too full"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := startStandIn(t, standInOptions{cidrs: c.cidr})
