@@ -171,7 +171,7 @@ linters:
             - github.com/service-conformance/conformance/internal/result
             - github.com/service-conformance/conformance/internal/model
             - github.com/service-conformance/conformance/internal/engine
-            - github.com/service-conformance/conformance/suites
+            - github.com/service-conformance/conformance/suites/
           deny: *everything
         apiservers:
           list-mode: lax

@@ -29,9 +29,9 @@ type Violation struct {
 	requests []*entry
 }
 
-// Key is the same for violations that show the same bug.
+// Key is the same for violations that show the same bug at the same level, so a SHOULD never stands in for a MUST.
 func (v *Violation) Key() string {
-	return fmt.Sprint(v.Breaks[0], " ", recap.FieldName(v.Field), " ", v.Kind)
+	return fmt.Sprint(v.Breaks[0], " ", highestLevel(v.Breaks), " ", recap.FieldName(v.Field), " ", v.Kind)
 }
 
 // Trial runs one case of a check that has many. It returns the violations that the invariants and Violated have recorded
@@ -83,6 +83,10 @@ func (m *invariants) add(wrong *entry, v Violation) {
 
 func levelOf(id spec.ID) int {
 	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(id).Level)
+}
+
+func highestLevel(ids []spec.ID) int {
+	return levelOf(slices.MaxFunc(ids, func(a, b spec.ID) int { return levelOf(a) - levelOf(b) }))
 }
 
 // requirement returns the one to report, or "" if the rule does not bind the implementation.
@@ -155,7 +159,7 @@ func (m *invariants) conclude() {
 	failedAt := -1
 	note(func(l *ledger) {
 		if l.cases != nil && !current.declared.Traffic {
-			failedAt = levelOf(slices.MaxFunc(current.subject(), func(a, b spec.ID) int { return levelOf(a) - levelOf(b) }))
+			failedAt = highestLevel(current.subject())
 		}
 	})
 	for _, v := range m.swap(nil) {

@@ -199,11 +199,12 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 			}
 			for i, c := range g {
 				result := fmt.Sprintf("%s, was %s", c.Results()[1], c.Results()[0])
-				if c.Results()[0].String() == c.Results()[1].String() && c.Bug != "" && c.Kind != Relisted {
+				switch same := c.Results()[0].String() == c.Results()[1].String(); {
+				case same && c.Bug != "" && c.Kind != Relisted:
 					result = "it also has another bug"
-				} else if c.Results()[0].String() == c.Results()[1].String() {
+				case same:
 					result = fmt.Sprintf("%s in both, but listed under another cause", c.Results()[1])
-				} else if c.Kind == Relisted && c.Old == string(check.Conformant) {
+				case c.Kind == Relisted && c.Old == string(check.Conformant):
 					result += "; the old report has this bug under another requirement"
 				}
 				fmt.Fprintf(w, "%s%s (%s): %s\n", indent, c.Requirement, c.Level, result)

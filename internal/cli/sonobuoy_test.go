@@ -244,15 +244,15 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	a, held := startAggregator(t), make(chan struct{})
 	var mu sync.Mutex
-	seen := map[string]bool{} // paths of Services
+	seen := map[string]bool{} // user agents, which name the check
 	cluster := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables", before: func(r *http.Request) {
 		if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") ||
 			!fromCheck(r) {
 			return
 		}
 		mu.Lock()
-		another := !seen[r.URL.Path]
-		seen[r.URL.Path] = true
+		another := !seen[r.UserAgent()]
+		seen[r.UserAgent()] = true
 		hold := another && len(seen) == 2
 		mu.Unlock()
 		if hold {

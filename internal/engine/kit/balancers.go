@@ -16,8 +16,10 @@ import (
 const (
 	// BalancersBound is how long a load balancer may take to come, to follow a change or to go. Clouds take minutes,
 	// and no document names a time.
-	BalancersBound    = 3 * time.Minute
-	BalancersTimeout  = 15 * time.Minute
+	BalancersBound = 3 * time.Minute
+	// BalancersTimeout limits a check that waits for load balancers.
+	BalancersTimeout = 15 * time.Minute
+	// ServiceController declares that the cloud provider's service controller provisions the load balancers.
 	ServiceController = "service-controller"
 	// ShotsForEachNode make a load balancer try every node, whether it takes them in turn or not.
 	ShotsForEachNode = 4

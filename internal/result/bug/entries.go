@@ -186,7 +186,7 @@ func separate(candidates []condition, failures, passes []terms) (chosen []condit
 		chosen, failures, left = append(chosen, best), best.excluded.filter(failures), best.excluded.filter(left)
 	}
 	slices.SortStableFunc(chosen, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
-	for i := len(chosen) - 1; i >= 0; i-- { // later choices can make an earlier one redundant
+	for i := range slices.Backward(chosen) { // later choices can make an earlier one redundant
 		if rest := slices.Concat(chosen[:i], chosen[i+1:]); together(rest).count(passes) == 0 {
 			chosen = rest
 		}

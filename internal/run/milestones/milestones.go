@@ -18,6 +18,8 @@ type Result struct {
 	Failed       []spec.ID `json:"failed,omitempty"`
 	Tested       bool      `json:"tested,omitempty"`
 	Inconclusive bool      `json:"inconclusive,omitempty"`
+	// NotPassed are the requirements of the check that it has failed or left open.
+	NotPassed []spec.ID `json:"notPassed,omitempty"`
 }
 
 // ResultOf reduces a verdict. Known deviations and SHOULD requirements fail no behavior.
@@ -25,6 +27,7 @@ func ResultOf(v *report.CheckVerdict) Result {
 	return Result{
 		Key: check.DisplayName(v.Check, v.ServiceCIDR), Failed: v.BrokenMusts(),
 		Tested: v.Verdict != check.NotJudged && v.Verdict != check.NotApplicable, Inconclusive: v.Effect == check.Unknown,
+		NotPassed: slices.DeleteFunc(slices.Clone(v.Requirements), func(id spec.ID) bool { return v.VerdictOn(id) == check.Conformant }),
 	}
 }
 
@@ -77,7 +80,7 @@ func (b *behavior) add(r Result) string {
 		delete(b.pending, r.Key)
 	}
 	// A check that has failed something else may not have reached this behavior.
-	if b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0; r.Tested {
+	if b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0 && slices.ContainsFunc(r.NotPassed, b.Includes); r.Tested {
 		b.tested, b.defined = b.tested+1, b.defined || b.defining[r.Key]
 	}
 	switch {
