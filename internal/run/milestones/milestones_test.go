@@ -23,8 +23,8 @@ func TestABehaviorIsAnnouncedOnceForAllClusters(t *testing.T) {
 		{failed, failed, []string{"upper band first: failed\n", ""}},
 		{passed, Result{Key: "other", Failed: ids}, []string{"", "upper band first: failed\n"}},
 		{Result{Key: "a", Inconclusive: true}, passed, []string{"", "upper band first: finished with problems; see the summary\n"}},
-		{Result{Key: "a", Tested: true, Failed: []spec.ID{spec.APITypeValues}}, passed, []string{"", "upper band first: ok (2 checks)\n"}},
-		{Result{Key: "a", Failed: []spec.ID{spec.APITypeValues}, NotPassed: ids}, passed, []string{"", "upper band first: finished with problems; see the summary\n"}},
+		{Result{Key: "a", Tested: true, Failed: []spec.ID{spec.APITypeValues}}, passed, []string{"field rules: failed\n", "upper band first: ok (2 checks)\n"}},
+		{Result{Key: "a", Failed: []spec.ID{spec.APITypeValues}, NotPassed: ids}, passed, []string{"field rules: failed\n", "upper band first: finished with problems; see the summary\n"}},
 	} {
 		l := New([]durations.Item{item, item})
 		if got := []string{l.Add(c.first), l.Add(c.second)}; !slices.Equal(got, c.want) {
