@@ -41,7 +41,10 @@ func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, s
 		check.NeedOtherServiceCIDR("of at least a /24", "Service CIDR %s is too small to sample", cp.CIDR())
 	}
 	var addrs []netip.Addr
-	check.Deciding(func() { addrs = sample(ctx, cp, n) }, spec.AllocDynamicAssigned)
+	check.Deciding(func() {
+		addrs = sample(ctx, cp, n)
+		Expect(slices.Contains(addrs, netip.Addr{}), check.As("spec.clusterIP").Expected("an allocated address").Observed("none")).To(BeFalse(), "a Service got no cluster IP")
+	}, spec.AllocDynamicAssigned)
 	check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cp.CIDR()), spec.AllocUpperBandFirst)
 	check.Separately(func() {
 		for _, addr := range addrs {

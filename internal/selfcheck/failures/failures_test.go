@@ -272,6 +272,8 @@ var (
 	steps       = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
 	race        = regexp.MustCompile(`concurrent|linearizab`)
 	word        = regexp.MustCompile(`[a-zA-Z]+`)
+	shownCheck  = regexp.MustCompile(`(?m)^  Check +\S+`)
+	several     = regexp.MustCompile(`failed in \d+ more check`)
 	more        = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
 )
 
@@ -297,8 +299,12 @@ func entriesOf(output string) (entries []string, total int) {
 }
 
 // sameWords compares two failures without numbers and addresses, and therefore without the order of backends and the line
-// breaks. It ignores the steps of a check with concurrent requests.
+// breaks. It ignores the steps of a check with concurrent requests. If several checks fail a requirement, the one with the shortest
+// reproducer is shown, which can differ between runs. Then only the requirement is compared.
 func sameWords(a, b string) bool {
+	if several.MatchString(a) && several.MatchString(b) && shownCheck.FindString(a) != shownCheck.FindString(b) {
+		a, b = shownCheck.Split(a, 2)[0], shownCheck.Split(b, 2)[0]
+	}
 	gist := func(text string) []string {
 		if strings.Contains(a+b, "concurrent") {
 			text = steps.ReplaceAllString(text, "")
