@@ -78,6 +78,8 @@ type Description struct {
 	// Admission is set where the operators may have configured what the API server admits. A run asks it before it
 	// begins (check.FindAdmission), and puts here what it found. nil means that Services are stored as they are sent.
 	Admission *Admission `json:"admission,omitempty"`
+	// Unserved are optional features that the claim only implies, and that the proxy ignores (check.FindUnserved). Their traffic is not tested.
+	Unserved []string `json:"unserved,omitempty"`
 	// Shared is what all checks share that ask for no range of their own, and that one of them may have for itself while no other check runs: the ranges of a cluster.
 	Shared *SharedRanges `json:"shared,omitempty"`
 	// Nobody are addresses of the candidate's own networks that nobody has, at most one of each family, for what is to stay with the candidate. Without one, checks take

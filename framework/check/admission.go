@@ -56,11 +56,20 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 		return nil, nil, err
 	}
 	defer lease.Release()
-	cp, err := newControlPlane(lease, &Declaration{Name: "admission"}, "", &what)
+	err = inProbeNamespace(ctx, lease, &what, "admission", func(cp *ControlPlane, namespace string) error {
+		found, accepted, err = askAdmission(ctx, cp, namespace)
+		return err
+	})
+	return found, accepted, err
+}
+
+// inProbeNamespace runs a probe outside of any check, in a namespace that it removes afterwards.
+func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *candidate.Description, purpose string, probe func(cp *ControlPlane, namespace string) error) (err error) {
+	cp, err := newControlPlane(lease, &Declaration{Name: purpose}, "", what)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	name := "conformance-admission-" + strings.ToLower(rand.Text()[:6])
+	name := "conformance-" + purpose + "-" + strings.ToLower(rand.Text()[:6])
 	cp.spaces = []string{name}
 	defer func() {
 		cleaning, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
@@ -69,14 +78,18 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 			err = e
 		}
 	}()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: "admission"}}}
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: purpose}}}
 	lease.Access().Metadata.AddTo(ns)
 	if _, err := candidate.Create(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
-		return nil, nil, fmt.Errorf("create namespace %s: %w", name, err)
+		return fmt.Errorf("create namespace %s: %w", name, err)
 	}
+	return probe(cp, name)
+}
+
+func askAdmission(ctx context.Context, cp *ControlPlane, namespace string) (found *candidate.Admission, accepted []string, _ error) {
 	found = &candidate.Admission{}
 	for _, t := range trials() {
-		a, err := cp.roundTrip(ctx, http.MethodPost, "/api/v1/namespaces/"+name+"/services", "application/json", encode(t.service), []RequestOption{DryRun()})
+		a, err := cp.roundTrip(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/services", "application/json", encode(t.service), []RequestOption{DryRun()})
 		switch {
 		case err != nil:
 			return nil, nil, err

@@ -24,29 +24,23 @@ func Claiming(features ...string) Option {
 	return func(d *Declaration) { d.claiming = append(d.claiming, features...) }
 }
 
-// claimed reports whether the candidate claims a feature.
-func claimed(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
-
-// storedByDistributions are features that are values of core fields. A distribution need not implement them, but its API server
-// stores them.
-var storedByDistributions = []string{spec.FeatureLoadBalancer, spec.FeatureHealthCheckNodePort, spec.FeatureSCTP}
-
-// usable reports whether the running check may use a feature.
-func usable(feature string) bool {
-	return claimed(feature) || ClaimsByName(spec.ProfileDistribution) && current != nil && !current.declared.Traffic &&
-		slices.Contains(storedByDistributions, feature) && refusedFeature(feature) == ""
+// claimed reports whether the running check may rely on a feature.
+func claimed(feature string) bool {
+	return usable(feature) && (current == nil || !current.declared.Traffic || !slices.Contains(setup.ignored, feature))
 }
 
-func (s *Setup) claims(feature string) bool {
-	if s.Features != nil && !slices.Contains(s.Features, feature) {
-		return false
-	}
-	return s.Profiles == nil || !spec.IsOptional(feature) || slices.Contains(s.Profiles, spec.Profile(feature))
+// usable reports whether a check may write a Service with a feature. The proxy may still ignore it.
+func usable(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
+
+func (s *Setup) claim() *verdict.Claim {
+	return &verdict.Claim{Profiles: s.Profiles, Features: s.Features, Unserved: s.ignored}
 }
+
+func (s *Setup) claims(feature string) bool { return s.claim().Allows(feature, spec.Default()) }
 
 // Claims reports whether the check may use a feature that its requirements are not about. Where it may, the report says that it did.
 func (cp *ControlPlane) Claims(feature string) bool {
-	if !usable(feature) {
+	if !claimed(feature) {
 		return false
 	}
 	uses(feature)
@@ -86,7 +80,7 @@ func about(d *Declaration, feature string) bool {
 func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
-		if !usable(f) {
+		if !claimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) { // a health check node port needs that type, but no load balancer IP
 			skip(verdict.UsesUnclaimed, notClaimed(f))
 		}
 		uses(f)
@@ -97,6 +91,9 @@ func notClaimed(features ...string) string {
 	for _, f := range features {
 		if why := refusedFeature(f); why != "" {
 			return fmt.Sprintf("it uses %s, which admission control rejects: %s", f, why)
+		}
+		if slices.Contains(setup.ignored, f) {
+			return fmt.Sprintf("it uses %s, which the proxy does not serve", f)
 		}
 	}
 	return fmt.Sprintf("it uses %s, which is not claimed or declared", strings.Join(features, ", "))
@@ -177,7 +174,7 @@ func (n *Network) claimedForm(svc *corev1.Service) *corev1.Service {
 	if len(svc.Spec.ExternalIPs) > 0 && !claimed(spec.FeatureExternalIPs) {
 		svc.Spec.ExternalIPs, lost = nil, append(lost, spec.FeatureExternalIPs)
 	}
-	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !claimed(spec.FeatureLoadBalancer) {
+	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !usable(spec.FeatureLoadBalancer) {
 		svc.Spec.Type, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = corev1.ServiceTypeNodePort, nil, nil
 		lost = append(lost, spec.FeatureLoadBalancer)
 	}

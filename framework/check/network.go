@@ -113,6 +113,9 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 // Declared is what the implementation declares of itself; empty if it does not.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
+	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.what.Declarations[d] != "every-address" {
+		return "cluster-ip" // which the documentation promises to every user
+	}
 	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.what.Declarations[d])
 }
 
@@ -360,10 +363,13 @@ func Endpoint(pod candidate.Pod, family corev1.IPFamily) discoveryv1.Endpoint {
 // Slice returns an EndpointSlice for the Service, not created yet, that lists the pods as ready endpoints of the primary family. Its
 // ports have the names and protocols of the Service's ports and their numeric targets.
 func (n *Network) Slice(svc *corev1.Service, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
-	family := n.PrimaryFamily()
+	return sliceOf(n.Name(svc.Name), svc, n.PrimaryFamily(), pods...)
+}
+
+func sliceOf(name string, svc *corev1.Service, family corev1.IPFamily, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
 	s := &discoveryv1.EndpointSlice{
 		ObjectMeta: metav1.ObjectMeta{
-			Name: n.Name(svc.Name), Namespace: svc.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: svc.Name},
+			Name: name, Namespace: svc.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: svc.Name},
 		},
 		AddressType: discoveryv1.AddressType(family),
 	}

@@ -65,7 +65,12 @@ var byCapability = map[spec.Capability]string{
 }
 
 // SlowAsked reports whether the run asks for slow checks, so that this one may take minutes.
-func SlowAsked() bool { return setup.Slow }
+func SlowAsked() bool { return setup.Slow && !setup.Essential }
+
+// omitsAdvisory reports whether a check is left out because it tests no MUST, and is slow or keeps all others waiting.
+func (s *Setup) omitsAdvisory(d *Declaration) bool {
+	return s.Essential && (d.Slow || d.alone) && !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
+}
 
 // DoesNotBind ends the check as not applicable: the requirement does not bind the candidate.
 func DoesNotBind(format string, args ...any) {
@@ -130,7 +135,7 @@ func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.
 // CanRun is Declaration.Runnable for a run with this setup.
 func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 	reason, _ := s.inapplicable(what, d)
-	return reason == "" && !d.needsUnknownVersion(what) && (!d.Slow || s.Slow) && (d.disruptive == "" || !inUse(what)) &&
+	return reason == "" && !d.needsUnknownVersion(what) && (!d.Slow || s.Slow) && !s.omitsAdvisory(d) && (d.disruptive == "" || !inUse(what)) &&
 		!slices.ContainsFunc(d.needs, func(n spec.Capability) bool { return !what.Has(n) })
 }
 

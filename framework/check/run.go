@@ -75,7 +75,8 @@ func configure(runs []Setup) {
 			s.RunID = strings.ToLower(rand.Text()[:6])
 		}
 		if s.Candidate != nil {
-			s.admission = s.Candidate.Describe().Admission
+			what := s.Candidate.Describe()
+			s.admission, s.ignored = what.Admission, what.Unserved
 		}
 	}
 	setup, declared.building = inTurn[0], nil
@@ -141,6 +142,9 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	needed(&what, d)
 	if d.Slow {
 		NeedSlow("it takes minutes on a real server")
+	}
+	if setup.omitsAdvisory(d) {
+		LeaveUnjudged(BySlow, "it tests no MUST, and would hold up the run")
 	}
 	if d.disruptive != "" && inUse(&what) {
 		LeaveUnjudged(byDisposable, "%s", withheldBecause(d.disruptive))
@@ -282,7 +286,7 @@ func (s *Setup) inapplicable(what *candidate.Description, d *Declaration) (_ ver
 	}
 	// One claimed requirement is reason enough to run the check, unless it is about a feature that must not be used.
 	first := spec.Default().Get(d.Requirements[0])
-	usable := s.claims(first.Feature) && refusedFeature(first.Feature) == ""
+	usable := s.claims(first.Feature) && refusedFeature(first.Feature) == "" && (first.Area != spec.Proxy || !slices.Contains(s.ignored, first.Feature))
 	if usable && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return s.unclaimed(id) == "" }) {
 		return "", ""
 	}
@@ -296,7 +300,9 @@ func (s *Setup) unclaimed(id spec.ID) string {
 		return fmt.Sprintf("admission control rejects the feature %s: %s", r.Feature, refusedFeature(r.Feature))
 	case !s.claims(r.Feature):
 		return fmt.Sprintf("feature %s is not claimed", r.Feature)
-	case s.Profiles != nil && !slices.Contains(s.Profiles, r.Profile):
+	case r.Area == spec.Proxy && slices.Contains(s.ignored, r.Feature):
+		return fmt.Sprintf("the proxy does not serve the feature %s", r.Feature)
+	case !s.claim().Includes(r):
 		return fmt.Sprintf("profile %s is not claimed", r.Profile)
 	}
 	return ""

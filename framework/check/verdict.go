@@ -220,6 +220,8 @@ type Setup struct {
 	OnlyServiceCIDRs bool
 	// Slow includes checks that take long (filling a /16).
 	Slow bool
+	// Essential limits Slow to what decides a MUST: no slow check of a SHOULD or a MAY, and no larger samples.
+	Essential bool
 	// Select decides which checks run; nil selects all.
 	Select func(Declaration) bool
 	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.
@@ -269,6 +271,7 @@ type Setup struct {
 	Beside candidate.Shard
 
 	admission *candidate.Admission // of the candidate
+	ignored   []string             // see candidate.Description.Unserved
 	unserved  *sync.Map            // the optional paths that it does not serve, as keys
 	violated  *sync.Map            // the violations of invariants that this worker has reported
 	givenIPs  *sync.Map            // the addresses that FreeClusterIPs has given to its checks

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -116,12 +117,32 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		case v == InPart:
 			b.Details = append(b.Details, words.Say("grounds-incomplete"))
 		}
+		if names := r.leftOutOf(&g); len(names) > 0 && (v == InPart || v == check.Conformant) {
+			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(names, ", ")))
+		}
 		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == check.Conformant) {
 			b.Details = append(b.Details, words.Count("n-known", n))
 		}
 		all = append(all, b)
 	}
 	return all
+}
+
+// leftOutOf returns the profiles and features of a behavior's MUSTs that are not claimed, or that the cluster forbids or ignores.
+func (r *Report) leftOutOf(g *verdict.Group) (names []string) {
+	claim := r.claim(r.catalogue())
+	for _, q := range g.Members {
+		forbidden := r.Candidate.Admission != nil && r.Candidate.Admission.Refused[q.Feature] != ""
+		switch {
+		case q.Level != spec.Must, claim.Includes(q.Requirement) && !forbidden:
+		case claim.ListsFeature(q.Feature):
+			names = append(names, string(q.Profile))
+		default:
+			names = append(names, q.Feature)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // BehaviorSoFar describes a behavior by the results of a run that is still going on. It is empty if they do not test it.

@@ -50,7 +50,7 @@ func (x *Expectation) deviation(revision int) verdict.Deviation {
 
 func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	claim := verdict.Claim{
-		Missing: r.missingEvidence(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
+		Unserved: r.Candidate.Unserved, Missing: r.missingEvidence(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
 		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0,
 	}
 	if s := r.Selection; s != nil {

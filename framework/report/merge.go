@@ -114,7 +114,7 @@ func Described(parts []Part) candidate.Description {
 			d.Surroundings, d.Witnesses = what.Surroundings, what.Witnesses
 		}
 		if what.Has(spec.DataPlane) && !d.Has(spec.DataPlane) {
-			d.Lacks, d.ExternalClientIPs = what.Lacks, what.ExternalClientIPs
+			d.Lacks, d.ExternalClientIPs, d.Unserved = what.Lacks, what.ExternalClientIPs, what.Unserved
 		} else {
 			d.Lacks = slices.DeleteFunc(slices.Clone(d.Lacks), what.Has)
 		}

@@ -20,9 +20,8 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	if r.SchemaVersion < tellsNotJudged {
 		return 0
 	}
-	profiles := spec.ExpandProfiles([]spec.Profile{profile})
 	for _, v := range r.Requirements {
-		if slices.Contains(profiles, v.Profile) && v.Verdict == check.NotApplicable {
+		if v.Verdict == check.NotApplicable && r.countsToward(profile, &v) {
 			n++
 		}
 	}

@@ -19,11 +19,12 @@ const (
 	OtherNodePortRange  Exemption = "node-port-range" // or about another node port range
 	OtherIPFamilies     Exemption = "ip-families"     // it needs dual-stack on a single-stack cluster, or the reverse
 	ThirdNode           Exemption = "three-nodes"
-	RoutedClient        Exemption = "routed-client"   // an external client with routes through the nodes
-	ComponentControl    Exemption = "control"         // of API servers, controllers, nodes, Pod status or the proxy's process
-	AfterKnownDeviation Exemption = "known-deviation" // it stopped where it also stops on Kubernetes
-	SCTPTraffic         Exemption = "sctp"            // it sends SCTP traffic, and the claim does not name SCTP
-	MoreDepth           Exemption = "depth"           // it is slow, and other checks have decided what it deepens; never in a certificate
+	RoutedClient        Exemption = "routed-client"    // an external client with routes through the nodes
+	ComponentControl    Exemption = "control"          // of API servers, controllers, nodes, Pod status or the proxy's process
+	AfterKnownDeviation Exemption = "known-deviation"  // it stopped where it also stops on Kubernetes
+	SCTPTraffic         Exemption = "sctp"             // it sends SCTP traffic, and the claim does not name SCTP
+	OptionalFeature     Exemption = "optional-feature" // the run cannot test an optional feature that the claim only implies
+	MoreDepth           Exemption = "depth"            // it is slow, and other checks have decided what it deepens; never in a certificate
 )
 
 // exemptWithout are the capabilities that a cluster need not have.
@@ -49,8 +50,19 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 		return SCTPTraffic
 	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.decidedWithout(d):
 		return MoreDepth
+	case r.waives(d.Requirements):
+		return OptionalFeature
 	}
 	return ""
+}
+
+// waives reports whether a check is mainly about an optional feature that need not be tested.
+func (r *Report) waives(ids []spec.ID) bool {
+	if r.Selection == nil || len(ids) == 0 {
+		return false
+	}
+	claim, q := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}, r.catalogue().Get(ids[0])
+	return q != nil && claim.Waives(q)
 }
 
 // decidedWithout reports whether other checks have decided every requirement that a check deepens. Bounds from a sample do

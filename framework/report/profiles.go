@@ -23,6 +23,11 @@ type ProfileVerdict struct {
 // MustsOwed is how many MUST requirements would have to be tested to complete the profile.
 func (p *ProfileVerdict) MustsOwed() int { return p.MustsNotJudged - p.MustsOutOfScope }
 
+// countsToward reports whether a requirement belongs to a profile in the catalogue of the report.
+func (r *Report) countsToward(p spec.Profile, v *RequirementVerdict) bool {
+	return p.Covers(&spec.Requirement{Profile: v.Profile}) || p.Parts() != nil && p.Covers(r.catalogue().Get(v.ID))
+}
+
 // essential is the capability without which only the margins of a profile can be tested, such as what kube-proxy does on
 // a node without IPVS.
 var essential = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}

@@ -67,8 +67,8 @@ func (r *Report) mustCounts() Counts {
 func (r *Report) ProfileResults() []ProfileVerdict {
 	all := r.ProfileStandings()
 	for i := range all {
-		n, parts := &all[i].Requirements, append(slices.Clone(all[i].Profile.Parts()), all[i].Profile)
-		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && slices.Contains(parts, v.Profile) }).NonConformant
+		n := &all[i].Requirements
+		failed := r.countResults(func(v RequirementVerdict) bool { return len(v.BlockedBy) > 0 && r.countsToward(all[i].Profile, &v) }).NonConformant
 		n.NonConformant, n.Unknown, n.Blocked = n.NonConformant+failed, n.Undecided()-failed, 0
 		n.NotApplicable = r.NotApplicableOf(all[i].Profile)
 	}

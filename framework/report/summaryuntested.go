@@ -127,7 +127,7 @@ type exemptionWord struct {
 var exemptionWords = []exemptionWord{
 	{OtherServiceCIDR, "for-service-cidr"}, {OtherNodePortRange, "for-node-port-range"}, {OtherIPFamilies, "for-ip-families"},
 	{ThirdNode, "for-three-nodes"}, {RoutedClient, "for-routed-client"}, {ComponentControl, "for-control"}, {AfterKnownDeviation, "for-known-deviation"},
-	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"},
+	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"}, {OptionalFeature, "for-optional-feature"},
 }
 
 // outOfScopeItems counts each requirement that is out of scope under the exemption of its first such check.

@@ -147,8 +147,12 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 	}
 	features, verdicts := &extended{}, map[spec.Profile]check.Verdict{}
+	claim := r.claim(catalogue)
 	for i := range r.Requirements {
 		v := &r.Requirements[i]
+		if q := catalogue.Get(v.ID); q != nil && claim.Implies(q) { // it counts toward the wider profile alone
+			continue
+		}
 		if spec.IsOptional(string(v.Profile)) {
 			features.add(v)
 			continue
@@ -175,10 +179,10 @@ func (r *Report) YAML() ([]byte, error) {
 	standings := r.ProfileStandings()
 	for _, p := range standings {
 		verdicts[p.Profile] = p.Verdict
-		if parts := p.Profile.Parts(); parts != nil {
+		if p.Profile.Parts() != nil {
 			whole := profileEntry{Name: string(p.Profile)}
 			for i := range r.Requirements {
-				if v := &r.Requirements[i]; slices.Contains(parts, v.Profile) {
+				if v := &r.Requirements[i]; r.countsToward(p.Profile, v) {
 					whole.Core.add(v)
 				}
 			}

@@ -59,6 +59,8 @@ type Selection struct {
 	OtherRanges bool `json:"otherRanges,omitempty"`
 	// Slow includes slow checks.
 	Slow bool `json:"slow,omitempty"`
+	// Essential is that of check.Setup.
+	Essential bool `json:"essential,omitempty"`
 	// Shard selects, of the checks that the rest selects, those of one shard; the zero value selects all.
 	Shard candidate.Shard `json:"shard,omitzero"`
 	// Beside says that the other shards may be at work on the same candidate.
@@ -117,7 +119,11 @@ type Options struct {
 
 // Claims reports whether an optional feature is claimed.
 func (s *Selection) Claims(feature string) bool {
-	return (len(s.Features) == 0 || slices.Contains(s.Features, feature)) && (len(s.Profiles) == 0 || slices.Contains(spec.ExpandProfiles(s.Profiles), spec.Profile(feature)))
+	return s.claim().Allows(feature, spec.Default())
+}
+
+func (s *Selection) claim() *verdict.Claim {
+	return &verdict.Claim{Profiles: s.Profiles, Features: s.Features}
 }
 
 // Claimed are the requirements that the candidate claims and that a check decides.
@@ -128,8 +134,7 @@ func (s *Selection) Claimed(declarations []check.Declaration) map[spec.ID]bool {
 			continue
 		}
 		for _, id := range d.Requirements {
-			r := spec.Default().Get(id)
-			if (len(s.Features) == 0 || slices.Contains(s.Features, r.Feature)) && (len(s.Profiles) == 0 || slices.Contains(spec.ExpandProfiles(s.Profiles), r.Profile)) {
+			if s.claim().Includes(spec.Default().Get(id)) {
 				claimed[id] = true
 			}
 		}
@@ -232,7 +237,7 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
-	setup.Priorities = s.Priorities
+	setup.Priorities, setup.Essential = s.Priorities, s.Essential
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {

@@ -105,11 +105,12 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	for i := range c.Requirements {
 		r := &c.Requirements[i]
 		c.byID[r.ID] = r
-		if r.Basis != "" || r.Profile != "" {
+		if r.Basis != "" || r.Profile != "" || r.AlsoIn != "" {
 			problems = append(problems, fmt.Errorf("%s: %s: basis and profile are derived from sources and feature; remove them", origin[r.ID], r.ID))
 		}
 		r.Basis = c.basis(r)
 		r.Profile = r.profile()
+		r.AlsoIn = r.alsoIn()
 		for _, p := range c.problems(r) {
 			problems = append(problems, fmt.Errorf("%s: %s: %w", origin[r.ID], r.ID, p))
 		}

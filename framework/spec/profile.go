@@ -24,7 +24,7 @@ const (
 )
 
 // ProfileDistribution is what every Kubernetes user relies on. It has no requirements of its own: claiming it claims
-// its Parts.
+// its Parts, and covers every other feature that the cluster offers (Requirement.AlsoIn).
 const ProfileDistribution Profile = "distribution"
 
 // Parts returns the profiles that p consists of, or nil if it has requirements of its own.
@@ -35,6 +35,19 @@ func (p Profile) Parts() []Profile {
 	return []Profile{
 		ProfileCore, FeatureEndpointControllers, FeatureExternalName, FeatureHeadlessService, FeatureNodePort, FeatureServiceDNS, FeatureSessionAffinity, FeatureUDP,
 	}
+}
+
+// Covers reports whether a requirement counts toward the profile.
+func (p Profile) Covers(r *Requirement) bool {
+	return r != nil && (r.Profile == p || r.AlsoIn == p || slices.Contains(p.Parts(), r.Profile))
+}
+
+// alsoIn puts everything into the distribution profile that is not about kube-proxy itself.
+func (r *Requirement) alsoIn() Profile {
+	if profileOfFeature[r.Feature] != "" || slices.Contains(ProfileDistribution.Parts(), r.Profile) {
+		return ""
+	}
+	return ProfileDistribution
 }
 
 // RequiredBy returns the value that the claimed profiles require in place of a declaration, or "" if they leave the choice.

@@ -163,6 +163,8 @@ type Requirement struct {
 	Basis Basis `json:"basis,omitempty"`
 	// Profile is what a candidate claims that is judged by the requirement. It is not written in the catalogue, see Catalogue.Profiles.
 	Profile Profile `json:"profile,omitempty"`
+	// AlsoIn is a profile that covers the requirement although Profile is none of its parts. It is not written in the catalogue.
+	AlsoIn Profile `json:"alsoIn,omitempty"`
 	// Versions is the constraint on the Kubernetes version that the requirement applies to; empty means all.
 	Versions string `json:"versions,omitempty"`
 	// Needs are the capabilities that a check of the requirement needs.

@@ -29,7 +29,8 @@ func newCertify() *cobra.Command {
 		Long: `Test everything that an implementation file claims, and write a bundle as a directory and a .tar.gz archive.
 The bundle holds the reports, the implementation file, logs, versions and checksums. Use "conformance report verify" to verify it.
 
-All checks run, including the slow ones. A failure is a known deviation only if Kubernetes of the same release fails that check in
+Every check of a MUST runs; --slow adds the slow checks of other levels, and larger samples.
+A failure is a known deviation only if Kubernetes of the same release fails that check in
 its default configuration. The implementation file must set organization, project, version, url and contact. A Kubernetes
 distribution claims "profiles: [distribution]", which one disposable cluster with two workers completes.
 
@@ -87,6 +88,9 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 		return usage("%w", err)
 	}
 	f.ReportDir, f.Certificate = dir, true
+	if !f.Slow && !f.given.Changed("essential") {
+		f.pin("essential", true)
+	}
 	f.pin("slow", true) // a MUST that only a slow check judges is a part of its profile
 	program, err := digestOfProgram()
 	if err != nil {

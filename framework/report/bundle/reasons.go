@@ -160,13 +160,12 @@ func (a *audit) rejection(feature string) string {
 }
 
 func (a *audit) claims(feature string) bool {
-	return includes(a.claim.Features, feature) && (!spec.IsOptional(feature) || includes(a.profiles, spec.Profile(feature)))
+	return a.scope.Allows(feature, a.index.Requirements) && !slices.Contains(a.scope.Unserved, feature)
 }
 
 // includes reports whether a requirement is inside the claim.
 func (a *audit) includes(id spec.ID) bool {
-	q := a.index.Requirements.Get(id)
-	return a.claims(q.Feature) && includes(a.profiles, q.Profile)
+	return a.scope.Includes(a.index.Requirements.Get(id))
 }
 
 // unclaimed returns the first requirement of a check that is outside the claim, or nil.
@@ -203,6 +202,9 @@ func (s skip) usesRejected() bool { return s.observe(s.rejection(s.values[0]) !=
 
 // usesUnclaimed cannot tell whether the check uses the features: that depends on the requests that it sends.
 func (s skip) usesUnclaimed() bool {
+	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.scope.Profiles, q.AlsoIn) {
+		return false // no declaration takes it out of that profile
+	}
 	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
 	for name := range strings.SplitSeq(s.values[0], ", ") {
 		if value, ok := everywhere[spec.Declarable(name)]; ok {
@@ -243,7 +245,7 @@ func (s skip) declared(d spec.Declarable, value string) bool {
 
 func (s skip) declaredOtherwise() bool {
 	d, needed, value := spec.Declarable(s.values[0]), s.values[1], s.values[2]
-	if s.Revision >= 3 && spec.RequiredBy(s.profiles, d) != "" {
+	if s.Revision >= 3 && spec.RequiredBy(s.scope.Profiles, d) != "" {
 		return false
 	}
 	return s.observe(s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed) && (value != "" || s.SchemaVersion == 1))

@@ -30,13 +30,15 @@ const lastRevision3 = 26
 // lastRevision4 is the same for a revision below 5.
 const lastRevision4 = 27
 
+// lastRevision5 is the same for a revision below 6.
+const lastRevision5 = 28
+
 // audit compares the check results of a report with the index of its catalogue.
 type audit struct {
 	*report.Report
 	index *catalogues.Index
 	claim *report.Selection
-	// profiles are those of the claim, with their parts.
-	profiles []spec.Profile
+	scope verdict.Claim
 	// observed counts the results that are not applicable because of something that only the run could see.
 	observed int
 	findings []string
@@ -52,7 +54,7 @@ func (a *audit) find(format string, args ...any) {
 // every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
 func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	a := &audit{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrs: map[string][]string{}}
-	a.profiles = spec.ExpandProfiles(a.claim.Profiles)
+	a.scope = verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features, Unserved: r.Candidate.Unserved}
 	for _, c := range r.Checks {
 		a.cidrs[c.Check] = append(a.cidrs[c.Check], c.ServiceCIDR)
 	}
@@ -68,8 +70,13 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
 	}
 	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 || r.Revision < 4 && version > lastRevision3 ||
-		r.Revision < 5 && version > lastRevision4 {
+		r.Revision < 5 && version > lastRevision4 || r.Revision < 6 && version > lastRevision5 {
 		a.find("catalogue %d was not published with report revision %d", version, r.Revision)
+	}
+	for _, feature := range r.Candidate.Unserved {
+		if a.scope.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
+			a.find("feature %s was left out as not served, but the claim requires it", feature)
+		}
 	}
 	for i := range r.Checks {
 		a.result(&r.Checks[i])
@@ -177,10 +184,10 @@ func (a *audit) universal(c *report.CheckVerdict) bool {
 }
 
 func (a *audit) completeness() {
-	claimed := map[spec.ID]bool{}
+	claimed, planned := map[spec.ID]bool{}, verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features}
 	for _, c := range a.Checks {
 		for _, id := range c.Requirements {
-			if q := a.index.Requirements.Get(id); q != nil && includes(a.claim.Features, q.Feature) && includes(a.profiles, q.Profile) {
+			if q := a.index.Requirements.Get(id); q != nil && planned.Includes(q) {
 				claimed[id] = true
 			}
 		}

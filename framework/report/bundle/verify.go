@@ -170,7 +170,10 @@ func ofExcuses(r *report.Report) (findings []string) {
 func Uncovered(r *report.Report) (lines []string) {
 	untested := r.UntestedClaims()
 	for _, p := range r.Profiles {
-		if n := p.MustsOwed(); n > 0 && p.Profile.Parts() == nil {
+		told := slices.ContainsFunc(r.Profiles, func(part report.ProfileVerdict) bool {
+			return slices.Contains(p.Profile.Parts(), part.Profile) && part.MustsOwed() > 0
+		})
+		if n := p.MustsOwed(); n > 0 && !told {
 			lines = append(lines, fmt.Sprintf("profile %s is claimed, but %d of its MUST requirements were not tested%s", p.Profile, n, firstUnjudged(r, p.Profile)))
 			untested = slices.DeleteFunc(untested, func(name spec.Profile) bool { return name == p.Profile })
 		}
@@ -185,7 +188,7 @@ func Uncovered(r *report.Report) (lines []string) {
 func firstUnjudged(r *report.Report, profile spec.Profile) string {
 	for _, u := range r.NotJudged() {
 		q := spec.Default().Get(u.ID)
-		if q == nil || q.Profile != profile || q.Level != spec.Must || u.OutOfScope {
+		if !profile.Covers(q) || q.Level != spec.Must || u.OutOfScope {
 			continue
 		}
 		text := fmt.Sprintf(", such as %s: %s", u.ID, u.Why)

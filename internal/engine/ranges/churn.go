@@ -45,6 +45,10 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	if n > quickSample && cp.Has(spec.SmallServiceCIDR) {
 		check.NeedSlow("it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 	}
+	partial := n == largestSample
+	if n > quickSample && cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked() { // FillAddedCIDRs finds the edge of the bands exactly
+		n, partial = quickSample, true
+	}
 	held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.Upper/8))
 	taken := cp.AddressesInUse(ctx, cidr)
 	addrs := churnAddresses(ctx, cp, n, sampleClients)
@@ -68,7 +72,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	}, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
 	bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
 	check.InPart(bounds.record(), spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)
-	if n == largestSample {
+	if partial {
 		check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cidr), spec.AllocUpperBandFirst, spec.AllocDynamicFree)
 	}
 	check.Deciding(func() {

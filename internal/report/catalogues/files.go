@@ -86,7 +86,7 @@ func (all records) index() (*Index, error) {
 			index.Deviations = append(index.Deviations, *r.Deviation)
 		case r.Requirement != nil:
 			q := r.Requirement
-			full := spec.Requirement{ID: q.ID, Area: q.Area, Level: q.Level, Feature: q.Feature, Basis: q.Basis, Profile: q.Profile, Versions: q.Versions}
+			full := spec.Requirement{ID: q.ID, Area: q.Area, Level: q.Level, Feature: q.Feature, Basis: q.Basis, Profile: q.Profile, AlsoIn: q.AlsoIn, Versions: q.Versions}
 			for _, id := range q.BuildsOn {
 				full.BuildsOn = append(full.BuildsOn, spec.Foundation{ID: id})
 			}

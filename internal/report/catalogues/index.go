@@ -62,6 +62,7 @@ type requirement struct {
 	Feature  string       `json:"feature"`
 	Basis    spec.Basis   `json:"basis"`
 	Profile  spec.Profile `json:"profile"`
+	AlsoIn   spec.Profile `json:"alsoIn,omitempty"`
 	Versions string       `json:"versions,omitempty"`
 	BuildsOn []spec.ID    `json:"buildsOn,omitempty"`
 }
@@ -173,7 +174,7 @@ func current(fsys fs.FS, declared []Check) (all records, err error) {
 
 func (all records) addRequirements(c *spec.Catalogue) {
 	for _, r := range c.Requirements {
-		q := requirement{r.ID, r.Area, r.Level, r.Feature, r.Basis, r.Profile, r.Versions, nil}
+		q := requirement{r.ID, r.Area, r.Level, r.Feature, r.Basis, r.Profile, r.AlsoIn, r.Versions, nil}
 		for _, f := range r.BuildsOn {
 			implied := slices.ContainsFunc(r.BuildsOn, func(g spec.Foundation) bool { return slices.Contains(c.Foundations(g.ID), f.ID) })
 			if !implied {

@@ -96,7 +96,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := byID[id]
-		r.Incomplete = r.Incomplete || r.weak && !r.exact
+		r.Incomplete = (r.Incomplete || r.weak && !r.exact) && !claim.Waives(r.Requirement)
 		v.Requirements = append(v.Requirements, r)
 	}
 }
@@ -165,7 +165,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 	complete := behaviorsDecided && claim.CoversDistribution && !claim.Unfinished
 	for _, p := range catalogue.Profiles() {
 		g := v.group(string(p), !claim.Unfinished, func(r *Requirement) bool { return r.Profile == p })
-		if g.Verdict == NotApplicable {
+		if g.Verdict == NotApplicable || !claim.listsProfile(p) {
 			continue
 		}
 		if slices.Contains(claim.Untestable, p) {
@@ -175,8 +175,9 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 			found, complete = found+1, complete && g.Verdict != NotTested
 		}
 	}
-	if claim.names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) {
-		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts), func(r *Requirement) bool { return slices.Contains(parts, r.Profile) })
+	narrower := slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.AlsoIn != "" && !claim.Includes(r.Requirement) })
+	if claim.names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
+		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts), func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
 		g.Verdict = worse(g.Verdict, NotTested)
 		v.Profiles = append(v.Profiles, g)
 	}

@@ -3,8 +3,6 @@
 package verdict
 
 import (
-	"slices"
-
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -64,6 +62,8 @@ type Claim struct {
 	// Profiles and Features are those that are claimed by name. An empty list claims all.
 	Profiles []spec.Profile
 	Features []string
+	// Unserved are features that are only implied, and that the proxy ignores.
+	Unserved []string
 	// Untestable are profiles whose subject the cluster lacks, such as DualStack on a single-stack cluster.
 	Untestable []spec.Profile
 	// CoversDistribution says that the claimed suites and features include all of that profile.
@@ -82,14 +82,4 @@ type Policy struct {
 	RequireComplete bool
 	// Revision3 selects the rules of reports up to that revision. They have no objections, and any failed dependency is a cause.
 	Revision3 bool
-}
-
-// Includes reports whether a requirement is inside the claim.
-func (c *Claim) Includes(q *spec.Requirement) bool {
-	return (len(c.Features) == 0 || slices.Contains(c.Features, q.Feature)) &&
-		(len(c.Profiles) == 0 || slices.Contains(spec.ExpandProfiles(c.Profiles), q.Profile))
-}
-
-func (c *Claim) names(p spec.Profile) bool {
-	return slices.Contains(c.Profiles, p) || slices.Contains(c.Features, string(p))
 }

@@ -81,7 +81,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	if t.Scheduled {
 		e.outlook = newOutlook(p.Selection, &run)
-		if p.Quick == nil { // a quick run is about the six behaviors anyway, and its longest wait has to start at once
+		if p.Quick == nil && !p.Essential { // those runs start their longest waits at once
 			o.First = e.outlook.first()
 		}
 		o.Priorities = e.outlook.priorities(&o, t.SpareNodes)

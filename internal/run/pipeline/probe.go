@@ -46,6 +46,13 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 			fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
 		}
 	}
+	if p.Traffic {
+		if what.Unserved, err = p.Unserved(ctx, described{c, what}); err != nil {
+			fmt.Fprintf(p.Out, "warning: cannot determine which optional features the proxy serves, so all are tested: %v\n", err)
+		} else if len(what.Unserved) > 0 {
+			fmt.Fprintf(p.Out, "note: accepted by the API server, but not served and so not tested with traffic: %s\n", strings.Join(what.Unserved, ", "))
+		}
+	}
 	run.Candidate, run.Started = what, time.Now()
 	run.Expectations, err = p.ExpectationsFor(&what)
 	return err

@@ -53,7 +53,7 @@ var Setups = sync.OnceValue(func() []Setup { // so that only the self-test pays 
 })
 
 func (s *Setup) selection() runner.Selection {
-	selection := runner.Selection{Slow: s.Slow || s.Certificate, OtherRanges: true}
+	selection := runner.Selection{Slow: s.Slow || s.Certificate, Essential: s.Certificate && !s.Slow, OtherRanges: true}
 	if s.ServiceCIDR != "" {
 		selection.ServiceCIDRs = []string{s.ServiceCIDR}
 	}
@@ -103,8 +103,12 @@ func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) 
 		}
 	}
 	c.description = what
-	c.nodes, err = reference.New(o)
-	return c, err
+	if c.nodes, err = reference.New(o); err != nil {
+		return nil, err
+	}
+	selection := s.selection()
+	c.description.Unserved, _ = selection.Unserved(context.Background(), c) // as in a run, a failed probe leaves nothing out
+	return c, nil
 }
 
 func (c *imitation) Describe() candidate.Description { return c.description }

@@ -163,7 +163,7 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 
 	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
 		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute),
-		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved), check.Aside(spec.ProxyManyServices),
+		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved, spec.ProxyManyServices),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
 			pods, clients := podsOfMany(ctx, net), kit.ClientPods(ctx, net)

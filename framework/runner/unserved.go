@@ -1,0 +1,25 @@
+package runner
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Unserved probes the optional features that the claim only implies, and returns candidate.Description.Unserved.
+func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]string, error) {
+	what := c.Describe()
+	var forbidden []string
+	if what.Admission != nil {
+		forbidden = slices.Collect(maps.Keys(what.Admission.Refused))
+	}
+	implied := slices.DeleteFunc(spec.Default().FeaturesWithout(forbidden...), func(f string) bool { return !s.Claims(f) || s.claim().ListsFeature(f) })
+	if len(implied) == 0 || !what.Has(spec.DataPlane) {
+		return nil, nil
+	}
+	return check.FindUnserved(ctx, c, implied)
+}

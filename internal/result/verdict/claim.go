@@ -1,0 +1,51 @@
+package verdict
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Includes reports whether a requirement is inside the claim.
+func (c *Claim) Includes(q *spec.Requirement) bool { return c.lists(q) || c.Implies(q) }
+
+// lists reports whether the profile and the feature of a requirement are themselves claimed.
+func (c *Claim) lists(q *spec.Requirement) bool {
+	return (len(c.Features) == 0 || slices.Contains(c.Features, q.Feature)) && c.listsProfile(q.Profile)
+}
+
+func (c *Claim) listsProfile(p spec.Profile) bool {
+	return len(c.Profiles) == 0 || slices.ContainsFunc(c.Profiles, func(claimed spec.Profile) bool { return claimed == p || slices.Contains(claimed.Parts(), p) })
+}
+
+// Implies reports whether a requirement is inside the claim only because a wider profile covers it.
+func (c *Claim) Implies(q *spec.Requirement) bool {
+	return slices.Contains(c.Profiles, q.AlsoIn) && !c.lists(q) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
+}
+
+// Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is none of the six behaviors.
+func (c *Claim) Waives(q *spec.Requirement) bool {
+	return c.Implies(q) && spec.IsOptional(q.Feature) && !slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(q.ID) })
+}
+
+// ListsFeature reports whether a feature is itself claimed.
+func (c *Claim) ListsFeature(feature string) bool {
+	return (len(c.Features) == 0 || slices.Contains(c.Features, feature)) && (!spec.IsOptional(feature) || c.listsProfile(spec.Profile(feature)))
+}
+
+// Allows reports whether checks may write Services that use a feature.
+func (c *Claim) Allows(feature string, catalogue *spec.Catalogue) bool {
+	if c.ListsFeature(feature) {
+		return true
+	}
+	for i := range catalogue.Requirements {
+		if q := &catalogue.Requirements[i]; q.Feature == feature && slices.Contains(c.Profiles, q.AlsoIn) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *Claim) names(p spec.Profile) bool {
+	return slices.Contains(c.Profiles, p) || slices.Contains(c.Features, string(p))
+}
