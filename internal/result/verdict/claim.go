@@ -11,7 +11,11 @@ func (c *Claim) Includes(q *spec.Requirement) bool { return c.lists(q) || c.Impl
 
 // lists reports whether the profile and the feature of a requirement are themselves claimed.
 func (c *Claim) lists(q *spec.Requirement) bool {
-	return (len(c.Features) == 0 || slices.Contains(c.Features, q.Feature)) && c.listsProfile(q.Profile)
+	return !c.excludes(q.Feature) && c.listsProfile(q.Profile)
+}
+
+func (c *Claim) excludes(feature string) bool {
+	return len(c.Features) > 0 && !slices.Contains(c.Features, feature)
 }
 
 func (c *Claim) listsProfile(p spec.Profile) bool {
@@ -20,7 +24,7 @@ func (c *Claim) listsProfile(p spec.Profile) bool {
 
 // Implies reports whether a requirement is inside the claim only because a wider profile covers it.
 func (c *Claim) Implies(q *spec.Requirement) bool {
-	return slices.Contains(c.Profiles, q.AlsoIn) && !c.lists(q) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
+	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludes(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }
 
 // Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is none of the six behaviors.
@@ -30,7 +34,7 @@ func (c *Claim) Waives(q *spec.Requirement) bool {
 
 // ListsFeature reports whether a feature is itself claimed.
 func (c *Claim) ListsFeature(feature string) bool {
-	return (len(c.Features) == 0 || slices.Contains(c.Features, feature)) && (!spec.IsOptional(feature) || c.listsProfile(spec.Profile(feature)))
+	return !c.excludes(feature) && (!spec.IsOptional(feature) || c.listsProfile(spec.Profile(feature)))
 }
 
 // Allows reports whether checks may write Services that use a feature.
@@ -40,7 +44,7 @@ func (c *Claim) Allows(feature string, catalogue *spec.Catalogue) bool {
 	}
 	for i := range catalogue.Requirements {
 		if q := &catalogue.Requirements[i]; q.Feature == feature && slices.Contains(c.Profiles, q.AlsoIn) {
-			return true
+			return !c.excludes(feature)
 		}
 	}
 	return false

@@ -175,9 +175,11 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 			found, complete = found+1, complete && g.Verdict != NotTested
 		}
 	}
-	narrower := slices.ContainsFunc(v.Requirements, func(r *Requirement) bool { return r.AlsoIn != "" && !claim.Includes(r.Requirement) })
+	narrower := slices.ContainsFunc(v.Requirements, func(r *Requirement) bool {
+		return r.AlsoIn != "" && !claim.Includes(r.Requirement) && !slices.Contains(claim.Unserved, r.Feature)
+	})
 	if claim.names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
-		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts), func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
+		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts) && !narrower, func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
 		g.Verdict = worse(g.Verdict, NotTested)
 		v.Profiles = append(v.Profiles, g)
 	}
