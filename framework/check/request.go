@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // Response is what the API server says to one request.
@@ -193,6 +194,15 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 	return a
 }
 
+// withoutProvider reports whether the cluster is disposable, and nothing in it provisions load balancers.
+func withoutProvider() bool {
+	if setup.Candidate == nil {
+		return false
+	}
+	what := setup.Candidate.Describe()
+	return what.Disposable && what.Declarations[spec.LoadBalancers] == "none"
+}
+
 // Ask is Do whose error says that there is no response, for checks during which a server ends: nobody knows then what became of the request.
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
 	askHelper.mark()
@@ -201,8 +211,9 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 			needClaimed(features)
 		}
 	}
-	if cp.careful && makesLoadBalancer(body, options) {
+	if cp.careful && makesLoadBalancer(body, options) && !withoutProvider() {
 		NeedClaimed(spec.ProxyLoadBalancerCreated)
+		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
 		withholdLoadBalancer()
 	}
 	for {

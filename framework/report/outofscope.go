@@ -50,19 +50,21 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 		return SCTPTraffic
 	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.decidedWithout(d):
 		return MoreDepth
-	case r.waives(d.Requirements):
+	case r.waives(c):
 		return OptionalFeature
 	}
 	return ""
 }
 
-// waives reports whether a check is mainly about an optional feature that need not be tested.
-func (r *Report) waives(ids []spec.ID) bool {
-	if r.Selection == nil || len(ids) == 0 {
+// waives reports whether a check is mainly about an optional feature that need not be tested, or would provision
+// a load balancer although none is claimed.
+func (r *Report) waives(c *CheckVerdict) bool {
+	if r.Selection == nil || len(c.Requirements) == 0 {
 		return false
 	}
-	claim, q := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}, r.catalogue().Get(ids[0])
-	return q != nil && claim.Waives(q)
+	claim, q := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}, r.catalogue().Get(c.Requirements[0])
+	return q != nil && (claim.Waives(q) ||
+		claim.Implies(q) && q.Feature == spec.FeatureLoadBalancer && r.Candidate.Careful && r.hasReason(c, verdict.NeedsLoadBalancer))
 }
 
 // decidedWithout reports whether other checks have decided every requirement that a check deepens. Bounds from a sample do

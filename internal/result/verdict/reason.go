@@ -22,8 +22,9 @@ const (
 
 // Reasons for LeftOut.
 const (
-	OtherServiceCIDR Reason = "other-service-cidr" // only a Service CIDR of another size or family would test it
-	NeedsSlow        Reason = "needs-slow"         // it takes minutes, and the run has not asked for slow checks
+	OtherServiceCIDR  Reason = "other-service-cidr"  // only a Service CIDR of another size or family would test it
+	NeedsLoadBalancer Reason = "needs-load-balancer" // it could provision one, which the run may not
+	NeedsSlow         Reason = "needs-slow"          // it takes minutes, and the run has not asked for slow checks
 )
 
 // Reasons for Inapplicable.
