@@ -98,7 +98,7 @@ func batches(cases []plan.Case) (all [][]plan.Case) {
 	}
 	index := map[group]int{}
 	for _, c := range cases {
-		g := group{c.Kind, c.Obstacle == plan.DryRun, c.Verb == plan.Create && c.Obstacle == plan.None, c.Verb == plan.Apply}
+		g := group{c.Kind, c.Obstacle == plan.DryRun, c.Verb == plan.Create && c.Obstacle != plan.DryRun, c.Verb == plan.Apply}
 		if i, ok := index[g]; ok && !c.Persists() {
 			all[i] = append(all[i], c)
 			continue

@@ -102,6 +102,9 @@ var (
 	ToOtherFamily    = change("change to a ClusterIP of the secondary family", fromAlias, isExternalName, toClusterIP, families(1)).dualStack()
 )
 
+// requestEverything names each value of a new Service, so that it shows if a rejected create keeps one.
+var requestEverything = change("request all of its values", ids(spec.AllocStaticExact), hasAddress, RequestValues).by(Create)
+
 // Changes are the valid changes that can affect what a Service holds.
 var Changes = []*Change{
 	AddLabel, Deletion, RemoveFinalizer,

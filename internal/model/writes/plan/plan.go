@@ -96,6 +96,9 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 			cases = append(cases, c.with(StaleVersion, Delete))
 			continue
 		}
+		if c.Change == RemoveFinalizer { // the status subresource can change metadata too
+			cases = append(cases, c.with(None, StatusPatch))
+		}
 		// kube-apiserver validates after it has allocated, so the first two obstacles make it undo its work.
 		cases = append(cases, c.with(InvalidField, literalVerbs...))
 		if isExposed(c.Change.Of(manifest, PlaceholdersFor(manifest))) {
@@ -104,6 +107,9 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // a write of the status can change metadata
 			cases = append(cases, c.with(early[c.Turn%len(early)], MergePatch, Update))
 		}
+	}
+	for _, c := range applicable(k, []*Change{requestEverything}) {
+		cases = append(cases, c.with(InvalidField, Create), c.with(PortInUse, Create))
 	}
 	for _, c := range applicable(k, optionChanges) {
 		cases = append(cases, c.with(DryRun, UpdateVerbs...))

@@ -106,3 +106,17 @@ func TestEveryRivalRequestsTheValue(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryKindIsRejectedAfterItHasRequestedItsValues(t *testing.T) {
+	for _, k := range Kinds {
+		for _, o := range []Obstacle{InvalidField, PortInUse} {
+			planned := slices.ContainsFunc(Cases(k, false), func(c Case) bool {
+				_, after := states(c)
+				return c.Verb == Create && c.Obstacle == o && after.Spec.ClusterIP != ""
+			})
+			if planned != hasAddress(k.Manifest(Placeholders())) {
+				t.Errorf("%s, obstacle %d: planned = %t", k.Name, o, planned)
+			}
+		}
+	}
+}
