@@ -168,6 +168,8 @@ type Request struct {
 	ServiceCIDRController bool `json:"serviceCIDRController,omitempty"`
 	// LendNamespace accepts a namespace that earlier checks have used, see NamespaceLender. A candidate need not have one.
 	LendNamespace bool `json:"lendNamespace,omitempty"`
+	// LoadBalancers is how many the check requests at a time. A cluster makes the lease wait until they fit into MaxLoadBalancers.
+	LoadBalancers int `json:"loadBalancers,omitempty"`
 }
 
 // ControlPlane is an API server with its Service ranges, leased to one check until Release.

@@ -18,6 +18,8 @@ type DataPlaneRequest struct {
 	LendIfDNSUncached bool `json:"lendIfDNSUncached,omitempty"`
 	// OwnNodes is how many nodes the check adds at most (NodeOwner.AddNode). A candidate that has few to add keeps them for the lease.
 	OwnNodes int `json:"ownNodes,omitempty"`
+	// LoadBalancers is how many the check requests at a time. A cluster makes the lease wait until they fit into MaxLoadBalancers.
+	LoadBalancers int `json:"loadBalancers,omitempty"`
 }
 
 // NamespaceLender is a ControlPlane or a DataPlane that has been lent a namespace together with the lease.

@@ -16,3 +16,6 @@ func (s LoadBalancerSettings) IsZero() bool {
 
 // SingleAddressPoolAnnotation selects that pool in the lab and on the reference, whatever its value.
 const SingleAddressPoolAnnotation = "conformance.example.com/single-address-pool"
+
+// MaxLoadBalancers is how many load balancers a run requests from a cluster at a time. Clouds have quotas, and address pools are small.
+const MaxLoadBalancers = 6

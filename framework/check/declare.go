@@ -61,6 +61,8 @@ type Declaration struct {
 	nodePorts   string
 	timeline    bool
 	disruptive  string
+
+	loadBalancers int
 }
 
 // Alike is the same text for checks that cost about as much: time on the nodes, a control plane of their own, or little.

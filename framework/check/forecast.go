@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -32,8 +33,16 @@ func (s *Setup) obstacle(what *candidate.Description, d *Declaration) Outcome {
 	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
 		return Outcome{State: verdict.Inapplicable}
 	}
-	if o, _ := lacking(what, d); o.State != verdict.Held || d.disruptive == "" || !inUse(what) {
-		return o
+	o, _ := lacking(what, d)
+	switch provider := what.Declarations[spec.LoadBalancers]; {
+	case o.State != verdict.Held:
+	case d.disruptive != "" && inUse(what):
+		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(d.disruptive), TestedBy: byDisposable}
+	case d.loadBalancers == 0 || provider == "none":
+	case what.Careful:
+		return Outcome{State: verdict.LeftOut, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}
+	case provider == "" && d.Traffic:
+		return Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: ByImplementation}
 	}
-	return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(d.disruptive), TestedBy: byDisposable}
+	return o
 }

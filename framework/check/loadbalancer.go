@@ -41,9 +41,11 @@ func (n *Network) SingleAddressPool() map[string]string {
 	return maps.Clone(n.what.LoadBalancer.SingleAddressPool)
 }
 
+const provisionsLoadBalancer = "it provisions a load balancer, which may cost money and affect other workloads"
+
 func withholdLoadBalancer() {
 	ginkgo.GinkgoHelper()
-	LeaveUnjudged(ByDisruptive, "it provisions a load balancer, which may cost money and affect other workloads")
+	LeaveUnjudged(ByDisruptive, provisionsLoadBalancer)
 }
 
 func (n *Network) needsLoadBalancerSettings(svc *corev1.Service) bool {

@@ -152,7 +152,7 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 	request := candidate.Request{
 		DualStack: d.dualStack, SingleStack: slices.Contains(d.needs, spec.SingleStack), NodePorts: d.nodePorts, Exclusive: d.exclusive,
 		OwnServer: d.ownServer(&what), ServiceCIDRController: slices.Contains(d.needs, spec.ServiceCIDRController),
-		LendNamespace: d.sharesNamespace(), KeepDNS: d.exclusive && !d.fixedRange && !d.withoutDNS,
+		LendNamespace: d.sharesNamespace(), KeepDNS: d.keepsDNS(cidr), LoadBalancers: d.LoadBalancersOn(&what),
 	}
 	if cidr != "" {
 		ranges, err := spec.ParseServiceCIDRs(cidr)
@@ -160,8 +160,6 @@ func run(node ginkgo.SpecContext, d *Declaration, cidr string, body any) {
 			Abort("service CIDR: %v", err)
 		}
 		request.ServiceCIDRs = ranges
-		// Checks of a fixed CIDR smaller than a /24 count on every address.
-		request.KeepDNS = request.KeepDNS || d.exclusive && !d.withoutDNS && ranges[0].Addr().BitLen()-ranges[0].Bits() >= 8
 	}
 	lease, plane, err := acquire(ctx, d, request)
 	ctx, cancel := context.WithTimeoutCause(ctx, d.Timeout, errTimedOut)
@@ -264,7 +262,7 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 func acquire(ctx context.Context, d *Declaration, request candidate.Request) (candidate.ControlPlane, candidate.DataPlane, error) {
 	if d.Traffic {
 		plane, err := setup.Candidate.DataPlane(ctx, candidate.DataPlaneRequest{
-			DualStack: d.dualStack, OwnNodes: d.nodesOfItsOwn(),
+			DualStack: d.dualStack, OwnNodes: d.nodesOfItsOwn(), LoadBalancers: request.LoadBalancers,
 			LendNamespace: d.sharesNamespace(), LendIfDNSUncached: !setup.KeepFailed && !slices.Contains(d.needs, spec.Kubelet),
 		})
 		return plane, plane, err

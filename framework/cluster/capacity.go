@@ -24,10 +24,12 @@ const (
 )
 
 // measureCapacity finds out how many more pods the nodes admit. Test pods are bound to their node, so no scheduler or
-// autoscaler helps when it is full. Nearly full nodes are left alone if there are enough others.
+// autoscaler helps when it is full. Nearly full nodes are left alone if there are enough others. The same list of pods
+// shows the CNI plugin.
 func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) error {
-	free := map[string]int{}
+	free, cni := map[string]int{}, cniPlugins{}
 	for _, n := range nodes.Items {
+		cni.addNode(&n)
 		if free[n.Name] = int(n.Status.Allocatable.Pods().Value()); free[n.Name] == 0 && usable(&n) {
 			return nil // the nodes publish no limit
 		}
@@ -41,6 +43,7 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 			return fmt.Errorf("count the pods on the nodes: %w", err)
 		}
 		for _, p := range pods.Items {
+			cni.addPod(&p)
 			if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
 				free[p.Spec.NodeName]--
 			}
@@ -49,6 +52,7 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 			break
 		}
 	}
+	c.cni = cni.String()
 	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { return free[n.Name] < podsPerCheck }); len(roomy) >= nodesNeeded {
 		c.fullNodes, c.nodes = len(c.nodes)-len(roomy), roomy
 	}

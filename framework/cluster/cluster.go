@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/version"
@@ -114,6 +115,7 @@ type Cluster struct {
 	nodes       []candidate.Node // that are ready and schedulable
 	ipv6Metrics bool             // kube-proxy serves its metrics on ::1
 	otherProxy  string           // why kube-proxy, which is configured, is not taken for the service proxy
+	cni         string           // see cniPlugins
 	description candidate.Description
 
 	nodePortsAssumed bool
@@ -142,6 +144,7 @@ type Cluster struct {
 	runID, token      string
 	leases            atomic.Int64
 	turn              turn
+	loadBalancers     *semaphore.Weighted
 	hostPort          atomic.Int64 // counts the ports of agents in host networks
 	external          candidate.ExternalAddresses
 	offersExternalIPs bool
@@ -175,7 +178,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		return nil, fmt.Errorf("cannot reach the API server at %s (%s): %w; check that the cluster is up and the credentials are valid", config.Host, source(o.Kubeconfig), err)
 	}
 	c := &Cluster{
-		options: o, access: access, cidrs: o.ServiceCIDRs,
+		options: o, access: access, cidrs: o.ServiceCIDRs, loadBalancers: semaphore.NewWeighted(candidate.MaxLoadBalancers),
 		runID: strings.ToLower(rand.Text()[:6]), token: rand.Text(),
 	}
 	c.hostPort.Store(int64(mathrand.IntN(math.MaxUint16))) // another run may be at work on the same nodes
@@ -264,6 +267,9 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	}
 	if err := c.measureCapacity(ctx, list); err != nil {
 		return err
+	}
+	if c.cni != "" {
+		c.description.Components["cni"] = c.cni
 	}
 	if c.options.Spares != nil {
 		c.spares = newSpares(c, list, c.options.Spares)
@@ -379,7 +385,7 @@ func (c *Cluster) lease(ctx context.Context, request candidate.Request) (candida
 	ports := request.NodePorts == "" || request.NodePorts == c.nodePorts.String()
 	switch {
 	case ranges && ports && !request.OwnServer && !request.Exclusive:
-		return c.share(ctx, request.LendNamespace)
+		return c.share(ctx, request)
 	case ranges && ports && !request.OwnServer && c.options.Disposable:
 		return c.whole(ctx, request.KeepDNS)
 	case c.options.Servers != nil:

@@ -60,7 +60,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	if err != nil {
 		return nil, err
 	}
-	share, err := c.turn.share(ctx)
+	share, err := c.admit(ctx, request.LoadBalancers)
 	if err != nil {
 		lent.back()
 		return nil, err

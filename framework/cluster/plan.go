@@ -40,12 +40,9 @@ func (c *Cluster) Plan(traffic bool) string {
 		line("not used", "%s", leftOut)
 	}
 	line("namespaces", "a few hundred short-lived ones, named conformance-… and labeled %s", candidate.RunLabel)
-	switch {
-	case c.options.AllowDisruptive:
-		line("disruptive", "yes: checks provision load balancers and store objects that could crash a faulty proxy")
-	case c.options.Disposable:
-		line("disruptive", "yes: checks fill the Service CIDR and store objects that could crash a faulty proxy")
-	default:
+	if c.options.AllowDisruptive || c.options.Disposable {
+		line("disruptive", "yes: each effect is listed below, before the first check")
+	} else {
 		line("disruptive", "no: only ordinary objects in these namespaces, and no load balancers (see --allow-disruptive)")
 	}
 	line("if killed", "`conformance cleanup`, with this cluster's --kubeconfig or --context, removes what is left")

@@ -20,7 +20,7 @@ func TestPlanSaysWhatTheRunWillDo(t *testing.T) {
 				cidrs: []netip.Prefix{six, four}, nodes: make([]candidate.Node, 5), options: Options{AgentImage: "agent:1", AllowDisruptive: true},
 				description: candidate.Description{ProxyMode: "nftables"},
 			},
-			true, []string{"fd00::/112 and 10.96.0.0/16: dual stack, IPv6 first", "pods on 5 nodes, some in the host network", "kube-proxy: nftables", "yes: checks provision"},
+			true, []string{"fd00::/112 and 10.96.0.0/16: dual stack, IPv6 first", "pods on 5 nodes, some in the host network", "kube-proxy: nftables", "yes: each effect"},
 		},
 		"another proxy": {
 			&Cluster{cidrs: []netip.Prefix{four}, nodes: make([]candidate.Node, 3), options: Options{AgentImage: "agent:1"}, otherProxy: "it has no ready pod on node-1"},

@@ -55,13 +55,13 @@ func (c *Cluster) describeOwn() {
 }
 
 // share leases the cluster to a check beside others.
-func (c *Cluster) share(ctx context.Context, withNamespace bool) (candidate.ControlPlane, error) {
-	back, err := c.turn.share(ctx)
+func (c *Cluster) share(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
+	back, err := c.admit(ctx, request.LoadBalancers)
 	if err != nil {
 		return nil, err
 	}
 	lease := &controlPlane{cluster: c, release: back, began: time.Now()}
-	if withNamespace {
+	if request.LendNamespace {
 		if err := c.lendNamespace(ctx, lease); err != nil {
 			back()
 			return nil, err

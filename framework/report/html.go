@@ -284,7 +284,7 @@ func (r *Report) facts() (all []fact) {
 	add("service-proxy", c.DataPlane.String())
 	add("proxy-mode", c.ProxyMode)
 	add("tier", c.Tier)
-	for _, name := range []string{"etcd", "go", "kernel"} {
+	for _, name := range []string{"cni", "etcd", "go", "kernel"} {
 		add(name, c.Components[name])
 	}
 	add("suite", r.SuiteVersion)

@@ -21,6 +21,9 @@ func (r *Report) Markdown() ([]byte, error) {
 	r.summaryMarkdown(&b)
 	// By this line, later runs recognize the file as one that they may replace.
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
+	if cni := r.Candidate.Components["cni"]; cni != "" {
+		fmt.Fprintf(&b, " CNI plugin: %s.", MarkdownText(cni))
+	}
 	if t := r.TimeToConsistency; t != nil {
 		fmt.Fprintf(&b, " Network programming latency over %s: p50 %.2f s, p99 %.2f s, max %.2f s.", counted(t.Changes, "change"), t.P50, t.P99, t.Max)
 	}

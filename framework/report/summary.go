@@ -162,8 +162,8 @@ func (r *Report) inconclusiveItems() []summaryItem {
 	for _, line := range r.ObjectionLines() {
 		ended = append(ended, summaryItem{Text: verbatim(line)})
 	}
-	if r.NotRun > 0 {
-		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", r.NotRun))})
+	if n := r.CutOff(); n > 0 {
+		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", n))})
 	}
 	var g grouping
 	reasons := map[string]string{}

@@ -59,10 +59,8 @@ scope: it needs another Service CIDR, node port range or IP family, a third node
 }
 
 func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string) error {
-	for _, o := range f.table {
-		if o.Traits&options.NoCertify != 0 && f.given.Changed(o.Name) {
-			return usage("--%s cannot be used with certify, which tests the whole claim with the built-in known deviations", o.Name)
-		}
+	if name := f.notForCertify(); name != "" {
+		return usage("--%s cannot be used with certify, which tests the whole claim with the built-in known deviations", name)
 	}
 	if f.declared == "" {
 		return usage("certify requires --implementation (see fixtures/implementation.example.yaml)")
@@ -129,6 +127,16 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 		return judging
 	}
 	return covers(out, dir)
+}
+
+// notForCertify returns the name of a given flag that certify refuses, or "".
+func (f *runFlags) notForCertify() string {
+	for _, o := range f.table {
+		if o.Traits&options.NoCertify != 0 && f.given.Changed(o.Name) {
+			return o.Name
+		}
+	}
+	return ""
 }
 
 // covers says which profiles a bundle does not certify, for a MUST of them was not judged.

@@ -24,7 +24,8 @@ func newDoctor() *cobra.Command {
 		Use:   "doctor",
 		Short: "check that a run can work here",
 		Long: `Check the prerequisites of a run, given the same flags as run. Print how many checks will run, what will be
-created, and how to fix each problem. Exit 2 if the run cannot work.
+created, and how to fix each problem. Exit 2 if the run cannot work. If certify accepts the same flags and
+implementation file, also exit 2 if certify would refuse to start.
 
 With --tier cluster, it dry-runs each kind of object and starts test pods, in namespaces that it deletes again.`,
 		Example: `  conformance doctor --tier kind

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/observe"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
@@ -32,7 +34,8 @@ func newInit() *cobra.Command {
 Write the result as a commented implementation file for run and certify. An existing file is never overwritten.
 
 It takes the tier flags of run, and has the same safeguards on a cluster in use. What it cannot observe is left out,
-with a comment that says why. It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
+with the reason. With --disposable, so is an optional profile that certify could not complete with the same flags.
+It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
 		Example: `  conformance init --tier cluster --context staging --out implementation.yaml
   conformance init --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
 		Args: noArguments,
@@ -71,10 +74,21 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 	if len(found.Working) == 0 && len(found.Declarations) == 0 {
 		return &exitError{report.ExitUnknown, fmt.Errorf("nothing could be observed, so %s was not written; core: %s", path, found.Missing[spec.ProfileCore])}
 	}
+	if what := result.Candidate; f.cluster.disposable { // the file is for a certificate
+		what.Declarations = map[spec.Declarable]string{}
+		maps.Copy(what.Declarations, result.Candidate.Declarations)
+		maps.Copy(what.Declarations, found.Declarations)
+		found.KeepCertifiable(func(claim []spec.Profile) map[spec.Profile]string {
+			return pipeline.ProfileGaps(&what, found.ServiceCIDRs, claim)
+		})
+	}
 	if err := writeNewFile(path, found.File(declaredOf), 0o644); err != nil {
 		return usage("--out: %w", err)
 	}
 	fmt.Fprintf(out, "wrote %s: %d of %d declarations observed, claiming %v\n", path, len(found.Declarations), len(spec.Declarables), found.Profiles())
+	for _, line := range found.LeftOut() {
+		fmt.Fprintln(out, "left out", plaintext.Line(line))
+	}
 	fmt.Fprintln(out, "review it and fill in the submitter, then pass it to run or certify with --implementation")
 	return nil
 }

@@ -39,7 +39,7 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 					<-run.created.ResultChan()
 				}
 				code, out := run.end(told)
-				if code != report.ExitUnknown || !strings.Contains(out, "did not run") {
+				if code != report.ExitUnknown || !strings.Contains(out, "did not finish") {
 					t.Errorf("exit code %d, not %d of an interrupted run:\n%s", code, report.ExitUnknown, out)
 				}
 			})

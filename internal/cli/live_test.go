@@ -148,6 +148,9 @@ func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 	if said := expectExit(t, dir, report.ExitUnknown, s.line("certify --implementation claim.yaml --disposable --agent-image agent")); !strings.Contains(said, "conformance outside") {
 		t.Errorf("it does not say what would complete the claim: %s", said)
 	}
+	const doctor = "doctor --implementation claim.yaml --disposable --agent-image agent"
+	expectOutput(t, dir, s.arguments(doctor), report.ExitUnknown, "problem  certificate", "expected time: ", "deletes the DNS Service")
+	expectOutput(t, dir, s.arguments(doctor+" --suite proxy"), 0, "warning  certificate") // flags of a run
 }
 
 func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {

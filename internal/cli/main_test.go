@@ -219,7 +219,7 @@ func TestExplainTellsEverythingAboutARequirement(t *testing.T) {
 func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-upper-band-*", "--fault", "lower-band-first", "--skip", "alloc-upper-band-again", "--fail-fast")
-	if code != report.ExitNonConformant || !strings.Contains(stdout, "a check failed (--fail-fast)") || !strings.Contains(stdout, "checks did not run") {
+	if code != report.ExitNonConformant || !strings.Contains(stdout, "a check failed (--fail-fast)") || !strings.Contains(stdout, "checks did not finish") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -23,7 +23,7 @@ func newReport() *cobra.Command {
 			return usage("specify a subcommand; see `conformance report --help`")
 		},
 	}
-	addGroup(cmd, "Commands for your reports:", newReportRender(), newReportMerge(), newReportDiff(), newReportMatrix(), newReportBaseline(), newReportDefect(), newReportVerify(), newReportBadge())
+	addGroup(cmd, "Commands for your reports:", newReportRender(), newReportMerge(), newReportDiff(), newReportMatrix(), newReportBaseline(), newReportDefect(), newReportVerify(), newReportAdd(), newReportBadge())
 	addGroup(cmd, "Commands for maintainers of a collection of reports:", newReportIndex(), newReportSite(), newReportCoverage())
 	return cmd
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report/collection"
 	"github.com/service-conformance/conformance/framework/report/site"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 const collectionHelp = "DIR holds bundles as IMPLEMENTATION/VERSION/MODE/" + collection.BundleFile + ". All of them are verified before anything is written."
@@ -22,6 +23,10 @@ func openCollection(dir string) ([]collection.Entry, error) {
 	suite, err := suiteOfProgram()
 	if err != nil {
 		return nil, harness("%w", err)
+	}
+	for _, name := range collection.Misplaced(dir) {
+		fmt.Fprintf(os.Stderr, "warning: left out %s, which is not at IMPLEMENTATION/VERSION/MODE/%s; `conformance report add` puts a bundle there\n",
+			plaintext.Line(filepath.Join(dir, name)), collection.BundleFile)
 	}
 	all, err := collection.Open(dir, suite)
 	if err != nil {
@@ -67,7 +72,7 @@ func newReportIndex() *cobra.Command {
 	return &cobra.Command{
 		Use:   "index DIR",
 		Short: "write an index of a directory of bundles, with a badge and a report.md for each",
-		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\nREADME.md lists the reports of the newest catalogue, and EARLIER.md any others.\n" + collectionHelp,
+		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\nREADME.md lists the newest result of each implementation and the reports of the newest catalogue, and EARLIER.md any others.\n" + collectionHelp,
 		Args:  oneCollection,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := openCollection(args[0])

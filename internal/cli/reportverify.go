@@ -60,6 +60,7 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 					say(finding)
 				}
 				if len(findings) > 0 {
+					say("not valid, so it certifies nothing")
 					code = report.ExitNonConformant
 					continue
 				}

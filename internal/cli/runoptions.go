@@ -181,6 +181,9 @@ func (f *runFlags) pin(name string, value any) {
 func (f *runFlags) rerun(ids []string) string {
 	arguments := append([]string{"run"}, f.table.Arguments(f.given, options.NoRerun)...)
 	if len(ids) == 0 {
+		if f.Certificate {
+			return "" // --rerun gives no certificate
+		}
 		return commandLine(append(arguments, "--rerun", f.ReportDir))
 	}
 	return commandLine(append(arguments, "--focus", strings.Join(ids, ",")))

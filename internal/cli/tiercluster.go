@@ -154,6 +154,10 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	if t.commands.create != "" {
 		return []preflight.Finding{checksFinding(p, nil), finding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
 	}
+	if p.Submitter != nil && f.notForCertify() == "" && !f.keep { // the answer must be that of certify
+		p.Certificate, p.Slow = true, true
+		p.Count()
+	}
 	c, err := t.open(ctx, f, p)
 	if environment := (*pipeline.EnvironmentError)(nil); errors.As(err, &environment) {
 		return []preflight.Finding{finding("API server", "", err)}, nil
@@ -166,9 +170,10 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	if preflight.Err(findings) == nil {
 		findings = append(findings, admissionFindings(ctx, c, p)...)
 	}
-	if p.Traffic {
-		findings = preflight.ForCertificate(findings, p.Gaps(c), false)
+	if p.Traffic || p.Certificate {
+		findings = preflight.ForCertificate(findings, p.Gaps(c), p.Certificate)
 	}
+	fmt.Fprint(p.Out, p.Preview(c))
 	what := c.Describe()
 	server := finding("API server", "Kubernetes "+what.Version, nil)
 	if binary := what.EmulatedBy(); binary != "" {
@@ -223,6 +228,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		keepFailed(ctx, p, target)
 	}
 	if !p.Part {
+		target.PreviewTo = p.Out
 		program, _ := digestOfProgram() // the suite's version stands in for a binary that cannot be read
 		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
 	}

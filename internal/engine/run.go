@@ -26,6 +26,9 @@ var Diagnosing check.Option = func(d *check.Declaration) {
 // WithoutTimeout is what a scenario can fail if it sets no session affinity timeout.
 var WithoutTimeout = slices.DeleteFunc(slices.Clone(naming.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
 
+// ProvisionedWidth is how many scenarios with load balancers of the implementation run side by side.
+const ProvisionedWidth = 2
+
 // Provision leaves load balancers to the implementation.
 func (st *Stage) Provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()

@@ -164,6 +164,9 @@ func (st *Stage) sourcePort(p *candidate.Probe) int {
 
 // width is the number of scenarios that run side by side.
 func (st *Stage) width() int {
+	if st.env.AwaitIngress != nil {
+		return ProvisionedWidth
+	}
 	if len(st.env.Externals) == 0 {
 		return coverage.GroupSize
 	}

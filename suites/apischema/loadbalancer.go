@@ -165,7 +165,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		}
 	})
 
-	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
+	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", check.LoadBalancers(1), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
 		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+typeClass+`"}}`)
 		Expect(a).To(check.BeInvalid(balancerClassPath))

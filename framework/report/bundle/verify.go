@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -41,7 +42,10 @@ func Verify(files Files, suite Suite) (r *report.Report, findings, notes []strin
 	all = append(all, ofSelection(r)...)
 	all = append(all, ofClaim(files, r, suite)...)
 	results, notes := VerifyResults(r, suite)
-	all = slices.Concat(all, results, ofExcuses(r), Uncovered(r))
+	all = slices.Concat(all, results, ofExcuses(r))
+	if !r.Interrupted && r.NotRun == 0 { // otherwise ofSelection has given the cause
+		all = append(all, Uncovered(r)...)
+	}
 	if m != nil && m.Program == suite.Program {
 		all = append(all, ofFaces(files, r)...)
 	} else {
@@ -144,7 +148,11 @@ func ofSelection(r *report.Report) (findings []string) {
 		find("the list of known deviations is not the published one: %s", s.Expectations)
 	}
 	if r.Interrupted || r.NotRun > 0 {
-		find("%d checks did not finish", r.CutOff())
+		advice := "certify again"
+		if len(r.Parts) > 0 {
+			advice = "repeat the certify command with --resume"
+		}
+		find("%d checks did not finish; %s", r.CutOff(), advice)
 	}
 	for _, e := range r.Ended {
 		find("%s exited unexpectedly", e.Program)
@@ -191,7 +199,7 @@ func firstUnjudged(r *report.Report, profile spec.Profile) string {
 		if !profile.Covers(q) || q.Level != spec.Must || u.OutOfScope {
 			continue
 		}
-		text := fmt.Sprintf(", such as %s: %s", u.ID, u.Why)
+		text := fmt.Sprintf(", such as %s: %s", u.ID, cmp.Or(u.Why, "no check ran"))
 		if u.By != "" {
 			text += " (needs " + u.By + ")"
 		}

@@ -13,7 +13,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,6 +24,9 @@ import (
 
 // BundleFile is the name of a bundle in its folder.
 const BundleFile = "bundle.tar.gz"
+
+// ErrEmpty says that a directory has no bundle.
+var ErrEmpty = errors.New("no IMPLEMENTATION/VERSION/MODE/" + BundleFile)
 
 // Entry is a published report.
 type Entry struct {
@@ -44,20 +46,18 @@ func (e *Entry) Name() string {
 	return strings.TrimSpace(e.Implementation + " " + e.Version + " " + e.Mode)
 }
 
-var folderName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
-
 // Open reads and verifies all bundles of a collection: by implementation, the newest version first, then by mode. The error tells the first thing that is
 // wrong with each bundle, one line for each.
 func Open(dir string, suite bundle.Suite) (all []Entry, err error) {
 	if _, err := os.Stat(dir); err != nil {
 		return nil, fmt.Errorf("read collection: %w", err)
 	}
-	names, err := fs.Glob(os.DirFS(dir), "*/*/*/"+BundleFile)
+	names, err := fs.Glob(os.DirFS(dir), bundlePattern)
 	if err != nil {
 		return nil, fmt.Errorf("read collection: %w", err)
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("read collection: %s has no IMPLEMENTATION/VERSION/MODE/%s", dir, BundleFile)
+		return nil, fmt.Errorf("read collection: %s has %w", dir, ErrEmpty)
 	}
 	var wrong []string
 	for _, name := range names {
@@ -71,20 +71,24 @@ func Open(dir string, suite bundle.Suite) (all []Entry, err error) {
 	if len(wrong) > 0 {
 		return nil, errors.New(strings.Join(wrong, "\n"))
 	}
-	slices.SortFunc(all, func(a, b Entry) int {
-		return cmp.Or(strings.Compare(a.Implementation, b.Implementation), -compareVersions(a.Version, b.Version), strings.Compare(a.Mode, b.Mode))
-	})
+	slices.SortFunc(all, compareEntries)
 	return all, nil
 }
 
+func compareEntries(a, b Entry) int {
+	return cmp.Or(strings.Compare(a.Implementation, b.Implementation), -compareVersions(a.Version, b.Version), strings.Compare(a.Mode, b.Mode))
+}
+
 func read(dir, name string, suite bundle.Suite) (*Entry, error) {
-	parts := strings.Split(path.Dir(name), "/")
-	for _, part := range parts {
-		if !folderName.MatchString(part) {
-			return nil, fmt.Errorf("the directory name %q has characters other than letters, digits, dots, hyphens and underscores", part)
-		}
+	e, err := Read(filepath.Join(dir, filepath.FromSlash(name)), path.Base(path.Dir(name)), suite)
+	if err == nil && e.Path() != path.Dir(name) {
+		return nil, fmt.Errorf("the bundle is for %q, version %q: move it to %s", e.Report.Submitter.Project, e.Report.Submitter.Version, e.Path())
 	}
-	file := filepath.Join(dir, filepath.FromSlash(name))
+	return e, err
+}
+
+// Read verifies the archive of a bundle, and finds its place in a collection. An empty mode is taken from the report.
+func Read(file, mode string, suite bundle.Suite) (*Entry, error) {
 	files, err := bundle.Open(file)
 	if err != nil {
 		return nil, err
@@ -101,10 +105,9 @@ func read(dir, name string, suite bundle.Suite) (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Entry{Implementation: parts[0], Version: parts[1], Mode: parts[2], Report: r, Manifest: *m, Archive: archive}
-	if s := r.Submitter; s.Project != e.Implementation || s.Version != e.Version {
-		return nil, fmt.Errorf("the bundle is for %s %s: move it to %s/%s", s.Project, s.Version, s.Project, s.Version)
-	}
+	s := r.Submitter
+	mode = cmp.Or(mode, s.Variant, r.Candidate.ProxyMode, "default")
+	e := &Entry{Implementation: directoryName(s.Project), Version: directoryName(s.Version), Mode: directoryName(mode), Report: r, Manifest: *m, Archive: archive}
 	if r.Overview().Reference && e.Implementation != "reference" {
 		return nil, fmt.Errorf("not a certificate of %s: the run tested the built-in reference; use --tier lab, kind or cluster", e.Implementation)
 	}
@@ -117,7 +120,7 @@ func compareVersions(a, b string) int {
 	left, noVersion := semver.ParseTolerant(a)
 	right, err := semver.ParseTolerant(b)
 	if noVersion == nil && err == nil {
-		return left.Compare(right)
+		return cmp.Or(left.Compare(right), len(a)-len(b), strings.Compare(a, b)) // semver ignores what follows a +
 	}
 	return strings.Compare(a, b)
 }

@@ -82,3 +82,11 @@ func ThroughBalancer(addresses []netip.Addr, want check.Want) []check.Case {
 	}
 	return cases
 }
+
+// Provisions is the option of a check that waits for load balancers, of which it has n at a time.
+func Provisions(n int) check.Option {
+	return func(d *check.Declaration) {
+		check.Timeout(BalancersTimeout)(d)
+		check.LoadBalancers(n)(d)
+	}
+}

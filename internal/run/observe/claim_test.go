@@ -36,3 +36,24 @@ func TestAFeatureWithABugIsClaimedAndTheProxyIsNamed(t *testing.T) {
 		t.Errorf("error %v, file:\n%s", err, text)
 	}
 }
+
+func TestWhatWorksIsClaimedUnlessItWouldCostTheCertificate(t *testing.T) {
+	r := &report.Report{}
+	r.Candidate.Capabilities, r.Candidate.ProxyMode = []spec.Capability{spec.KubeProxy}, "nftables"
+	for id, v := range map[spec.ID]check.Verdict{
+		spec.ProxyLoadBalancerReachable: check.NotJudged, spec.ProxyLoadBalancerFromCluster: check.Conformant, spec.ProxyUDPForwarded: check.Conformant,
+	} {
+		r.Checks = append(r.Checks, report.CheckVerdict{Result: check.Result{Check: string(id) + ": a", Requirements: []spec.ID{id}, Verdict: v}})
+	}
+	f := Read(r)
+	if want := []spec.Profile{spec.ProfileProxy, spec.ProfileNFTables, spec.FeatureLoadBalancer, spec.FeatureUDP}; !slices.Equal(f.Working, want) {
+		t.Errorf("got %v, want %v", f.Working, want)
+	}
+	f.KeepCertifiable(func([]spec.Profile) map[spec.Profile]string {
+		return map[spec.Profile]string{spec.ProfileNFTables: "a gap", spec.FeatureUDP: "a gap"}
+	})
+	if slices.Contains(f.Profiles(), spec.ProfileNFTables) || !slices.Contains(f.Profiles(), spec.FeatureUDP) ||
+		!slices.Contains(f.LeftOut(), "kube-proxy-nftables: it works, but certify could not complete it: a gap") {
+		t.Errorf("claims %v, and leaves out %q", f.Profiles(), f.LeftOut())
+	}
+}

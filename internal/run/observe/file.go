@@ -43,17 +43,13 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	}
 	claimed := spec.ExpandProfiles(f.Profiles())
 	comment("", "The profiles to test. A few basic checks of each were run, so certify may still find failures.")
-	comment("", "Those beyond distribution may need more than one cluster for a certificate.")
+	comment("", "Those beyond distribution are optional for a certificate, and make it take longer.")
 	fmt.Fprintf(&b, "profiles: [%s]\n", plaintext.List(f.Profiles()))
 	if len(f.Missing) > 0 {
-		comment("", "These were not seen to work:")
+		comment("", "Left out:")
 	}
-	for _, p := range slices.SortedFunc(maps.Keys(f.Missing), spec.CompareProfiles) {
-		part := ""
-		if slices.Contains(spec.ProfileDistribution.Parts(), p) {
-			part = " (a part of distribution)"
-		}
-		comment("", "  %s%s: %s", p, part, f.Missing[p])
+	for _, line := range f.LeftOut() {
+		comment("", "  %s", line)
 	}
 
 	// What contradicts the documentation is more likely a bug than a choice, so only the user can declare it.

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -57,26 +58,60 @@ func Read(r *report.Report) *Findings {
 	for p, ids := range samples {
 		missing := ""
 		for _, id := range ids {
-			missing = cmp.Or(missing, whyNot(resultsOf(r, func(name string) bool { return strings.HasPrefix(name, string(id)+": ") })))
+			missing = cmp.Or(missing, whyNot(resultsOf(r, func(name string) bool {
+				return strings.HasPrefix(name, string(id)+": ") || strings.HasPrefix(name, string(alternatives[id])+": ")
+			})))
 		}
 		enter(p, missing)
 	}
 	for p, d := range shownBy {
 		enter(p, f.Unobserved[d])
 	}
+	isKubeProxy := r.Candidate.Has(spec.KubeProxy)
+	enter(spec.ProfileProxy, either(isKubeProxy, "", "kube-proxy was not detected; claim it for a drop-in replacement"))
+	if mode := spec.ProfileProxy + "-" + spec.Profile(r.Candidate.ProxyMode); isKubeProxy && slices.Contains(spec.Default().Profiles(), mode) {
+		enter(mode, "")
+	}
+	f.dropMissing()
+	return f
+}
+
+// KeepCertifiable leaves out the profiles beyond distribution that would keep a cluster from completing its certificate.
+// gaps says why a claim cannot be completed.
+func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Profile]string) {
+	for before := 0; before != len(f.Working); f.dropMissing() { // the checks of one profile can need another
+		before = len(f.Working)
+		for p, why := range gaps(f.Profiles()) {
+			if slices.Contains(f.Working, p) && !slices.Contains(spec.ProfileDistribution.Parts(), p) {
+				f.Missing[p] = "it works, but certify could not complete it: " + why
+			}
+		}
+	}
+}
+
+// LeftOut has a line for each profile that is missing, with the reason.
+func (f *Findings) LeftOut() (lines []string) {
+	for _, p := range slices.SortedFunc(maps.Keys(f.Missing), spec.CompareProfiles) {
+		part := either(slices.Contains(spec.ProfileDistribution.Parts(), p), " (a part of distribution)", "")
+		lines = append(lines, string(p)+part+": "+f.Missing[p])
+	}
+	return lines
+}
+
+// dropMissing removes from Working what is missing, and what depends on that.
+func (f *Findings) dropMissing() {
 	var absent []string
 	for p := range f.Missing {
 		absent = append(absent, string(p))
 	}
 	possible := spec.Default().FeaturesWithout(absent...)
 	f.Working = slices.DeleteFunc(f.Working, func(p spec.Profile) bool {
-		if spec.IsOptional(string(p)) && !slices.Contains(possible, string(p)) {
+		if f.Missing[p] == "" && spec.IsOptional(string(p)) && !slices.Contains(possible, string(p)) {
 			f.Missing[p] = "it works, but depends on another feature in this list"
 		}
 		return f.Missing[p] != ""
 	})
 	slices.SortFunc(f.Working, spec.CompareProfiles)
-	return f
 }
 
 func resultsOf(r *report.Report, named func(string) bool) []report.CheckVerdict {

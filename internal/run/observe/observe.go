@@ -48,12 +48,19 @@ func (o *observer) title() string { return "observes " + string(o.of[0]) }
 
 func (o *observer) name() string { return spec.CheckName(premise, o.title()) }
 
+func (o *observer) loadBalancers() int {
+	if slices.Contains(o.of, spec.LoadBalancers) {
+		return 1
+	}
+	return 0
+}
+
 var _ = ginkgo.Describe("the behavior of an implementation", func() {
 	if os.Getenv(variable) == "" {
 		return
 	}
 	for _, o := range observers {
-		check.It(premise, o.title(), func(ctx context.Context, net *check.Network) { o.body(ctx, newStage(ctx, net)) })
+		check.It(premise, o.title(), check.LoadBalancers(o.loadBalancers()), func(ctx context.Context, net *check.Network) { o.body(ctx, newStage(ctx, net)) })
 	}
 })
 
@@ -64,6 +71,7 @@ func found(d spec.Declarable, value string) { check.Record(string(d), "%s", valu
 // another check is a bug in a feature that exists, which leaving it unclaimed would hide.
 var samples = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
+	spec.ProfileAPI:                 {spec.APIWatchFromVersion},
 	spec.FeatureDryRun:              {spec.APIDryRunCreate},
 	spec.FeatureDualStack:           {spec.ProxyDualStackAddresses},
 	spec.FeatureEndpointControllers: {spec.ProxySelectorAllLabels},
@@ -86,6 +94,12 @@ var samples = map[spec.Profile][]spec.ID{
 	spec.FeatureWarnings:            {spec.APIWarningForm},
 }
 
+// alternatives show the same as a sample where that cannot run: without a routed client, or on an older release.
+var alternatives = map[spec.ID]spec.ID{
+	spec.ProxyLoadBalancerReachable:       spec.ProxyLoadBalancerFromCluster,
+	spec.ProxyTrafficDistributionSameNode: spec.ProxyTrafficDistributionSameZone,
+}
+
 // shownBy are the profiles that work if a declaration can be observed. That takes no external client.
 var shownBy = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
 
@@ -101,6 +115,9 @@ func Focus() (patterns []string) {
 		for _, id := range ids {
 			patterns = append(patterns, string(id)+": *")
 		}
+	}
+	for _, id := range alternatives {
+		patterns = append(patterns, string(id)+": *")
 	}
 	slices.Sort(patterns)
 	return patterns

@@ -51,7 +51,9 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 	}
 	r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
 	if o.Rerun != nil && (r.NotRun > 0 || r.Summary.Requirements.Unknown > 0 || len(r.Roots) > 1) {
-		fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(o.Rerun(nil)))
+		if command := o.Rerun(nil); command != "" {
+			fmt.Fprintf(o.Out, "rerun: %s\n", plaintext.Lines(command))
+		}
 	}
 	r.WriteSummary(o.Out, o.Palette)
 	if len(paths) > 0 {

@@ -14,26 +14,45 @@ import (
 // Gaps says why a certificate could not be completed on a candidate even if every check passed. Without a claim, it is about
 // the profile distribution.
 func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
-	whole := Plan{Config: Config{Selection: runner.Selection{
-		Profiles: p.Profiles, Features: p.Features, ClaimedSuites: p.ClaimedSuites, ServiceCIDRs: p.ServiceCIDRs, OtherRanges: true, Slow: true,
-	}}}
+	claim := runner.Selection{Profiles: p.Profiles, Features: p.Features, ClaimedSuites: p.ClaimedSuites, ServiceCIDRs: p.ServiceCIDRs}
 	if p.Declare != nil {
 		c = p.Declare(c)
 	} else if len(p.Profiles)+len(p.Features) == 0 {
-		whole.Profiles = []spec.Profile{spec.ProfileDistribution}
+		claim.Profiles = []spec.Profile{spec.ProfileDistribution}
 	}
-	whole.Count()
-	run := whole.newRun()
-	run.Candidate = c.Describe()
 	byRemedy := map[string][]report.Unjudged{}
-	for _, u := range report.Build(run, whole.Forecast(&run.Candidate)).NotJudged() {
-		if !u.OutOfScope && spec.Default().Get(u.ID).Level == spec.Must {
-			byRemedy[u.By] = append(byRemedy[u.By], u)
-		}
+	for _, u := range untestedMusts(bestCertificate(new(c.Describe()), claim)) {
+		byRemedy[u.By] = append(byRemedy[u.By], u)
 	}
 	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {
 		first := byRemedy[remedy][0]
 		gaps = append(gaps, fmt.Sprintf("MUST requirements such as %s (%d in all) cannot be tested, because %s; they need %s", first.ID, len(byRemedy[remedy]), first.Why, remedy))
 	}
 	return gaps
+}
+
+// ProfileGaps says, for each claimed profile that a certificate could not complete on a cluster, why not.
+func ProfileGaps(what *candidate.Description, serviceCIDRs []string, claim []spec.Profile) map[spec.Profile]string {
+	r, gaps := bestCertificate(what, runner.Selection{Profiles: claim, ServiceCIDRs: serviceCIDRs}), map[spec.Profile]string{}
+	for _, p := range r.UntestedClaims() {
+		gaps[p] = "its checks cannot run on this cluster"
+	}
+	for _, u := range untestedMusts(r) {
+		gaps[spec.Default().Get(u.ID).Profile] = fmt.Sprintf("%s needs %s", u.ID, u.By)
+	}
+	return gaps
+}
+
+// bestCertificate returns the report of a claim in which every check passes that can run.
+func bestCertificate(what *candidate.Description, claim runner.Selection) *report.Report {
+	claim.OtherRanges, claim.Slow = true, true
+	whole := Plan{Config: Config{Selection: claim}}
+	whole.Count()
+	run := whole.newRun()
+	run.Candidate = *what
+	return report.Build(run, whole.Forecast(what))
+}
+
+func untestedMusts(r *report.Report) []report.Unjudged {
+	return slices.DeleteFunc(r.NotJudged(), func(u report.Unjudged) bool { return u.OutOfScope || spec.Default().Get(u.ID).Level != spec.Must })
 }

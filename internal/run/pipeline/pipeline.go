@@ -103,6 +103,9 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 		if err := p.resume(target, &run); err != nil {
 			return nil, err
 		}
+		if target.PreviewTo != nil {
+			fmt.Fprint(target.PreviewTo, p.Preview(target.Candidate))
+		}
 	}
 
 	// Execute.

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"time"
@@ -35,6 +36,8 @@ type Target struct {
 	Scheduled bool
 	// SpareNodes is the number of nodes that checks take turns on.
 	SpareNodes int
+	// PreviewTo receives Plan.Preview before the first check.
+	PreviewTo io.Writer
 	// Invocation identifies the binary and the cluster of a run that can be resumed.
 	Invocation *report.Invocation
 	// Supervisor restarts components that crash.

@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 			When("one is deleted", Delete("a")),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-loadbalancer-local-3", Requirement: spec.ProxyLoadBalancerLocal, Options: engine.Options{ownNode, check.Claiming(spec.FeatureHealthCheckNodePort)},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-local-3", Requirement: spec.ProxyLoadBalancerLocal, Options: engine.Options{ownNode, check.LoadBalancers(1), check.Claiming(spec.FeatureHealthCheckNodePort)},
 		Title: "generated: load-balances to a node that joins and gets the only endpoint, with externalTrafficPolicy Local", Steps: Steps{
 			When("the Service is created", NodeLeaves, Service("a", Provisioned, ExternalLocal, Endpoints(A1))),
 			When("a node joins", NodeJoins, Service("a", Endpoints(Numbered(scenario.ChangingNode)))),
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 		}})
 
 	// The holder is written last, so the provider has seen the other Service by the time that the holder's new port is served.
-	engine.Declare(engine.Row{ID: "proxy-loadbalancer-created-7", Requirement: spec.ProxyLoadBalancerCreated, Services: []string{"waiting", "holder", "first"},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-created-7", Requirement: spec.ProxyLoadBalancerCreated, Services: []string{"waiting", "holder", "first"}, Options: engine.Options{check.LoadBalancers(2)},
 		Title: "generated: provisions a Service that waits for its loadBalancerIP once the holder is deleted", Steps: Steps{
 			When("a Service gets an address", Service("first", Provisioned, Endpoints(A0))),
 			When("another requests the released address", Delete("first"), Service("holder", Provisioned, RequestsAddressOf("first"), Endpoints(A1))),
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 			When("the holder is deleted", Delete("holder"), Service("waiting", Pending(false))),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-loadbalancer-created-8", Requirement: spec.ProxyLoadBalancerCreated, Services: []string{"waiting", "holder"},
+	engine.Declare(engine.Row{ID: "proxy-loadbalancer-created-8", Requirement: spec.ProxyLoadBalancerCreated, Services: []string{"waiting", "holder"}, Options: engine.Options{check.LoadBalancers(2)},
 		Title: "generated: provisions a Service that found the address pool exhausted once an address is released", Steps: Steps{
 			When("a Service gets the only address", Service("holder", Provisioned, SingleAddressPool, Endpoints(A1))),
 			When("another is created", Service("waiting", Provisioned, SingleAddressPool, Pending(true), Endpoints(A2)), Service("holder", PortNumber(81))),

@@ -23,7 +23,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			id, options = group.Dimension().Requirement, append(options, check.Versions(group.Dimension().Versions))
 		case coverage.Provisioned:
 			name = "generated: routes load balancer traffic correctly after each update of " + group.Subject
-			id, options = spec.ProxyLoadBalancerCreated, []any{engine.Diagnosing, check.Timeout(kit.BalancersTimeout)}
+			id, options = spec.ProxyLoadBalancerCreated, []any{engine.Diagnosing, kit.Provisions(engine.ProvisionedWidth)}
 		case coverage.Pairs:
 			name = "generated: routes traffic correctly for pairs of field values, group " + group.Subject
 		case coverage.Triples:

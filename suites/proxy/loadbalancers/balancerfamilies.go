@@ -15,7 +15,7 @@ import (
 
 var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func() {
 	check.It(spec.ProxyLoadBalancerCreated, "publishes only working load balancer IPs while a Service loses and regains its secondary IP family",
-		check.DualStack(), check.Aside(spec.ProxyDualStackTransition), check.Timeout(kit.BalancersTimeout),
+		check.DualStack(), check.Aside(spec.ProxyDualStackTransition), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(0))[0]

@@ -108,7 +108,7 @@ func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
 }
 
 var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
-	check.It(spec.ProxyLoadBalancerCreated, "provisions a load balancer that reaches every endpoint of a LoadBalancer Service", check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerCreated, "provisions a load balancer that reaches every endpoint of a LoadBalancer Service", kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		})
 
 	check.It(spec.ProxyLoadBalancerLocal, "load-balances to nodes with ready endpoints, without masquerading, with externalTrafficPolicy Local",
-		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			named := func(node int) candidate.Pod { // it moves, so that it is of this check alone
@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		})
 
 	check.It(spec.ProxyLoadBalancerLocal, "stops masquerading load balancer traffic to a node IP when externalTrafficPolicy becomes Local",
-		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
@@ -174,14 +174,14 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerLocal)
 		})
 
-	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			needDefaultBalancers(net)
 			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
 			kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
 		})
 
-	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			provisioner := net.Declared(spec.LoadBalancers)
 			provisions := provisioner != "" && provisioner != "none"
@@ -203,7 +203,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			kit.NeedBalancers(net) // without a default implementation, the check can fail but not pass
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			svc := net.Expose(ctx, ofBalancers("app"))
@@ -214,7 +214,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupFinalizer)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupDeletion, "deletes the load balancer of a deleted Service before it removes the cleanup finalizer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupDeletion, "deletes the load balancer of a deleted Service before it removes the cleanup finalizer", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(2),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -240,7 +240,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		})
 
 	check.It(spec.ProxyLoadBalancerCleanupDeletion, "removes a deleted Service and stops forwarding its load balancer IP, whatever provisions load balancers",
-		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(2),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -266,7 +266,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		})
 
 	check.It(spec.ProxyLoadBalancerCleanupDeletion, "does not recreate the load balancer of a Service that is being deleted when nodes change", check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Claiming(spec.FeatureHealthCheckNodePort), check.Long(),
-		check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+		check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(2),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			own, nodes := nodesOfBalancers(ctx, net)
@@ -297,7 +297,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
-	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
@@ -330,7 +330,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerNodeDeleted)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupType, "deletes the load balancer when a Service's type changes from LoadBalancer", check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupType, "deletes the load balancer when a Service's type changes from LoadBalancer", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(4),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -367,7 +367,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCleanupType)
 		})
 
-	check.It(spec.ProxyLoadBalancerCleanupType, "provisions a load balancer again when a Service's type changes back to LoadBalancer", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerCleanupType, "provisions a load balancer again when a Service's type changes back to LoadBalancer", check.Claiming(spec.FeatureNodePort), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -385,7 +385,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			net.ExpectWithin(ctx, "its type becomes LoadBalancer again", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 		})
 
-	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), check.Timeout(kit.BalancersTimeout),
+	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			own, nodes := nodesOfBalancers(ctx, net)

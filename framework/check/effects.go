@@ -1,0 +1,54 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// LoadBalancers says how many Services the check leaves to the implementation's load balancer provider at a time.
+func LoadBalancers(n int) Option { return func(d *Declaration) { d.loadBalancers = n } }
+
+// LoadBalancersOn returns how many load balancers the check requests at a time from a candidate.
+func (d *Declaration) LoadBalancersOn(what *candidate.Description) int {
+	if what.Careful || what.Declarations[spec.LoadBalancers] == "none" {
+		return 0
+	}
+	return d.loadBalancers
+}
+
+// Effects says what other workloads could notice when the check runs on a cluster, apart from its load balancers.
+func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (all []string) {
+	if inUse(what) {
+		return nil
+	}
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			all = append(all, fmt.Sprintf(format, args...))
+		}
+	}
+	add(true, "it may store objects that could crash a faulty proxy or capture traffic, and use any node port")
+	add(what.Disposable, "it deletes proxy, DNS and controller pods that crash")
+	add(d.disruptive != "", "%s", d.disruptive)
+	add(d.LoadBalancersOn(what) > 0 && d.AloneWith(what), "it excludes a node from all load balancers for a while")
+	if d.exclusive && what.Shared.Meant(serviceCIDR, d.nodePorts) {
+		add(d.nodePorts != "", "it may exhaust the node ports %s, so that no other Service gets one", d.nodePorts)
+		add(d.nodePorts == "", "it may fill the Service CIDR %s, so that no other Service gets a cluster IP", what.Shared.ServiceCIDRs)
+		add(d.nodePorts == "" && what.Has(spec.ManageServiceCIDRs), "it may add temporary ServiceCIDRs and IPAddresses (see --service-cidr-pool)")
+		add(slices.Contains(d.Requirements, spec.AllocServiceCIDRDefaultEdited), "it tries to edit the default ServiceCIDR")
+		add(slices.Contains(d.Requirements, spec.AllocNoRangeNoAddress), "it deletes the default ServiceCIDR")
+		add(!d.keepsDNS(serviceCIDR), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
+	}
+	return all
+}
+
+// keepsDNS reports whether an exclusive check leaves the DNS Service in place. Checks of a fixed CIDR smaller than a /24 count on every address.
+func (d *Declaration) keepsDNS(serviceCIDR string) bool {
+	if !d.exclusive || d.withoutDNS {
+		return false
+	}
+	ranges, _ := spec.ParseServiceCIDRs(serviceCIDR) // the check reports an invalid one
+	return !d.fixedRange || len(ranges) > 0 && ranges[0].Addr().BitLen()-ranges[0].Bits() >= 8
+}

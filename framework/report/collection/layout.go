@@ -1,0 +1,47 @@
+package collection
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/service-conformance/conformance/framework/report/bundle"
+)
+
+const bundlePattern = "*/*/*/" + BundleFile
+
+var (
+	validName       = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]*$`)
+	otherCharacters = regexp.MustCompile(`[^A-Za-z0-9._+-]+`)
+)
+
+// directoryName turns any text into a name that needs no escaping in a path or a link. If that loses letters, a digest tells names apart.
+func directoryName(text string) string {
+	if validName.MatchString(text) {
+		return text
+	}
+	name := strings.Trim(otherCharacters.ReplaceAllString(text, "-"), "._+-")
+	if name == "" || strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsLetter(r) }) {
+		sum := sha256.Sum256([]byte(text))
+		name = strings.TrimPrefix(fmt.Sprintf("%s-%x", name, sum[:4]), "-")
+	}
+	return name
+}
+
+// Misplaced returns the archives and unpacked bundles below dir that Open does not read, as slash-separated paths.
+func Misplaced(dir string) (names []string) {
+	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, _ error) error { // Open reports a missing directory
+		if placed, _ := path.Match(bundlePattern, name); !placed && (strings.HasSuffix(name, ".tar.gz") || strings.HasSuffix(name, ".tgz")) {
+			names = append(names, name)
+		} else if path.Base(name) == bundle.ManifestFile {
+			names = append(names, path.Dir(name))
+		}
+		return nil
+	})
+	return names
+}

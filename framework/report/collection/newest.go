@@ -1,0 +1,47 @@
+package collection
+
+import (
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+)
+
+const newestHead = `
+## The six behaviors
+
+The newest result of each implementation, in each mode that was tested. Later catalogues test more.
+A report of one component, such as a proxy, does not cover the behaviors of the others.
+
+`
+
+// newestTable shows the behaviors of each implementation's newest reports. The entries are sorted by catalogue and then by
+// version, newest first.
+func newestTable(all []Entry) string {
+	var b strings.Builder
+	b.WriteString(newestHead + "| implementation | catalogue | verdict |")
+	for _, behavior := range spec.Behaviors() {
+		fmt.Fprintf(&b, " %s |", words.Say(behavior.Name))
+	}
+	b.WriteString("\n|" + strings.Repeat("---|", 3+len(spec.Behaviors())) + "\n")
+	newest := map[string]*Entry{}
+	for i := range all {
+		e, r := &all[i], all[i].Report
+		if first := newest[e.Implementation]; first == nil {
+			newest[e.Implementation] = e
+		} else if first.Version != e.Version || first.Report.Catalogue != r.Catalogue {
+			continue
+		}
+		name := report.MarkdownText(r.Submitter.Project + " " + r.Submitter.Version + ", " + e.Mode)
+		fmt.Fprintf(&b, "| [%s](%s) | %s | %s |", name, path.Join(e.Path(), report.MarkdownFile), catalogues.Name(r.Catalogue), r.Shortly())
+		for _, behavior := range r.Behaviors() {
+			fmt.Fprintf(&b, " %s |", behavior.Result)
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}

@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+func TestAKilledCertificateIsResumedAndAddedUnderAnyName(t *testing.T) {
+	t.Parallel()
+	kill, killed := killAfter(t, 20, "-api-")
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: kill}), t.TempDir()
+	names := strings.NewReplacer("reference", "Acme | Engine", "v0.1.0", "v1.37.1+k3s1")
+	putFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(claimOfTests)+smallClaim+"\nprofiles: [ServerSideApply]\n")
+	const certify = "certify --implementation claim.yaml --disposable --parallel 1 --out b"
+	killed(dir, s.arguments(certify)...)
+	expectOutput(t, dir, s.arguments(certify+" --resume"), 0, "expected time: ", "disruptive effects")
+
+	add, place := strings.Fields("report add b.tar.gz"), filepath.Join("reports", "Acme-Engine", "v1.37.1+k3s1", "default")
+	expectOutput(t, dir, add, report.ExitUsage, "set --to")
+	putFile(t, filepath.Join(dir, "reports", "stray.tar.gz"), "mine")
+	expectOutput(t, dir, add, 0, "added "+place, "left out "+filepath.Join("reports", "stray.tar.gz"))
+	added, _ := os.ReadFile(filepath.Join(dir, "reports", "README.md"))
+	expectOutput(t, dir, add, 0)
+	expectOutput(t, dir, strings.Fields("report index reports"), 0, "1 reports", "left out")
+	if index, _ := os.ReadFile(filepath.Join(dir, "reports", "README.md")); string(index) != string(added) || !strings.Contains(string(index), report.MarkdownText("Acme | Engine")) {
+		t.Errorf("add wrote\n%s\nand index\n%s", added, index)
+	}
+
+	expectOutput(t, dir, s.arguments(certify+" --resume"), 0)
+	expectOutput(t, dir, add, report.ExitUsage, "has another bundle")
+	expectOutput(t, dir, strings.Fields("report add reports/stray.tar.gz"), report.ExitUsage, "was not added")
+}

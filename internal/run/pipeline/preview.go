@@ -1,0 +1,38 @@
+package pipeline
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+// Preview says how long the checks that can run on a cluster are expected to take, and lists their disruptive effects.
+func (p *Plan) Preview(c candidate.Candidate) string {
+	if p.Declare != nil {
+		c = p.Declare(c)
+	}
+	run := &report.Run{Candidate: c.Describe()}
+	what, o := &run.Candidate, newOutlook(p.Selection, run)
+	var effects []string
+	loadBalancers := 0
+	for _, item := range o.items {
+		effects = append(effects, item.Effects(what, item.ServiceCIDR)...)
+		loadBalancers += item.LoadBalancersOn(what)
+	}
+	if loadBalancers > 0 {
+		effects = append(effects, fmt.Sprintf("it requests load balancers, which a cloud may bill: about %d in all, and at most %d at a time",
+			loadBalancers, min(loadBalancers, candidate.MaxLoadBalancers)))
+	}
+	text := fmt.Sprintf("expected time: about %d min, going by the durations of these checks on kind\n", max(1, o.timeLeft().Round(time.Minute)/time.Minute))
+	if len(effects) > 0 {
+		text += "disruptive effects of the run:\n"
+	}
+	slices.Sort(effects)
+	for _, effect := range slices.Compact(effects) {
+		text += "  - " + effect + "\n"
+	}
+	return text
+}
