@@ -40,7 +40,7 @@ func (s *Setup) obstacle(what *candidate.Description, d *Declaration) Outcome {
 		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(d.disruptive), TestedBy: byDisposable}
 	case d.loadBalancers == 0 || provider == "none":
 	case what.Careful:
-		return Outcome{State: verdict.LeftOut, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}
+		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}
 	case provider == "" && d.Traffic:
 		return Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: ByImplementation}
 	}

@@ -52,6 +52,11 @@ func TestCertifyingLoadBalancersNeedsPermissionToProvisionThem(t *testing.T) {
 		if allowed != (gap == "") || !allowed && !strings.Contains(gap, check.ByDisruptive) {
 			t.Errorf("allowed %t: %q", allowed, gap)
 		}
+		undeclared := disposableCluster(allowed)
+		undeclared.Declarations = nil
+		if gap := ProfileGaps(&undeclared, []string{"10.43.0.0/16"}, []spec.Profile{spec.ProfileDistribution})[spec.FeatureLoadBalancer]; gap != "" {
+			t.Errorf("allowed %t: distribution alone needs load balancers: %s", allowed, gap)
+		}
 	}
 }
 
@@ -91,7 +96,7 @@ func (m *metered) RoundTrip(r *http.Request) (*http.Response, error) {
 func (m *metered) count(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	client, _ := apiclient.New(&rest.Config{Host: m.access.URL, Transport: m.access.Direct, QPS: -1})
+	client, _ := apiclient.New(&rest.Config{Host: m.access.URL, BearerToken: m.access.Token, Transport: m.access.Direct, QPS: -1})
 	if list, err := client.CoreV1().Services("").List(ctx, metav1.ListOptions{}); err == nil {
 		m.peak = max(m.peak, len(slices.DeleteFunc(list.Items, func(s corev1.Service) bool {
 			return s.Spec.Type != corev1.ServiceTypeLoadBalancer || s.Spec.LoadBalancerClass != nil || s.DeletionTimestamp != nil

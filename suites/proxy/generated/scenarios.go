@@ -65,12 +65,13 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		title       string
 		classes     []coverage.Class
 		epilogue    []coverage.Step
+		needs       []spec.Capability
 	}{
-		{spec.ProxyEveryWay, "serves every entry of lists with one, two and many entries", coverage.Lists, nil},
-		{spec.ProxyExternalIPReachable, "serves each of one, two and many external IPs", coverage.ExternalIPLists, nil},
-		{spec.ProxyEveryWay, "routes traffic correctly with equal port numbers, other spellings and fields of other types", coverage.Oddities, []coverage.Step{coverage.Delete}},
+		{spec.ProxyEveryWay, "serves every entry of lists with one, two and many entries", coverage.Lists, nil, nil},
+		{spec.ProxyExternalIPReachable, "serves each of one, two and many external IPs", coverage.ExternalIPLists, nil, []spec.Capability{spec.RoutedClient}},
+		{spec.ProxyEveryWay, "routes traffic correctly with equal port numbers, other spellings and fields of other types", coverage.Oddities, []coverage.Step{coverage.Delete}, nil},
 	} {
-		check.It(c.requirement, "generated: "+c.title, engine.Diagnosing, func(ctx context.Context, net *check.Network) {
+		check.It(c.requirement, "generated: "+c.title, engine.Diagnosing, check.Needs(c.needs...), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			life := st.Lifecycle()
 			st.RunClasses(ctx, c.classes, func(s scenario.Scenario, i int) scenario.Scenario { return life.Extend(s, i, c.epilogue...) })
