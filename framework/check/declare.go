@@ -1,5 +1,3 @@
-// Package check is how a check is declared and judged. It binds executable code to requirements of the specification,
-// and gives it a control plane. It turns what happens into a verdict with evidence.
 package check
 
 import (

@@ -132,7 +132,9 @@ func addFrozenLines(recorded []verdict.Case, within time.Duration, held int, fai
 }
 
 // KnownSymptom reports whether a failure message shows only the symptom of a known deviation of the running check. It knows
-// only entries with a symptom or without any description; see KnownBug for the others.
+// only entries with a symptom or without any description.
+//
+// Deprecated: Use [KnownBug], which matches facts instead of a message.
 func KnownSymptom(message string) bool { return knownSymptom(failedCases(message)) }
 
 func knownSymptom(lines []string) bool {

@@ -57,14 +57,15 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	return nil
 }
 
-// UnusedNodePort returns a port of this worker's share of the lower band that no Service has. The server may have leaked
-// it, so prefer RequestUnusedNodePort.
+// UnusedNodePort returns a port of this worker's share of the lower band that no Service has.
+//
+// Deprecated: The server may have leaked that port. Use [ControlPlane.RequestUnusedNodePort].
 func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 	ginkgo.GinkgoHelper()
 	return cp.unusedNodePorts(ctx)[0]
 }
 
-// RequestUnusedNodePort sends a request for an UnusedNodePort, and returns the port and the response. It passes over
+// RequestUnusedNodePort sends a request for a lower-band port that no Service has, and returns the port and the response. It passes over
 // ports that the server has leaked. Unlike FreeNodePorts it sends no probe, so it suits a check of such a request itself.
 func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {
 	ginkgo.GinkgoHelper()

@@ -146,6 +146,8 @@ func (r *Report) leftOutOf(g *verdict.Group) (names []string) {
 }
 
 // BehaviorSoFar describes a behavior by the results of a run that is still going on. It is empty if they do not test it.
+//
+// Deprecated: Use [Build], and read the behaviors of its report.
 func BehaviorSoFar(run Run, results []check.Result, name string) string {
 	run.Planned = len(results)
 	r := Build(run, slices.Clone(results))

@@ -123,6 +123,8 @@ func (c *CheckVerdict) effort() int {
 }
 
 // WriteAgain writes the command that judges again what is not met and no known deviation, if there is something.
+//
+// Deprecated: Use [Report.WriteFailures], which prints the command with each failure.
 func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
 	var ids []string
 	for _, v := range r.Requirements {
