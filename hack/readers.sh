@@ -4,7 +4,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 folder=$(mkdir -p "${1:-conformance-report/readers}" && cd "${1:-conformance-report/readers}" && pwd)
 bin/conformance run --report-dir "$folder" --metrics "$folder/metrics.txt" --fault lower-band-first,no-affinity >"$folder/run.log" || [ $? -eq 1 ]
-(cd hack/readers && REPORT=$folder go test -count=1 ./...)
+# Installing these packages would start servers on all addresses, so they are only unpacked.
+servers=$PWD/bin/_prometheus
+PATH=$PATH:$servers/usr/bin
+for package in prometheus-node-exporter prometheus-pushgateway; do
+  command -v $package >/dev/null || (mkdir -p "$servers" && cd "$servers" && apt-get download -q $package && dpkg -x "$package"_*.deb .) || {
+    echo "readers: cannot download $package; run apt-get update, or put a program of that name in PATH" >&2
+    exit 64
+  }
+done
+(cd hack/readers && CONFORMANCE=$PWD/../../bin/conformance REPORT=$folder go test -count=1 ./...)
 python=
 for candidate in python3 /usr/bin/python3; do
   if "$candidate" -c 'import junitparser' 2>/dev/null; then

@@ -83,3 +83,27 @@ func TestThePageNamesTheKnownDeviationsOfABehavior(t *testing.T) {
 		t.Errorf("%s is not named; error %v", id, err)
 	}
 }
+
+func TestRequirementIDsSuitTestGridTestRailAndGitLab(t *testing.T) {
+	face, id := RequirementIDs(), requirement(t, spec.Must)
+	if found, _ := path.Match("junit*.xml", face.File); !found {
+		t.Errorf("TestGrid does not read %s", face.File)
+	}
+	var file junitSuites
+	data, err := face.Render(Build(Run{}, []check.Result{result(id, "a", check.Unknown)}))
+	if err != nil || xml.Unmarshal(data, &file) != nil {
+		t.Fatalf("%v\n%s", err, data)
+	}
+	explained := false
+	for _, s := range file.Suites {
+		for _, j := range s.Cases {
+			if key := j.Classname + "." + j.Name; len(key) > 250 {
+				t.Errorf("too long for TestRail: %s", key)
+			}
+			explained = explained || j.Name == string(id) && j.Error != nil && j.Error.Text != ""
+		}
+	}
+	if !explained {
+		t.Error("the inconclusive MUST has no body for GitLab to show")
+	}
+}

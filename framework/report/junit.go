@@ -71,6 +71,9 @@ func (s *junitSuite) add(j junitCase, took float64) {
 	case j.Skipped != nil:
 		s.Skipped++
 	}
+	if m := cmp.Or(j.Failure, j.Error); m != nil && m.Text == "" { // GitLab shows only the body
+		m.Text = m.Message
+	}
 	s.Tests++
 	s.seconds += took
 	j.Time, s.Time = seconds(took), seconds(s.seconds)

@@ -14,6 +14,18 @@ import (
 // behavior, and one for the run. The cases are the same whatever the run selected or found. One is a failure or an error exactly if
 // the exit code is not 0.
 func (r *Report) RequirementsJUnit() ([]byte, error) {
+	return r.requirementsJUnit(func(id spec.ID, statement string) string { return strings.TrimSuffix(string(id)+": "+statement, ": ") })
+}
+
+// RequirementIDs is the format of RequirementsJUnit with only the ID as the name of a case, because TestRail limits its length.
+// TestGrid finds the file by its name, so it is written only on request.
+func RequirementIDs() Face {
+	return Face{"requirement-ids", "junit_requirements.xml", func(r *Report) ([]byte, error) {
+		return r.requirementsJUnit(func(id spec.ID, _ string) string { return string(id) })
+	}}
+}
+
+func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) string) ([]byte, error) {
 	var groups []string
 	for _, b := range spec.Behaviors() {
 		groups = append(groups, b.Name)
@@ -31,7 +43,7 @@ func (r *Report) RequirementsJUnit() ([]byte, error) {
 			groups = append(groups, group)
 		}
 		j := r.requirementCase(results[q.ID])
-		j.Name = strings.TrimSuffix(string(q.ID)+": "+q.Statement, ": ")
+		j.Name = name(q.ID, q.Statement)
 		explained = explained || j.Failure != nil || j.Error != nil && r.ExitCode() != ExitNonConformant
 		cases[group] = append(cases[group], j)
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,13 +16,18 @@ import (
 var consistencyBuckets = []float64{0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 30, 60}
 
 // Metrics renders the report as OpenMetrics text (https://prometheus.io/docs/specs/om/open_metrics_spec/): verdicts, seconds, and times to consistency. The labels of every
-// sample name what was judged, so that the numbers of many runs stay apart.
+// sample name what was judged, so that the numbers of many runs stay apart. The text is also valid in Prometheus' older format, which
+// node_exporter and the Pushgateway read, and which has no info type.
 func (r *Report) Metrics() ([]byte, error) {
+	submitted := *cmp.Or(r.Submitter, &Submitter{})
+	if isReference(&r.Candidate) { // as in the report's title
+		submitted.Project, submitted.Version = "", ""
+	}
 	m := metricsWriter{common: []string{
 		"control_plane", r.Candidate.Implementation, "control_plane_version", r.Candidate.Version, "data_plane", r.Candidate.DataPlane.Name, "data_plane_version", r.Candidate.DataPlane.Version,
-		"proxy_mode", r.Candidate.ProxyMode, "tier", r.Candidate.Tier,
+		"proxy_mode", r.Candidate.ProxyMode, "tier", r.Candidate.Tier, "project", submitted.Project, "project_version", submitted.Version, "variant", submitted.Variant,
 	}}
-	m.family("conformance_run", "info", "", "The run, with its verdict and the version of the suite.")
+	m.family("conformance_run_info", "gauge", "", "The run, with its verdict and the version of the suite.")
 	o := r.Overview()
 	m.sample("conformance_run_info", 1, "verdict", string(o.Verdict), "suite", r.SuiteVersion, "subject", o.Subject, "scope", o.ShortScope, "catalogue", o.Catalogue)
 	m.family("conformance_run_seconds", "gauge", "seconds", "Duration of the run.")

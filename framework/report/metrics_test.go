@@ -18,11 +18,12 @@ func TestMetricsCountVerdictsAndTimes(t *testing.T) {
 	other.Convergence = []check.Convergence{{What: "an address", Seconds: 5}} // not of the proxy suite
 	r := Build(Run{Planned: 2}, []check.Result{slow, other})
 	r.Candidate.Implementation = "a\"b\\c\nd"
+	r.Submitter = &Submitter{Project: "p", Version: "v1", Variant: "dsr"}
 	data, err := r.Metrics()
 	if err != nil {
 		t.Fatal(err)
 	}
-	common := `{control_plane="a\"b\\c\nd",control_plane_version="",data_plane="",data_plane_version="",proxy_mode="",tier=""`
+	common := `{control_plane="a\"b\\c\nd",control_plane_version="",data_plane="",data_plane_version="",proxy_mode="",tier="",project="p",project_version="v1",variant="dsr"`
 	for _, line := range []string{
 		"conformance_checks" + common + `,verdict="conformant"} 1`,
 		"conformance_checks" + common + `,verdict="non-conformant"} 1`,

@@ -80,7 +80,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, requirements, metrics (default all but metrics)")
+	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, requirements, requirement-ids, metrics (default all but the last two)")
 	cmd.Flags().StringVar(&to, "to", "", "output directory (default the report's directory, or NAME-report for NAME.tar.gz)")
 	return cmd
 }
@@ -91,7 +91,7 @@ func facesOf(formats []string) (faces []report.Face, err error) {
 	}
 	var names []string
 	byName := map[string]report.Face{}
-	for _, f := range append(slices.Clone(report.Faces), report.MetricsAs("metrics.txt")) {
+	for _, f := range append(slices.Clone(report.Faces), report.RequirementIDs(), report.MetricsAs("metrics.txt")) {
 		names = append(names, f.Name)
 		byName[f.Name] = f
 	}

@@ -11,7 +11,7 @@ var (
 	Reports = Layout{
 		"report.json": JSON, "report.html": Page, "report.md": Markdown, "report.yaml": YAML, "junit_01.xml": JUnit,
 		"previous/report.json": JSON, "previous/report.html": Page, "previous/report.md": Markdown, "previous/report.yaml": YAML, "previous/junit_01.xml": JUnit,
-		"requirements.xml": JUnit, "previous/requirements.xml": JUnit,
+		"requirements.xml": JUnit, "previous/requirements.xml": JUnit, "junit_requirements.xml": JUnit,
 		"results.partial.jsonl": Partial, "junit_run.xml": JUnit, "metrics.txt": Metrics,
 	}
 	Site = Layout{
