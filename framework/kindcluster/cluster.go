@@ -59,7 +59,7 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	}
 	k := NewKind(o.Name, kubeconfigPath(dir, o.Name))
 	if o.Isolated {
-		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == "", domains: testDomains})
+		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == "", queries: testQueries})
 	}
 	if o.APIOnly && !o.Lasting {
 		k.said.before(writingConfiguration, func() { k.yieldCPU(ctx) })

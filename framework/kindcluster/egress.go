@@ -21,8 +21,8 @@ type egressFilter struct {
 	services, pods []netip.Prefix
 	// strict also blocks all other destinations and upstream DNS, except for root's processes on the node, which pull images.
 	strict bool
-	// domains are those whose names pods may not look up upstream, even if the filter is not strict.
-	domains []string
+	// queries are parts of the DNS queries that pods may not send upstream, even if the filter is not strict.
+	queries []string
 }
 
 const (
@@ -32,22 +32,26 @@ const (
 	prohibited = "reject with icmpx type admin-prohibited"
 )
 
-// testDomains hold the names that checks make the cluster's DNS server forward: targets of ExternalName Services, and unassigned addresses.
-var testDomains = []string{"example.com", "in-addr.arpa", "ip6.arpa"}
+// testQueries identify, in wire format, the upstream queries that a run causes.
+var testQueries = []string{
+	"\x07example\x03com\x00",                         // targets of ExternalName Services
+	"\x07in-addr\x04arpa\x00", "\x03ip6\x04arpa\x00", // unassigned addresses
+	// CoreDNS looks for a forwarding loop when it starts: the end of a random name, type HINFO, class IN.
+	"\x00" + "\x00\x0d" + "\x00\x01",
+	// After an error, it checks the upstream's health: no additional records, the root, type NS, class IN. It keeps forwarding other
+	// queries when all upstreams are unhealthy.
+	"\x00\x00" + "\x00" + "\x00\x02" + "\x00\x01",
+}
 
 // refuseQueries returns the rules for packets from pods to the engine's resolver. nftables cannot search a packet, so there is a rule for each
-// position of a domain: from just behind the UDP and DNS headers, to behind the TCP header and the 32 labels of an IPv6 address.
+// position of a part: from the last field of the DNS header in UDP, to behind the TCP header and the 32 labels of an IPv6 address.
 func (f *egressFilter) refuseQueries() string {
-	const first, last = 20, 140
+	const first, last = 18, 140
 	if f.strict {
 		return "reject\n"
 	}
 	var rules strings.Builder
-	for _, domain := range f.domains {
-		var encoded []byte
-		for label := range strings.SplitSeq(domain+".", ".") {
-			encoded = append(append(encoded, byte(len(label))), label...)
-		}
+	for _, encoded := range f.queries {
 		for offset := first; offset <= last; offset++ {
 			fmt.Fprintf(&rules, "@th,%d,%d 0x%x reject\n", 8*offset, 8*len(encoded), encoded)
 		}

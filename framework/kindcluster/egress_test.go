@@ -11,12 +11,15 @@ import (
 
 func TestOnlyTheQueriesOfChecksAreKeptFromTheUpstreamResolver(t *testing.T) {
 	const udpHeader, tcpHeaderAndLength = 8, 32 + 2
-	rules := (&egressFilter{domains: testDomains}).refuseQueries()
+	rules := (&egressFilter{queries: testQueries}).refuseQueries()
+	types := map[string]dnsmessage.Type{"": dnsmessage.TypeA, "AAAA": dnsmessage.TypeAAAA, "NS": dnsmessage.TypeNS, "HINFO": dnsmessage.TypeHINFO}
 	for name, want := range map[string]bool{
 		"example.com.": true, "host.example.com.": true, "9.0.96.10.in-addr.arpa.": true, strings.Repeat("f.", 32) + "ip6.arpa.": true,
 		"kind-control-plane.": false, "myexample.com.": false, "example.com.test.": false,
+		". NS": true, "5577006791947779410.8674665223082153551. HINFO": true, "registry.test. NS": false, "registry.test. AAAA": false,
 	} {
-		query, err := (&dnsmessage.Message{Questions: []dnsmessage.Question{{Name: dnsmessage.MustNewName(name)}}}).Pack()
+		host, kind, _ := strings.Cut(name, " ")
+		query, err := (&dnsmessage.Message{Questions: []dnsmessage.Question{{Name: dnsmessage.MustNewName(host), Type: types[kind], Class: dnsmessage.ClassINET}}}).Pack()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
 )
 
 // fakeCommands replaces PATH with shell scripts.
@@ -74,9 +75,7 @@ func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 
 func TestDockerNeedNotSeeTheAgentsFile(t *testing.T) {
 	tar, err := exec.LookPath("tar")
-	if err != nil {
-		t.Skip(err)
-	}
+	prerequisite.Require(t, err)
 	container := t.TempDir()
 	fakeCommands(t, map[string]string{"docker": `test "$*" = "cp - client:/" && ` + tar + " -xf - -C " + container})
 	if err := (&Outside{engine: "docker", name: "client"}).copyAgent(t.Context(), "outside.go"); err != nil {
