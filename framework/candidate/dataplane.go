@@ -258,6 +258,8 @@ type Outcome struct {
 	// Wire confirms that the probe's Wire was tried. Mishap says for people what went wrong with it, and is empty if nothing did.
 	Wire   Wire   `json:"wire,omitempty"`
 	Mishap string `json:"mishap,omitempty"`
+	// Unfragmented says that the client's MTU is so high that it sent each datagram of Fragments in one packet.
+	Unfragmented bool `json:"unfragmented,omitempty"`
 	// Start is when the shot was sent, Duration how long it took to its result, on the candidate's clock.
 	Start    time.Time     `json:"start"`
 	Duration time.Duration `json:"duration"`

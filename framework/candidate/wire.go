@@ -14,7 +14,7 @@ const (
 	HalfClose Wire = "half-close"
 	// EachSize exchanges one packet of each size from SmallestPacket to LargestPacket, and around the client's MTU if that is higher.
 	EachSize Wire = "each-size"
-	// Fragments exchanges datagrams of each of the FragmentedSizes.
+	// Fragments exchanges datagrams of each of the FragmentedSizes, and one above the client's MTU if they fit into its jumbo frames.
 	Fragments Wire = "fragments"
 	// ReversedFragments is Fragments with the client's packets in reverse order. The client needs a raw socket.
 	ReversedFragments Wire = "reversed-fragments"

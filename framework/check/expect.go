@@ -176,6 +176,9 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 			}
 		}
 	}
+	if passedWithoutFragments(probes, outcomes) {
+		LeaveUnjudged("a pod network with a lower MTU", "the MTU of the pod network is so high that datagrams are not fragmented")
+	}
 	return outcomes
 }
 

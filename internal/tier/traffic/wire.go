@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -46,7 +47,9 @@ func (c *connection) behave(ctx context.Context, in Namespace, probe candidate.P
 		step, err = "reply after the half-close", c.halfClose()
 	case candidate.EachSize:
 		step, err = c.sweep(&probe)
-	case candidate.Fragments, candidate.ReversedFragments:
+	case candidate.Fragments:
+		step, err = c.fragment(&probe, o)
+	case candidate.ReversedFragments: // the client splits these itself
 		step, err = c.carry(probe, c.askDatagram, candidate.FragmentedSizes())
 	case candidate.Stream:
 		step, err = c.carry(probe, c.askLine, []int{candidate.StreamSize})
@@ -77,6 +80,25 @@ func (c *connection) carry(probe candidate.Probe, ask func(*candidate.Probe, *ca
 		}
 	}
 	return "", nil
+}
+
+// fragment exchanges datagrams that the kernel has to split.
+func (c *connection) fragment(probe *candidate.Probe, o *candidate.Outcome) (step string, err error) {
+	mtu, err := pathMTU(c.socket.raw, probe.To.Addr())
+	if err != nil {
+		return "read the MTU", err
+	}
+	payloads := fragmentedPayloads(mtu)
+	o.Unfragmented = slices.Max(payloads) < mtu
+	return c.carry(*probe, c.askDatagram, payloads)
+}
+
+func fragmentedPayloads(mtu int) []int {
+	payloads := candidate.FragmentedSizes()
+	if slices.Max(payloads) < mtu && mtu <= largestJumbo {
+		return append(payloads, mtu+largestPacket)
+	}
+	return payloads
 }
 
 // sweep exchanges single packets of each size. The reply is as large as the request.

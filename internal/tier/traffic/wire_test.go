@@ -141,3 +141,15 @@ func TestStraySegmentIsSentOrTheProbeIsBroken(t *testing.T) {
 	})
 	want(t, send(t, p, candidate.Probe{Protocol: tcp, To: refusing, Wire: candidate.SegmentBehind}), candidate.Broken)
 }
+
+func TestDatagramsExceedTheMTUOrAreReportedAsUnfragmented(t *testing.T) {
+	for _, mtu := range []int{1300, 1500, 8000, 8950, 9001, largestJumbo} {
+		if largest := slices.Max(fragmentedPayloads(mtu)); largest < mtu || largest > roomy {
+			t.Errorf("MTU %d: the largest payload is %d bytes", mtu, largest)
+		}
+	}
+	_, ports := serve(t, udp)
+	if o := send(t, newProber(t), candidate.Probe{Protocol: udp, To: to(loopback4, ports[0]), Wire: candidate.Fragments})[0]; !o.Unfragmented {
+		t.Errorf("on a loopback interface: %+v", o)
+	}
+}
