@@ -1,0 +1,2 @@
+// This file keeps the directory out of the module that "go install" downloads.
+module github.com/service-conformance/conformance/internal/cli/testdata/released
